@@ -8,6 +8,8 @@ rules:
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
+  - {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, sidecars], verbs: [list]}
+  - {apiGroups: [policy.linkerd.io], resources: [servers], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
   - {apiGroups: [networking.k8s.io], resources: [servicecidrs, networkpolicies], verbs: [list]}
   - {apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list]}
@@ -15,7 +17,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, amazon-vpc-cni]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, istio, amazon-vpc-cni]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -26,6 +28,8 @@ rules:
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
+  - {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, sidecars], verbs: [list]}
+  - {apiGroups: [policy.linkerd.io], resources: [servers], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
   - {apiGroups: [networking.k8s.io], resources: [networkpolicies, ingresses], verbs: [list]}
   - {apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list]}
@@ -35,7 +39,7 @@ rules:
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, amazon-vpc-cni]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, istio, amazon-vpc-cni]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -46,14 +50,17 @@ rules:
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
+  - {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, sidecars], verbs: [list]}
+  - {apiGroups: [policy.linkerd.io], resources: [servers], verbs: [list]}
+  - {apiGroups: [networking.k8s.io], resources: [ingressclasses, servicecidrs, networkpolicies, ingresses], verbs: [list]}
+  - {apiGroups: [gateway.networking.k8s.io], resources: [gatewayclasses, gateways, httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
   - {apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [list]}
-  - {apiGroups: [networking.k8s.io], resources: [servicecidrs, networkpolicies], verbs: [list]}
   - {apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [policy.networking.k8s.io], resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices, ciliumegressgatewaypolicies, ciliumlocalredirectpolicies], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, amazon-vpc-cni]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, istio, amazon-vpc-cni, dns-default, rke2-coredns-rke2-coredns]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

@@ -8,15 +8,16 @@ rules:
   - {apiGroups: [networking.k8s.aws], resources: [applicationnetworkpolicies, clusternetworkpolicies], verbs: [list]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list]}
   - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list]}
+  - {apiGroups: [networking.istio.io], resources: [destinationrules, serviceentries, sidecars, virtualservices, gateways], verbs: [list]}
+  - {apiGroups: [policy.linkerd.io], resources: [servers], verbs: [list]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [gateways, gatewayclasses, httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
+  - {apiGroups: [networking.k8s.io], resources: [ingressclasses, servicecidrs, networkpolicies, ingresses], verbs: [list]}
   - {apiGroups: [traefik.io, traefik.containo.us], resources: [ingressroutes, ingressroutetcps, ingressrouteudps, traefikservices], verbs: [list]}
   - {apiGroups: [projectcontour.io], resources: [httpproxies], verbs: [list]}
   - {apiGroups: [route.openshift.io], resources: [routes], verbs: [list]}
-  - {apiGroups: [networking.istio.io], resources: [virtualservices, gateways, destinationrules], verbs: [list]}
   - {apiGroups: [admissionregistration.k8s.io], resources: [validatingwebhookconfigurations, mutatingwebhookconfigurations], verbs: [list]}
   - {apiGroups: [apiregistration.k8s.io], resources: [apiservices], verbs: [list]}
   - {apiGroups: [monitoring.coreos.com, azmonitoring.coreos.com], resources: [servicemonitors, podmonitors], verbs: [list]}
-  - {apiGroups: [networking.k8s.io], resources: [ingressclasses, servicecidrs, networkpolicies, ingresses], verbs: [list]}
   - {apiGroups: [elbv2.k8s.aws], resources: [ingressclassparams], verbs: [list]}
   - {apiGroups: [metallb.io], resources: [ipaddresspools, l2advertisements, bgpadvertisements], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumloadbalancerippools, ciliuml2announcementpolicies, ciliumbgpadvertisements, ciliumbgppeeringpolicies, ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices, ciliumegressgatewaypolicies, ciliumlocalredirectpolicies], verbs: [list]}
@@ -26,6 +27,6 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, amazon-vpc-cni, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, dns-default, rke2-coredns-rke2-coredns]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, istio, amazon-vpc-cni, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, dns-default, rke2-coredns-rke2-coredns]}
   # check and explain read the addresses in the ConfigMaps that pods use. Without this rule, they list those as not checked.
   - {apiGroups: [""], resources: [configmaps], verbs: [get]}

@@ -440,7 +440,7 @@ test.each([
 })
 
 test('the summary gives the reason if an unsupported policy makes the result unknown', async () => {
-  const tree = writeTree(web + object('security.istio.io/v1', 'AuthorizationPolicy', 'deny', '{}'))
+  const tree = writeTree(web + object('crd.antrea.io/v1beta1', 'NetworkPolicy', 'deny', '{}'))
   const { out } = await runWords(['check', '--from', tree])
   expect(out.replaceAll(/\s+/g, ' ')).toMatch(/^UNKNOWN No problems in .*; some objects cannot be evaluated/)
 })

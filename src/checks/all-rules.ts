@@ -7,6 +7,7 @@ import { addressesRule } from './rules/addresses'
 import { apiCallsRule } from './rules/api-calls'
 import { inputRule } from './rules/input'
 import { listenPortsRule } from './rules/listen-ports'
+import { meshEgressRule } from './rules/mesh-egress'
 import { missingServicesRule } from './rules/missing-services'
 import { monitorsRule } from './rules/monitors'
 import { nodesRule } from './rules/nodes'
@@ -19,6 +20,7 @@ import { probesRule } from './rules/probes'
 import { removedServicesRule } from './rules/removed-services'
 import { reportedFailuresRule } from './rules/reported-failures'
 import { routeBackendsRule } from './rules/route-backends'
+import { routeRulesRule } from './rules/route-rules'
 import { routeTargetsRule } from './rules/route-targets'
 import { scaledToZeroRule } from './rules/scaled-to-zero'
 import { servicesRule } from './rules/services'
@@ -41,7 +43,9 @@ export const allRules: readonly Rule[] = [
   peerMistakesRule,
   routeBackendsRule,
   routeTargetsRule,
+  routeRulesRule,
   ...podRules,
+  meshEgressRule,
   apiCallsRule,
   reportedFailuresRule,
   monitorsRule,

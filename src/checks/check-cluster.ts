@@ -5,17 +5,20 @@ import { allRoutes } from '#analysis/service/check-routes'
 import { type FindingWithRelated, severityRank } from '#analysis/service/group-by-cause'
 import type { Finding, Severity } from '#base/finding'
 import type { ProgressGenerator } from '#base/progress-generator'
-import { joinWithLimit } from '#base/text'
+import { joinWithLimit, pluralize } from '#base/text'
 import type { Context } from '#context/context'
 import { coverageOf } from '#context/coverage/coverage'
+import { isMeshGap } from '#context/mesh'
 import { causesOutsideCluster, describePlatform } from '#context/platform/detect-platform'
 import { enforcementNotes } from '#context/platform/enforcement'
 import { unreadKinds } from '#context/platform/unread-kinds'
 import type { Status } from '#context/report'
 import { requireNamespace } from '#context/targets/require-node'
-import type { Cluster } from '#model/cluster'
+import { resolutionsOf } from '#dependencies/resolve-dependency'
+import { hasMesh } from '#istio/membership'
 import type { Meta } from '#model/meta'
 import { allCodes } from './all-rules'
+import type { UrlChange } from './change/changed-urls'
 import type { NamespaceChanges } from './change/stream-changes'
 import type { Problem } from './grade'
 import { groupProblems } from './group-problems'
@@ -69,6 +72,8 @@ export type CheckResult = {
     /** The number of errors and warnings that exist both before and after the change. */
     readonly existing: number
     readonly connections: readonly MatrixChange[]
+    /** The URLs that get another backend or none. */
+    readonly urls?: readonly UrlChange[]
     /** Counts of the connections after the first 100,000, which `connections` omits. */
     readonly unlisted?: readonly NamespaceChanges[]
     /** Counts of recorded flows, without those that are already denied. */
@@ -136,7 +141,7 @@ export function summarizeCheck(
       'Service',
       namespace ?? [...cluster.services.values()][0]?.meta.namespace ?? 'default',
     ),
-    ...summarizePlatform(cluster, hasFailed),
+    ...summarizePlatform(context, hasFailed),
   }
 }
 
@@ -151,10 +156,17 @@ export function isGap({ code }: Finding): boolean {
 }
 
 /** Describes the platform. The advice on where to look next is added only if no failure was found. */
-function summarizePlatform(cluster: Cluster, hasFailed: boolean): Pick<CheckResult, 'platform' | 'notChecked'> {
+function summarizePlatform(context: Context, hasFailed: boolean): Pick<CheckResult, 'platform' | 'notChecked'> {
+  const { cluster } = context
+  const undecided = hasMesh(cluster).value ? resolutionsOf(context).flatMap(({ policyDoubt }) => policyDoubt ?? []) : []
+  const hasPolicies = context.gaps.some(isMeshGap)
   const platform = describePlatform(cluster)
   const unread = unreadKinds(cluster)
   const notChecked = [
+    ...(undecided.length === 0
+      ? []
+      : [`${pluralize(undecided.length, 'connection')} in the mesh, such as where ${undecided[0]}`]),
+    ...(hasPolicies ? ['the policies of the mesh for connections that no setting or route declares'] : []),
     ...(unread.length === 0
       ? []
       : [`${joinWithLimit(unread, 4)}, which this user cannot read (see rbac/portolan-reader.yaml)`]),

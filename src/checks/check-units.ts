@@ -78,6 +78,9 @@ export function* checkUnits(
   const isMostlySkipped = tree.skipped.length > examined
   const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length > 0 || isBlind
   const unlisted = countByNamespace(results.flatMap(({ change }) => change?.unlisted ?? [])).result()
+  const urls = [
+    ...new Map(results.flatMap(({ change }) => change?.urls ?? []).map((one) => [JSON.stringify(one), one])).values(),
+  ]
   const hasFailed = [...results, ...removals].some(({ status }) => status === 'failed')
   return {
     status: hasFailed ? 'failed' : isUnknown ? 'unknown' : 'ok',
@@ -104,6 +107,7 @@ export function* checkUnits(
       change: {
         resolved: distinct(results.flatMap(({ change }) => change?.resolved ?? [])),
         ...(unlisted.length > 0 && { unlisted }),
+        ...(urls.length > 0 && { urls }),
         existing: sum(({ change }) => change?.existing ?? 0),
         connections: [
           ...new Map(

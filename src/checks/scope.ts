@@ -66,7 +66,7 @@ export function refInBase(scope: Scope, object: ObjectRef): ObjectRef | undefine
 /** A denial is not certain if a policy that is not evaluated could allow the traffic, or if the plugin ignores policies. */
 export const denialProof = memoizePerContext((context): { readonly proof: Proof } => {
   const hasDoubt =
-    context.gaps.some(({ policy }) => policy !== undefined) ||
+    context.gaps.some((gap) => gap.policy !== undefined && gap.policy.isDenyOnly !== true) ||
     context.findings.some(({ code }) => code === 'source.unresolved-variable') ||
     pluginIgnoresPolicies(context)
   return { proof: hasDoubt ? 'likely' : 'certain' }

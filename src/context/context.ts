@@ -50,6 +50,8 @@ export type Context = {
   readonly environment: Environment
   /** The input that could not be read or is not modeled. Empty if `ignoreUnsupported` is set. */
   readonly gaps: readonly Gap[]
+  /** Set by `contextWithMesh`. */
+  readonly evaluatesMesh?: true
 }
 
 export function createContext(inputs: ContextInputs, options: QueryOptions = {}): Context {

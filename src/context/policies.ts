@@ -12,6 +12,7 @@ import { memoizePerContext } from './context'
 import { withUnknownForUnreadPolicies } from './coverage/policy-gaps'
 import { ciliumOptions } from './environment/engine-settings'
 import { policyEngines } from './environment/policy-engines'
+import { applyMeshVerdict, meshVerdictOf } from './mesh'
 import { withPluginDeviations } from './platform/deviations'
 import { unenforcedFindings } from './platform/enforcement'
 import { evaluateFromRealSource } from './platform/real-source'
@@ -73,6 +74,10 @@ export function evaluateConnection(
   connection: EndpointConnection,
 ): { readonly answer: PolicyResult; readonly gaps: readonly Gap[] } {
   const { policyIndex, track } = preparedPoliciesOf(context)
-  const { value: answer, gaps } = track(() => evaluateFromRealSource(context, policyIndex, connection))
+  // The mesh first decides the port on the wire, which is the one that the plugin's policies see.
+  const mesh = meshVerdictOf(context, connection)
+  const onWire = mesh?.wirePort === undefined ? connection : { ...connection, port: mesh.wirePort }
+  const { value, gaps } = track(() => evaluateFromRealSource(context, policyIndex, onWire))
+  const answer = applyMeshVerdict(value, mesh)
   return { answer, gaps: answer.allowed === null ? gaps : [] }
 }

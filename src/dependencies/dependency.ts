@@ -1,4 +1,5 @@
 /** A connection that someone needs, and how far it gets. */
+
 import type { ObjectRef } from '#base/finding'
 import type { ServiceName } from '#model/cause'
 import type { Meta } from '#model/meta'
@@ -6,6 +7,7 @@ import type { ApiServerCall } from '#model/platform-object'
 import type { Pod } from '#model/pod'
 import type { Route, RouteBackend } from '#model/route'
 import type { Service, ServicePort } from '#model/service'
+import type { HttpRequest } from '#routes/http-request'
 import type { PodSet } from './pod-sets'
 
 export type Client =
@@ -27,6 +29,8 @@ export type Dependency = {
   /** A host name, which the client resolves, or a Service that an object refers to. */
   readonly target: string | ServiceName
   readonly port?: number | undefined
+  /** The request, if the user gave a URL. */
+  readonly http?: HttpRequest
   /**
    * Why the client may not connect: the address is in a file or a script, is in a ConfigMap or Secret that the pod imports
    * whole, or is a Service for discovery and not a destination. Or the client is scaled to zero.
@@ -51,6 +55,8 @@ export type DependencyFault =
       readonly direction: 'ingress' | 'egress'
       readonly policy: ObjectRef | undefined
       readonly reason: string
+      /** Set if the mesh denies it, and not the network plugin. */
+      readonly mesh?: true
       readonly fix?: string | undefined
     }
   /** A hosted control plane has no route to the pods. */
@@ -74,6 +80,8 @@ export type Progress = {
   /** The Service ports that the dependency can mean. */
   readonly ports?: readonly ServicePort[]
   readonly backends?: readonly Pod[]
+  /** Why the policy stage could not decide. The later stages still run. */
+  readonly policyDoubt?: string
   readonly outcome?: Outcome
 }
 

@@ -1,10 +1,12 @@
 /** The dependencies that the objects declare. To add a source, write a file in `sources` and list it here. */
+
 import { memoize } from '#base/memoize'
 import type { Cluster } from '#model/cluster'
 import type { Dependency } from './dependency'
 import { monitorDependencies } from './sources/monitors'
 import { aliasDependencies, apiServerDependencies, routeDependencies } from './sources/references'
 import { settingDependencies } from './sources/settings'
+import { sidecarDependencies } from './sources/sidecars'
 
 const sources: readonly ((cluster: Cluster) => readonly Dependency[])[] = [
   settingDependencies,
@@ -12,6 +14,7 @@ const sources: readonly ((cluster: Cluster) => readonly Dependency[])[] = [
   apiServerDependencies,
   aliasDependencies,
   monitorDependencies,
+  sidecarDependencies,
 ]
 
 export const listDependencies = memoize((cluster: Cluster) => sources.flatMap((source) => source(cluster)))

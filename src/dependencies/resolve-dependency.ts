@@ -1,7 +1,8 @@
 /** Takes a dependency through the stages that a request meets, and stops at the first that does not pass. */
+
 import { groupBy } from '#base/group-by'
 import { type Context, memoizePerContext } from '#context/context'
-import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import { contextWithMesh } from '#context/mesh'
 import type { ServiceName } from '#model/cause'
 import { keyOf } from '#model/meta'
 import type { Dependency, Progress, Resolution, StageName } from './dependency'
@@ -20,7 +21,7 @@ const stages: readonly (readonly [StageName, (context: Context, progress: Progre
 ]
 
 export function resolveDependency(given: Context, dependency: Dependency): Resolution {
-  const context = contextWithEnforcedPolicies(given)
+  const context = contextWithMesh(given)
   let progress: Progress = { dependency }
   for (const [stage, resolve] of stages) {
     progress = resolve(context, progress)

@@ -1,7 +1,17 @@
-/** Finding codes for recorded connections. */
+/** Finding codes for recorded connections and requests. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const diagnosisFindings = {
+  'route.no-match': {
+    severity: 'error',
+    meaning: 'No rule of an Ingress or HTTPRoute matches the URL that explain was given.',
+    fix: 'Correct the URL, or the host, path or parentRefs of the route.',
+  },
+  'route.request-denied': {
+    severity: 'error',
+    meaning: 'A policy of the mesh denies the method or path of the URL that explain was given.',
+    fix: 'Allow the request in the AuthorizationPolicy.',
+  },
   'flow.failing': {
     severity: 'error',
     meaning:

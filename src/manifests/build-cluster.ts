@@ -106,7 +106,10 @@ export function addObject(object: RawObject, draft: ClusterDraft): void {
     return
   }
   const row = kindTable.get(kind)
-  if (row === undefined && addPlatformObject(object, draft)) return
+  if (row === undefined && addPlatformObject(object, draft)) {
+    addGap(draft, unsupportedPolicyGap(object))
+    return
+  }
   if (row === undefined || (apiVersion !== '' && !row.groups.includes(groupOf(apiVersion)))) {
     addGap(draft, unsupportedPolicyGap(object))
     const creator = podCreatorOf(object)

@@ -171,11 +171,20 @@ function parseClassParameters(root: Fields, meta: Meta): PlatformObject {
 
 function parseGateway(root: Fields, meta: Meta): PlatformObject {
   const className = nameAt(mapAt(root, 'spec'), 'gatewayClassName') ?? ''
-  const listeners = mapsAt(mapAt(root, 'spec'), 'listeners').map((listener) => ({
-    name: nameAt(listener, 'name'),
-    hostnames: [nameAt(listener, 'hostname') ?? []].flat(),
-    isSameNamespaceOnly: (nameAt(mapAt(mapAt(listener, 'allowedRoutes'), 'namespaces'), 'from') ?? 'Same') === 'Same',
-  }))
+  const listeners = mapsAt(mapAt(root, 'spec'), 'listeners').map((listener) => {
+    const allowed = mapAt(listener, 'allowedRoutes')
+    const from = nameAt(mapAt(allowed, 'namespaces'), 'from') ?? 'Same'
+    const kinds = mapsAt(allowed, 'kinds').flatMap((one) => nameAt(one, 'kind') ?? [])
+    return {
+      name: nameAt(listener, 'name'),
+      hostnames: [nameAt(listener, 'hostname') ?? []].flat(),
+      isSameNamespaceOnly: from === 'Same',
+      namespaces: from === 'Selector' ? selectorAt(mapAt(allowed, 'namespaces'), 'selector') : undefined,
+      port: numberAt(listener, 'port', portBounds),
+      protocol: nameAt(listener, 'protocol'),
+      kinds: kinds.length === 0 ? undefined : kinds,
+    }
+  })
   return { type: 'gateway', meta, className, listeners, problem: failingCondition(root, ['Accepted', 'Programmed']) }
 }
 

@@ -1,9 +1,19 @@
 /** Kinds of other projects that refer to Services or pods. Portolan follows only those references. */
+
 import { keyOf, type Meta } from '#model/meta'
 import type { PlatformObject } from '#model/platform-object'
 import type { Route, RouteBackend, RouteParent } from '#model/route'
-import { type Fields, fieldPathOf, mapAt, mapsAt, nameAt, textsAt } from './kinds/fields'
+import { type Fields, fieldPathOf, hasField, mapAt, mapsAt, nameAt, textsAt } from './kinds/fields'
 import { selectorAt } from './kinds/label-selector'
+import {
+  parseAuthorizationPolicy,
+  parseClientTls,
+  parseLinkerdServer,
+  parsePeerAuthentication,
+  parseServiceEntry,
+  parseSidecar,
+  wordsAt,
+} from './kinds/mesh'
 import { labelsAt } from './kinds/meta'
 
 type Parse = (root: Fields, meta: Meta) => PlatformObject | undefined
@@ -27,6 +37,11 @@ export const referenceKinds: ReadonlyMap<string, Row> = new Map([
   ['VirtualService', row(istio, parseVirtualService)],
   ['DestinationRule', row(istio, parseDestinationRule)],
   ['Gateway', row(istio, parseIstioGateway)],
+  ['ServiceEntry', row(istio, parseServiceEntry)],
+  ['Sidecar', row(istio, parseSidecar)],
+  ['PeerAuthentication', row(['security.istio.io'], parsePeerAuthentication)],
+  ['AuthorizationPolicy', row(['security.istio.io'], parseAuthorizationPolicy)],
+  ['Server', row(['policy.linkerd.io'], parseLinkerdServer)],
   ['ServiceMonitor', row(prometheus, monitor('Service', 'endpoints'))],
   ['PodMonitor', row(prometheus, monitor('Pod', 'podMetricsEndpoints'))],
   ['IPPool', { groups: ['crd.projectcalico.org', 'projectcalico.org'], isNamespaced: false, parse: parseIpPool }],
@@ -38,9 +53,11 @@ function parseIpPool(root: Fields, meta: Meta): PlatformObject {
   return { type: 'pod-pool', meta, cidr: nameAt(spec, 'cidr') ?? '', isAlwaysTunneled }
 }
 
-/** The names by which commands ask a cluster for these kinds. Calico's IPPool is read with its policies. */
+/** The names by which commands ask a cluster for these kinds. Calico's IPPool and Istio's policies are read with the other policies. */
 export const referenceKindNames: ReadonlyMap<string, string> = new Map(
-  [...referenceKinds].filter(([, row]) => row.isNamespaced).map(([kind, { groups }]) => [kind, `${kind}.${groups[0]}`]),
+  [...referenceKinds]
+    .filter(([, row]) => row.isNamespaced && row.groups[0] !== 'security.istio.io')
+    .map(([kind, { groups }]) => [kind, `${kind}.${groups[0]}`]),
 )
 
 /** Returns the maps at paths below `spec`, such as `routes[].services[]`. */
@@ -108,12 +125,23 @@ function parseVirtualService(root: Fields, meta: Meta): PlatformObject {
   return customRoute(meta, { project: 'Istio', backends, parents, hostnames: textsAt(spec, 'hosts') })
 }
 
-function parseDestinationRule(root: Fields, meta: Meta): PlatformObject | undefined {
-  const service = istioService(nameAt(mapAt(root, 'spec'), 'host'), meta)
+function parseDestinationRule(root: Fields, meta: Meta): PlatformObject {
+  const spec = mapAt(root, 'spec')
+  const host = nameAt(spec, 'host') ?? ''
+  const service = istioService(host, meta)
   const subsets = mapsBelow(root, ['subsets[]']).map(
     (one) => [nameAt(one, 'name') ?? '', labelsAt(one, 'labels')] as const,
   )
-  return service && { type: 'subsets', meta, service: keyOf(service), subsets: new Map(subsets) }
+  return {
+    type: 'subsets',
+    meta,
+    service: service ? keyOf(service) : '',
+    subsets: new Map(subsets),
+    host: service ? `${service.name}.${service.namespace}.svc.cluster.local` : host,
+    tls: parseClientTls(spec),
+    exportTo: wordsAt(spec, 'exportTo'),
+    selector: hasField(spec, 'workloadSelector') ? labelsAt(mapAt(spec, 'workloadSelector'), 'matchLabels') : undefined,
+  }
 }
 
 function parseIstioGateway(root: Fields, meta: Meta): PlatformObject {

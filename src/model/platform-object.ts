@@ -1,4 +1,5 @@
 /** Objects that only the checks of the network's own health use. All of them are optional input. */
+import type { ClientTls, MeshObject } from './mesh'
 import type { Labels, Meta } from './meta'
 import type { GatewayListener, Route } from './route'
 import type { LabelSelector } from './selector'
@@ -63,10 +64,19 @@ export type PlatformObject = {
       readonly listeners: readonly GatewayListener[]
       readonly problem?: string | undefined
     }
+  | MeshObject
   | { readonly type: 'custom-route'; readonly route: Route }
   | { readonly type: 'istio-gateway'; readonly listeners: readonly GatewayListener[] }
-  /** The subsets of an Istio DestinationRule. `service` is the key of their Service. */
-  | { readonly type: 'subsets'; readonly service: string; readonly subsets: ReadonlyMap<string, Labels> }
+  /** An Istio DestinationRule. `service` is the key of its Service, or empty for another host. */
+  | {
+      readonly type: 'subsets'
+      readonly service: string
+      readonly subsets: ReadonlyMap<string, Labels>
+      readonly host: string
+      readonly tls: ClientTls
+      readonly exportTo: readonly string[]
+      readonly selector: Labels | undefined
+    }
   /** A Prometheus monitor. Without `namespaces`, it selects objects in all namespaces. */
   | {
       readonly type: 'monitor'

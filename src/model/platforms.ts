@@ -20,6 +20,7 @@ export const components = {
   'aws-load-balancer-controller': { containers: [], image: 'aws-load-balancer-controller' },
   'azure-probe-proxy': { containers: ['health-probe-proxy'] },
   'kube-vip': { containers: ['kube-vip'], image: 'kube-vip:', flagVariable: ['services', 'svc_enable'] },
+  traefik: { containers: ['traefik'], image: '/traefik:' },
   'metallb-speaker': { containers: [], image: 'metallb/speaker' },
 } as const satisfies Record<string, ComponentRow>
 

@@ -50,6 +50,8 @@ export type PodSettings = {
   readonly numbers: readonly number[]
   readonly listeners: readonly Listener[]
   readonly probes: readonly Probe[]
+  /** The containers that have a preStop hook. */
+  readonly delayed: readonly string[]
   readonly configMaps: readonly ConfigMapUse[]
 }
 

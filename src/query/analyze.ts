@@ -52,6 +52,7 @@ import type { DnsRequest, DnsResult } from './service/dns'
 import { queryDns } from './service/dns'
 import { type EndpointsRequest, type EndpointsResult, queryEndpoints } from './service/endpoints'
 import { withPodCauses } from './service/explain-causes'
+import { queryExplainUrl, type UrlRequest, type UrlResult } from './service/explain-url'
 import type { ResolverRequest } from './service/pod-resolver'
 import { queryResolvConf } from './service/resolv-conf'
 import type { TraceAllRequest, TraceAllResult, TraceRequest, TraceResult } from './trace/trace'
@@ -93,6 +94,7 @@ export type Analysis = {
   readonly trace: (request: TraceRequest) => TraceResult
   readonly traceAll: (request?: TraceAllRequest) => TraceAllResult
   readonly explain: (request: ExplainRequest) => ExplainResult
+  readonly explainUrl: (request: UrlRequest) => UrlResult
   readonly dns: (request: DnsRequest) => DnsResult
   readonly resolvConf: (request?: ResolverRequest) => ResolvConf
   readonly endpoints: (request?: EndpointsRequest) => EndpointsResult
@@ -119,6 +121,7 @@ export function analyze(inputs: Inputs): Analysis {
     trace: (request) => queryTrace(context, withStrings(request, 'to')).result,
     traceAll: (request) => queryTraceAll(context, request).result,
     explain: (request) => withPodCauses(context, queryExplain(context, withStrings(request, 'service'))).result,
+    explainUrl: (request) => queryExplainUrl(context, withStrings(request, 'url')).result,
     dns: (request) => queryDns(context, withStrings(request, 'name')).result,
     resolvConf: (request = {}) => queryResolvConf(context, request).result,
     endpoints: (request = {}) => queryEndpoints(context, request).result,

@@ -27,8 +27,6 @@ const deny = { ingress: [{ action: 'Deny' }] }
 test.each([
   ['an invalid Calico policy', [calico('shop/x', { ...deny, selector: 'app = api' })], true],
   ['an Antrea drop', [antrea('api')], true],
-  ['an Istio policy', [istio('shop/x', { selector: app('api') })], true],
-  ['a mesh-wide Istio policy', [istio('istio-system/x', {})], true],
   ['a mis-indented policy', [misindented(networkPolicy('shop/x', {}))], true],
   ['a policy with a placeholder namespace', [networkPolicy('$NS/x', { podSelector: {} })], true],
   ['a policy of an unknown API group', [object('network.k8s.io/v1', 'NetworkPolicy', 'shop/x', { spec: {} })], true],
@@ -73,6 +71,7 @@ test.each([
   ],
   ['an Antrea policy for other pods', [antrea('db')], true],
   ['an Istio policy when the connection is denied', [denyIngress, istio('shop/x', {})], false],
+  ['an Istio policy for pods outside the mesh', [istio('istio-system/x', {})], true],
   ['an Istio audit policy', [istio('shop/x', { action: 'AUDIT' })], true],
   ['a broken policy in another namespace', [misindented(networkPolicy('ops/x', {}))], true],
   ['a broken NetworkPolicy beside an explicit allow', [allowAll, misindented(denyIngress)], true],

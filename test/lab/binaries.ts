@@ -61,21 +61,22 @@ export function isOnPath(program: string): boolean {
 const prefixOf = (release: Release): string => join(cache, `lab-${release}`)
 const isInstalled = (release: Release): boolean => existsSync(join(prefixOf(release), '.complete'))
 
+function install(release: Release): Promise<string> {
+  return installPackages(prefixOf(release), packages[release] ?? [`kubernetes-server=${release}`])
+}
+
+export async function installTraefik(): Promise<string> {
+  if (!isOnPath('micromamba')) return 'traefik'
+  return join(await installPackages(join(cache, 'traefik-3.7.1'), ['traefik=3.7.1']), 'bin/traefik')
+}
+
 /** The lock serializes concurrent test runs, and the marker file exposes an interrupted install. */
-async function install(release: Release): Promise<string> {
-  const prefix = prefixOf(release)
-  if (isInstalled(release)) return prefix
+async function installPackages(prefix: string, names: readonly string[]): Promise<string> {
+  if (existsSync(join(prefix, '.complete'))) return prefix
   mkdirSync(cache, { recursive: true })
-  console.warn(`Installing Kubernetes ${release} from conda-forge into ${prefix}`)
+  console.warn(`Installing ${names.join(' ')} from conda-forge into ${prefix}`)
   const script =
     '[ -e "$0/.complete" ] || { rm -rf "$0" && micromamba create -y -q -p "$0" -c conda-forge "$@" && touch "$0/.complete"; }'
-  await promisify(execFile)('flock', [
-    `${prefix}.lock`,
-    'sh',
-    '-c',
-    script,
-    prefix,
-    ...(packages[release] ?? [`kubernetes-server=${release}`]),
-  ])
+  await promisify(execFile)('flock', [`${prefix}.lock`, 'sh', '-c', script, prefix, ...names])
   return prefix
 }

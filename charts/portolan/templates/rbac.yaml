@@ -95,7 +95,7 @@ rules:
   # These kinds are for the checks of the network's own health.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config, amazon-vpc-cni]
+    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config, amazon-vpc-cni, istio]
     verbs: [list, watch]
   - {apiGroups: [""], resources: [events], verbs: [list, watch]}
   - apiGroups: [admissionregistration.k8s.io]
@@ -116,6 +116,14 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants]
     verbs: [list, watch]
+  # These kinds refer to Services, or decide what a mesh allows.
+  - {apiGroups: [traefik.io, traefik.containo.us], resources: [ingressroutes, ingressroutetcps, ingressrouteudps, traefikservices], verbs: [list, watch]}
+  - {apiGroups: [projectcontour.io], resources: [httpproxies], verbs: [list, watch]}
+  - {apiGroups: [route.openshift.io], resources: [routes], verbs: [list, watch]}
+  - {apiGroups: [monitoring.coreos.com, azmonitoring.coreos.com], resources: [servicemonitors, podmonitors], verbs: [list, watch]}
+  - {apiGroups: [networking.istio.io], resources: [virtualservices, destinationrules, gateways, serviceentries, sidecars], verbs: [list, watch]}
+  - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list, watch]}
+  - {apiGroups: [policy.linkerd.io], resources: [servers], verbs: [list, watch]}
   - apiGroups: [projectcalico.org, crd.projectcalico.org]
     resources:
       [networkpolicies, globalnetworkpolicies, stagednetworkpolicies, stagedglobalnetworkpolicies,
@@ -128,7 +136,6 @@ rules:
   - {apiGroups: [crd.antrea.io], resources: [networkpolicies, clusternetworkpolicies], verbs: [list, watch]}
   - {apiGroups: [networking.k8s.aws], resources: [clusternetworkpolicies, applicationnetworkpolicies], verbs: [list, watch]}
   - {apiGroups: [networking.gke.io], resources: [fqdnnetworkpolicies], verbs: [list, watch]}
-  - {apiGroups: [security.istio.io], resources: [authorizationpolicies, peerauthentications], verbs: [list, watch]}
   - apiGroups: [policy.networking.k8s.io]
     resources: [adminnetworkpolicies, baselineadminnetworkpolicies, clusternetworkpolicies]
     verbs: [list, watch]

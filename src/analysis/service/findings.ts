@@ -59,6 +59,11 @@ export const explainFindings = {
     meaning: 'Affinity is tracked per Service port: a client may reach different pods on two ports.',
     fix: 'Use one port if a client must always reach the same pod.',
   },
+  'explain.no-shutdown-delay': {
+    severity: 'info',
+    meaning: 'The pods behind a route have no preStop hook, so they can stop before the proxy removes them.',
+    fix: 'Add a preStop delay, unless the program delays its own shutdown.',
+  },
   'explain.no-endpoints': {
     severity: 'error',
     meaning: 'A port of the Service has no endpoint that takes new connections.',

@@ -20,6 +20,7 @@ import { findingKey, groupProblems } from '../group-problems'
 import { runRules } from '../run-rules'
 import { indexObjects } from '../suppression'
 import { changedConnections, type FlowCoverage } from './changed-connections'
+import { changedUrls } from './changed-urls'
 import { changeFinding } from './findings'
 
 export type ProposedChange = {
@@ -78,10 +79,15 @@ export function* checkChange(
   const { connections, unlisted, closed } = changedConnections(before, after, recorded)
   const [isNew, isResolved] = [isAbsentFrom(old), isAbsentFrom(next)]
   const audit = replay?.audit
+  const { urls, faults } = changedUrls(before.cluster, after.cluster)
   const effects = [...closed, ...(replay === undefined ? [] : trafficFindings(after, replay))]
+  const added = next.filter((one) => isNew(one) || isGap(one.finding))
+  // An error of the route itself already says why its URLs are lost.
+  const broken = new Set(added.flatMap(({ finding: { severity, object } }) => (severity === 'error' && object ? printRef(object) : [])))
+  const lost = faults.filter(({ object }) => object === undefined || !broken.has(printRef(object)))
   const found = [
-    ...next.filter((one) => isNew(one) || isGap(one.finding)),
-    ...effects.map((one) => grade(scope, faultOf(one))),
+    ...added,
+    ...[...effects.map(faultOf), ...lost].map((one) => grade(scope, one)),
   ]
   const matters = ({ finding }: Problem): boolean => finding.severity !== 'info' && !isGap(finding)
   return {
@@ -90,6 +96,7 @@ export function* checkChange(
       resolved: groupProblems(old.filter((one) => matters(one) && isResolved(one))),
       existing: groupProblems(next.filter((one) => matters(one) && !isNew(one))).length,
       connections,
+      ...(urls.length > 0 && { urls }),
       ...(unlisted.length > 0 && { unlisted }),
       ...(audit !== undefined && {
         flows: { allowed: audit.allowed.flows, denied: audit.denied.flows, unknown: audit.unknown.flows },

@@ -1,4 +1,4 @@
-/** Finding codes for the connections and recorded traffic that a change closes. */
+/** Finding codes for the URLs, connections and recorded traffic that a change closes. */
 import type { Finding, FindingTable } from '#base/finding'
 
 export const changeFindings = {
@@ -7,6 +7,11 @@ export const changeFindings = {
     meaning:
       'After the change, network policy denies connections to a workload that it allows now. An error if pods lose cluster DNS.',
     fix: 'Add a rule for the clients that still need access.',
+  },
+  'change.url-lost': {
+    severity: 'warning',
+    meaning: 'After the change, no Ingress or HTTPRoute takes a URL that one takes now.',
+    fix: 'Add a rule for the URL, or move its clients first.',
   },
   'change.traffic-denied': {
     severity: 'error',

@@ -31,7 +31,8 @@ const codes = {
   },
   'check.dependency-blocked': {
     severity: 'error',
-    meaning: 'Network policy denies the connection to a Service that a workload names in a variable or an argument.',
+    meaning:
+      'Network policy or the mesh denies the connection to a Service that a workload names in a variable or an argument.',
     fix: 'Allow the connection in both directions’ policies, or remove the setting.',
   },
   'check.dependency-unresolved': {
@@ -154,7 +155,7 @@ function faultOfAddress(
       return {
         code: 'check.dependency-blocked',
         ...placeOf(workload.meta),
-        message: `${path} refers to Service ${key}, but network policy denies the connection: ${outcome.reason}`,
+        message: `${path} refers to Service ${key}, but ${outcome.mesh ? 'the mesh refuses' : 'network policy denies'} the connection: ${outcome.reason}`,
         hint: outcome.fix ?? 'allow the connection, or remove the setting',
         ...denialProof(scope.context),
         // One policy that blocks egress is one cause, however many destinations it blocks.

@@ -1,10 +1,12 @@
 /** Reports the findings of `policy lint`, each with the proof that the rest of the input gives it. */
+
 import { lintFindings } from '#analysis/policy/findings'
 import { findingBlocksUdp } from '#analysis/policy/lint/lint-dns'
 import { podsByNamespace } from '#analysis/service/cluster-index'
 import { type Finding, printRef } from '#base/finding'
 import { trafficPolicyFindings } from '#bpf/traffic-policy/findings'
 import { type Context, memoizePerContext } from '#context/context'
+import { isMeshGap } from '#context/mesh'
 import { unenforcedFindings } from '#context/platform/enforcement'
 import { listDependencies } from '#dependencies/list-dependencies'
 import { queryLint } from '#diagnosis/policy/lint'
@@ -34,7 +36,9 @@ export const policiesRule: Rule = {
 /** `peerMistakesRule` gives the reason why some peers match nothing. */
 const unexplainedLint = memoizePerContext((context) => {
   const explained = new Set(peerMistakesOf(context.cluster).map(fieldOf))
-  return queryLint(context).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
+  return queryLint(
+    context.gaps.some(isMeshGap) ? { ...context, gaps: context.gaps.filter((gap) => !isMeshGap(gap)) } : context,
+  ).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
 })
 
 /** The namespaces in which a policy allows clients that are not in the input. */

@@ -6,7 +6,7 @@ import { groupBy } from '#base/group-by'
 import type { Resolution } from '#dependencies/dependency'
 import { resolutionsOf } from '#dependencies/resolve-dependency'
 import { referenceKindNames } from '#manifests/reference-kinds'
-import { keyOf } from '#model/meta'
+import { keyOf, refOf } from '#model/meta'
 import { routingKinds } from '#model/route'
 import { type Fault, faultOf, placeOf } from '../fault'
 import type { Rule } from '../rule'
@@ -25,6 +25,8 @@ export const routeBackendsRule: Rule = {
   kinds: [
     ...routingKinds,
     'Gateway',
+    'IngressClass',
+    'GatewayClass',
     ...[...referenceKindNames.values()].filter((name) => /Route|Service\.|Proxy/.test(name)),
   ],
   spansNamespaces: true,
@@ -36,7 +38,9 @@ export const routeBackendsRule: Rule = {
       const resolutions = byRoute.get(route.meta) ?? []
       for (const finding of checkRoute(context.cluster, route)) {
         const resolution = resolutions.find(({ dependency }) => dependency.path === finding.path)
-        yield resolution === undefined ? faultOf(finding) : weigh(scope, faultOf(finding), resolution)
+        const cause = { kind: 'field', object: refOf(route.meta), path: 'status.parents' } as const
+        if (finding.code === 'route.rejected') yield { ...faultOf(finding), cause, seenIn: 'traffic' }
+        else yield resolution === undefined ? faultOf(finding) : weigh(scope, faultOf(finding), resolution)
       }
       for (const { dependency, name: service, outcome } of resolutions) {
         if (service === undefined || outcome.kind !== 'denied') continue
@@ -44,7 +48,9 @@ export const routeBackendsRule: Rule = {
           code: 'check.backend-blocked',
           ...placeOf(route.meta, dependency.path),
           message: `no ingress controller can reach backend Service ${keyOf(service)}: ${outcome.reason}`,
-          hint: 'allow the container port from the namespace of the controller, selected by kubernetes.io/metadata.name',
+          hint:
+            outcome.fix ??
+            'allow the container port from the namespace of the controller, selected by kubernetes.io/metadata.name',
           ...denialProof(context),
           cause: { kind: 'denied', service },
           seenIn: 'client',

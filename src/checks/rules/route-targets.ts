@@ -7,13 +7,14 @@ import { memoize } from '#base/memoize'
 import { isOneEditApart } from '#base/one-edit-apart'
 import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#model/cluster'
-import { keyOf, labelsMatchSelector } from '#model/meta'
+import { keyOf, labelsMatchSelector, refOf } from '#model/meta'
 import { platformObjectsOf } from '#model/platform-object'
 import type { Route, RouteBackend, RouteParent } from '#model/route'
+import { attachRoute } from '#routes/attach-route'
 import { type Fault, placeOf } from '../fault'
 import { mayBeDeployedTo } from '../intended-service'
 import { defineRule } from '../rule'
-import type { Scope } from '../scope'
+import { completenessIn, type Scope } from '../scope'
 
 const codes = {
   'check.gateway-missing': {
@@ -24,7 +25,7 @@ const codes = {
   },
   'check.route-not-accepted': {
     severity: 'error',
-    meaning: 'No listener of a Gateway accepts the namespace or the host names of a route or VirtualService.',
+    meaning: 'No listener of a Gateway accepts the port, kind, namespace or host names of a route or VirtualService.',
     fix: 'Allow the namespace in the Gateway, and use a host name that it serves.',
   },
   'check.subset-missing': {
@@ -46,10 +47,7 @@ export const routeTargetsRule = defineRule({
   kinds: ['Gateway', 'Gateway.networking.istio.io', 'DestinationRule.networking.istio.io'],
   run: (scope) =>
     [...allRoutes(scope.context.cluster).values()].flatMap((route) => [
-      // In a cluster, the status of a Gateway API route reports whether a Gateway accepts it.
-      ...(route.meta.uid === undefined || route.project !== undefined ? (route.parents ?? []) : []).flatMap((one) =>
-        checkParent(scope, route, one),
-      ),
+      ...(route.parents ?? []).flatMap((one) => checkParent(scope, route, one)),
       ...route.backends.flatMap((backend) => checkSubset(scope, route, backend)),
     ]),
 })
@@ -60,8 +58,12 @@ const indexOf = memoize((cluster: Cluster) => ({
   rules: groupBy(platformObjectsOf(cluster, 'subsets'), ({ service }) => service),
 }))
 
-function checkParent({ context: { cluster }, base }: Scope, route: Route, parent: RouteParent): readonly Fault<Code>[] {
-  const { meta, hostnames = [], project } = route
+function checkParent(scope: Scope, route: Route, parent: RouteParent): readonly Fault<Code>[] {
+  const {
+    context: { cluster },
+    base,
+  } = scope
+  const { meta, project } = route
   const gatewaysOf = (own: Cluster) => (project === undefined ? indexOf(own).gateways : indexOf(own).istioGateways)
   const gateways = gatewaysOf(cluster)
   const key = keyOf(parent)
@@ -73,6 +75,8 @@ function checkParent({ context: { cluster }, base }: Scope, route: Route, parent
     )
     const moved = gateways.find((one) => one.meta.name === parent.name && !mayBeDeployedTo(cluster, one.meta, parent))
     const meant = near ?? moved
+    const isAbsent = project === undefined && completenessIn(scope, 'Gateway', parent.namespace) === 'complete'
+    if (route.acceptedBy?.includes(parent.name) && !isAbsent) return []
     const existed = base && gatewaysOf(base.cluster).some((one) => keyOf(one.meta) === key)
     return [
       {
@@ -80,39 +84,18 @@ function checkParent({ context: { cluster }, base }: Scope, route: Route, parent
         ...place,
         message: `Gateway ${key} is not in the input${meant === undefined ? '' : `, which has Gateway ${keyOf(meant.meta)}`}`,
         hint: 'correct the name and namespace of the Gateway, or add it',
-        proof: near || existed ? 'certain' : moved ? 'likely' : 'possible',
+        proof: near || existed || isAbsent ? 'certain' : moved ? 'likely' : 'possible',
         cause: { kind: 'absent', what: `Gateway ${key}` },
       },
     ]
   }
-  const listeners = gateway.listeners.filter(({ name }) => parent.listener === undefined || name === parent.listener)
-  const open = listeners.filter((one) => !one.isSameNamespaceOnly || meta.namespace === parent.namespace)
-  const reject = (reason: string, hint: string): readonly Fault<Code>[] => [
-    {
-      code: 'check.route-not-accepted',
-      ...place,
-      message: `Gateway ${key} ${reason}, so the route gets no traffic from it`,
-      hint,
-      proof: 'certain',
-    },
-  ]
-  if (listeners.length === 0) return []
-  if (open.length === 0) {
-    const hint = `allow namespace ${meta.namespace} in ${project === undefined ? 'allowedRoutes' : 'the hosts'} of the Gateway`
-    return mayBeDeployedTo(cluster, meta, parent) ? [] : reject('accepts routes only from its own namespace', hint)
-  }
-  const served = open.flatMap((one) => (one.hostnames.length === 0 ? '*' : one.hostnames))
-  if (hostnames.length === 0 || hostnames.some((host) => served.some((other) => mayOverlap(host, other)))) return []
-  return reject(
-    `serves ${joinWithLimit([...new Set(served)], 3)} and not ${joinWithLimit(hostnames, 3)}`,
-    'use a host name that the Gateway serves',
-  )
-}
-
-/** A name with a variable or a template can have any value. */
-function mayOverlap(a: string, b: string): boolean {
-  const covers = (pattern: string, host: string): boolean => pattern.startsWith('*') && host.endsWith(pattern.slice(1))
-  return a === b || covers(a, b) || covers(b, a) || /[^a-z\d.*-]/.test(a + b)
+  const { rejection } = attachRoute(cluster, route, parent, gateway)
+  // `routeBackendsRule` reports an absent listener. The status is a cross-check: a controller that accepts the route is right.
+  if (rejection === undefined || rejection.step === 'section' || route.acceptedBy?.includes(parent.name)) return []
+  if (rejection.step === 'namespace' && mayBeDeployedTo(cluster, meta, parent)) return []
+  const message = `Gateway ${key} ${rejection.reason}, so the route gets no traffic from it`
+  const cause = { kind: 'field', object: refOf(meta), path: 'status.parents' } as const
+  return [{ code: 'check.route-not-accepted', ...place, message, hint: rejection.fix, proof: 'certain', cause }]
 }
 
 function checkSubset(

@@ -42,6 +42,9 @@ export function printCheck(result: CheckResult, style: ProblemStyle): string {
     printLabeledField(style, `${verdict}  `.padEnd(7), [summaryOf(result)], tone),
     ...shown.map((problem) => problemLines(problem, style)),
     printLabeledField(style, 'FIXED  ', truncate(change?.resolved.map(headline) ?? [], 5, style), 'good'),
+    urlLines(result).length === 0
+      ? []
+      : ['URLs whose backend changes', ...truncate(urlLines(result), 15, style).map((line) => `  ${line}`)],
     byNamespace.length === 0
       ? []
       : [
@@ -92,6 +95,14 @@ export function printCheckMarkdown(result: CheckResult): string {
         .join('\n'),
     ),
     ...section(
+      'URLs whose backend changes',
+      urlLines(result).length,
+      urlLines(result)
+        .slice(0, maxMarkdownRows)
+        .map((line) => `- ${escapeMarkdown(line)}`)
+        .join('\n'),
+    ),
+    ...section(
       'Connections by namespace',
       byNamespace.length,
       byNamespace
@@ -107,6 +118,12 @@ export function printCheckMarkdown(result: CheckResult): string {
     ...remarks(result).map(escapeMarkdown),
   ]
   return `${parts.join('\n\n')}\n`
+}
+
+function urlLines({ change }: CheckResult): readonly string[] {
+  return (change?.urls ?? []).map(({ url, before, after }) =>
+    escapeControlCharacters(`${url}: ${before} -> ${after ?? 'no route'}`),
+  )
 }
 
 function pullCommands({ units }: CheckResult): readonly string[] {

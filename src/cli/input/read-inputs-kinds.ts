@@ -2,6 +2,7 @@
 
 import { kindsOfRules } from '#checks/all-rules'
 import { platformKinds } from '#manifests/platform-kinds'
+import { meshKinds } from '#model/mesh'
 import { probeFailureReason } from '#model/platform-object'
 import { dnsLocations, platformConfigMaps, policyConfigLocations, proxyConfigLocations } from '#model/platforms'
 import { podConfigMaps } from '#model/pod-settings'
@@ -46,7 +47,7 @@ const traffic = ['TrafficPolicy', 'TrafficPolicyBinding', 'VPCAttachment', 'Edge
 
 const configMapKind = ({ configMap }: { readonly configMap: string }): string =>
   `ConfigMap/${configMap.split('/').at(-1)}`
-const foreignPolicies = [...unsupportedClusterKinds.keys(), ...policyConfigLocations.map(configMapKind)]
+const foreignPolicies = [...meshKinds, ...unsupportedClusterKinds.keys(), ...policyConfigLocations.map(configMapKind)]
 const dnsSettings = [...dnsLocations.map(configMapKind), 'ConfigMap/coredns-custom']
 const proxySettings = proxyConfigLocations.map(configMapKind)
 const pluginSettings = platformConfigMaps.flatMap(({ name, namespace }) => (namespace ? [] : `ConfigMap/${name}`))
@@ -120,6 +121,19 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
   'policy show': { needed: traffic, helpful: [] },
   maps: everyNode,
   'maps diff': everyNode,
-  path: { ...everyNode, helpful: [...everyNode.helpful, 'ServiceCIDR', ...pluginSettings, ...foreignPolicies] },
+  path: {
+    ...everyNode,
+    helpful: [
+      ...everyNode.helpful,
+      'ServiceCIDR',
+      ...pluginSettings,
+      ...foreignPolicies,
+      ...dnsSettings,
+      ...routingKinds,
+      'IngressClass',
+      'GatewayClass',
+      'Gateway',
+    ],
+  },
   generate: { needed: [...slices, 'Namespace', 'Node'], helpful: [...workloads, 'NetworkPolicy'] },
 }

@@ -125,7 +125,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
 }
 
 function namespacesOf(targets: readonly (string | undefined)[], usual: string): readonly string[] {
-  const named = targets.flatMap((target) => /^([^/]+)\//.exec(target ?? '')?.[1] ?? [])
+  const named = targets.flatMap((target) => /^([^/:]+)\//.exec(target ?? '')?.[1] ?? [])
   return [...new Set([...named.filter((word) => word !== 'node' && kindOfAlias(word) === undefined), usual])].filter(
     isNamespace,
   )

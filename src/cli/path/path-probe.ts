@@ -6,6 +6,7 @@ import { printEndpoint, printIp } from '#base/ip'
 import { printLabeledField } from '#base/terminal'
 import { diagnosisFinding } from '#diagnosis/findings'
 import type { PathReport } from '#diagnosis/path/path'
+import { printRequest } from '#routes/http-request'
 import { connectCluster } from '#sources/cluster/client'
 import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import { type ProbeOutcome, probeConnection, probeTimeoutSeconds } from '#sources/cluster/probe-connection'
@@ -15,6 +16,8 @@ import { type Io, terminalStyle } from '../io'
 type ProbeResult = {
   readonly outcome: ProbeOutcome
   readonly container: string
+  /** For a URL. It is 0 if the connection gave no response. */
+  readonly httpStatus?: number
   /** Null if the prediction is unknown, or differs between backends. */
   readonly matchesPrediction: boolean | null
 }
@@ -45,6 +48,7 @@ export async function probePath(
   options: ClusterOptions & { readonly probeImage: string },
   report: PathReport,
 ): Promise<ProbedPath> {
+  const { http } = report
   const { source, destination, port } = report.question
   if (source.pod === undefined)
     throw new Failure('usage.bad-argument', '--probe sends from a pod; name a pod or a workload as SOURCE')
@@ -55,7 +59,14 @@ export async function probePath(
   const address = printIp(destination.ip)
   const probe = await probeConnection(
     client,
-    { namespace, pod, address, port, image: options.probeImage },
+    {
+      namespace,
+      pod,
+      address,
+      port,
+      image: options.probeImage,
+      request: http && { scheme: http.isTls ? 'https' : 'http', host: http.host, target: http.path },
+    },
     { say },
   ).finally(client.close)
   const isConnected = probe.outcome === 'connected'
@@ -65,6 +76,16 @@ export async function probePath(
     report.walk.request.targets.length > 0
   const matchesPrediction = report.status === 'unknown' || isMixed ? null : isConnected === (report.status === 'ok')
   const predicted = (report.walk.reply ?? report.walk.request).verdict.kind
+  const { httpStatus } = probe
+  const isBadResponse = httpStatus === 0 || (httpStatus ?? 0) >= 500
+  const response =
+    http === undefined || !isConnected
+      ? []
+      : httpStatus === undefined
+        ? ['No request was sent: HTTPS needs a --probe-image with curl.']
+        : [
+            `GET ${printRequest(http)}: ${httpStatus === 0 ? 'no HTTP response' : `HTTP ${httpStatus}`}${isBadResponse ? '; portolan explain with the URL checks the hop to the backend' : ''}`,
+          ]
   const observed = `${outcomeTexts[probe.outcome]} (${namespace}/${pod} to ${printEndpoint(address, port)})`
   const differs: Finding[] =
     matchesPrediction === false
@@ -82,10 +103,10 @@ export async function probePath(
         ? ', as predicted'
         : `, but the prediction below is "${predicted}"`
   return {
-    text: `${printLabeledField(terminalStyle(io), 'PROBE  ', [`${observed}${comparison}`], isConnected ? 'good' : 'bad').join('\n')}\n\n`,
+    text: `${printLabeledField(terminalStyle(io), 'PROBE  ', [`${observed}${comparison}`, ...response], isConnected && !isBadResponse ? 'good' : 'bad').join('\n')}\n\n`,
     report: {
       ...report,
-      status: isConnected && report.status !== 'failed' ? 'ok' : 'failed',
+      status: isConnected && !isBadResponse && report.status !== 'failed' ? 'ok' : 'failed',
       findings: [...report.findings, ...differs],
       result: { ...report.result, probe: { ...probe, matchesPrediction } },
     },

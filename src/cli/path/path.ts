@@ -71,7 +71,7 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
     .command('path')
     .description('Trace a packet across the cluster, node by node')
     .argument('[SOURCE]', 'NS/POD, NS/KIND/NAME, node/NAME, an address, or internet')
-    .argument('[TARGET[:PORT]]', 'Like SOURCE, or a Service as NS/svc/NAME')
+    .argument('[TARGET[:PORT]]', 'Like SOURCE, a Service as NS/svc/NAME, a DNS name or a URL')
   addKubeProxyPathOptions(addSlicesOption(addEngineOptions(addNodeStateOptions(addObjectOptions(command)))))
     .addOption(
       new Option('--datapath <which>', 'The nodes’ datapath (default: detected, else cilium)').choices([...datapaths]),
@@ -92,9 +92,10 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
       asNodeDevice,
     )
     .addOption(
-      new Option('--probe', 'Also open a real TCP connection, from an ephemeral container in the source pod').conflicts(
-        ['from', 'flow'],
-      ),
+      new Option(
+        '--probe',
+        'Also open a real TCP connection, or request a URL, from an ephemeral container in the source pod',
+      ).conflicts(['from', 'flow']),
     )
     .addOption(
       new Option('--probe-image <image>', 'Image for --probe, with bash and timeout')

@@ -1,12 +1,14 @@
 /** `portolan explain`: checks one Service layer by layer and reports what is wrong. */
 
 import { type Command, Option } from 'commander'
+import { badRequest } from '#context/query-error'
 import { withNamespacePrefix } from '#context/targets/service-name'
 import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
 import { isHeadless, serviceAddresses } from '#model/service'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
 import { withPodCauses } from '#query/service/explain-causes'
+import { isUrl } from '#routes/http-request'
 import type { CommandContext, ExitCode } from '../command'
 import { asDomain } from '../dns/pod-dns'
 import { filesByNode } from '../input/files-by-node'
@@ -19,6 +21,7 @@ import { addObjectOptions, addProxyOptions, asText, type ProxyOptions, repeatabl
 import { outputOption } from '../output'
 import { addEngineOptions } from '../policy/engine-options'
 import { printReport } from '../print-report'
+import { runExplainUrl } from './explain-url'
 import { printExplanation } from './print-explanation'
 
 type ExplainOptions = ContextFlags &
@@ -29,14 +32,16 @@ type ExplainOptions = ContextFlags &
     readonly conntrack?: string
     readonly clusterDomain?: string
     readonly namespace?: string
+    readonly method?: string
+    readonly header?: readonly string[]
     readonly output: 'text' | 'wide' | 'json' | 'yaml'
   }
 
 export function addExplain(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('explain')
-    .description('Diagnose one Service, from its DNS name to its pods')
-    .argument('<NS/NAME>', 'Service, as NS/NAME, NS/svc/NAME or one of its IP addresses')
+    .description('Diagnose one Service or URL, from its name to its pods')
+    .argument('<NS/NAME|URL>', 'Service, as NS/NAME, NS/svc/NAME or one of its IP addresses; or an HTTP or HTTPS URL')
   addProxyOptions(addEngineOptions(addNodeStateOptions(addObjectOptions(command))))
     .addOption(
       new Option('--slices <which>', 'EndpointSlices to use (default: the Service’s real ones, else computed)').choices(
@@ -56,8 +61,17 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
       asDomain,
     )
     .option('-n, --namespace <name>', 'Namespace of a bare NAME (default: the context’s namespace)')
+    .option('--method <method>', 'HTTP method of the request to a URL (default: GET)')
+    .addOption(
+      new Option('--header <header>', 'Header of the request to a URL, as NAME: VALUE; may repeat').argParser(
+        repeatableOption(asText),
+      ),
+    )
     .addOption(outputOption(['wide']))
     .action(async (name: string, options: ExplainOptions) => {
+      const { method, header: headers } = options
+      if (isUrl(name)) return end(await runExplainUrl(io, { url: name, method, headers }, options))
+      if (method !== undefined || headers !== undefined) throw badRequest('--method and --header need a URL')
       const isFamilyGiven = command.getOptionValueSource('family') !== 'default'
       end(await runExplain(io, { name, options, isFamilyGiven }))
     })

@@ -30,6 +30,7 @@ const originals = new WeakMap<Cluster, Cluster>()
 /** The context without the policies that the platform ignores. With `--semantics` or `--enforcement`, all policies are kept. */
 export const contextWithEnforcedPolicies = memoizePerContext((context): Context => {
   const { cluster, options } = context
+  if (context.evaluatesMesh === true) return context
   const ignored = new Set(ignoredPolicies(cluster))
   const { policies: widened } = withHostNetworkPeers(cluster)
   if (ignored.size === 0 && widened === undefined) return context

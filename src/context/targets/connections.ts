@@ -50,6 +50,7 @@ export function routesBetween(input: Input, request: RouteRequest): ConnectionRo
           source: from.endpoint,
           target: to.endpoint,
           protocol: request.protocol,
+          service: request.target.kind === 'service' ? request.target.service : undefined,
           ...(port !== undefined && { port }),
           ...(family !== undefined && { family }),
           ...(request.target.kind === 'service' && !isHeadless(request.target.service) && { isThroughService: true }),

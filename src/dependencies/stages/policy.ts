@@ -11,33 +11,42 @@ import { keyOf } from '#model/meta'
 import { type Pod, resolvePort } from '#model/pod'
 import { isHeadless, type Protocol } from '#model/service'
 import { decideConnection } from '#policy/evaluate/decide-connection'
-import type { Endpoint } from '#policy/evaluate/endpoint'
+import type { Endpoint, EndpointConnection } from '#policy/evaluate/endpoint'
 import { isOnHost } from '#policy/evaluate/endpoint-facts'
 import { classOf } from '#policy/evaluate/prepare-policies'
 import type { PolicyResult } from '#policy/evaluate/result'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
+import { entryPointsOfRoute } from '#routes/entry-points'
 import { apiServerSources } from '../api-server-sources'
 import type { Client, Outcome, Progress } from '../dependency'
 import type { PodSet } from '../pod-sets'
 import { wrongNamespaceLabel } from '../wrong-namespace-label'
 
-type Target = { readonly pod: Pod; readonly protocol: Protocol; readonly port: number }
+type Target = { readonly pod: Pod; readonly protocol: Protocol; readonly port: number } & Pick<
+  EndpointConnection,
+  'service' | 'http'
+>
 
 export function resolvePolicy(context: Context, progress: Progress): Progress {
   const { dependency, service, backends = [], ports = [] } = progress
-  const { client, port } = dependency
-  if (service === undefined || preparedPoliciesOf(context).base.policies.length === 0) return progress
+  const { client, port, http } = dependency
+  if (
+    service === undefined ||
+    (preparedPoliciesOf(context).base.policies.length + context.gaps.length === 0 && !context.evaluatesMesh)
+  )
+    return progress
   const isDirect = client.kind === 'workload' && isHeadless(service)
   const targets = backends.flatMap((pod) =>
     ports.flatMap(({ protocol, targetPort }) => {
       const number = (isDirect ? port : undefined) ?? resolvePort(pod, targetPort)
-      return number === undefined ? [] : { pod, protocol, port: number }
+      return number === undefined ? [] : { pod, protocol, port: number, service, http }
     }),
   )
   let outcome: Outcome | undefined
   for (const target of targets) {
     const denial = denialOf(context, client, target)
     if (denial === undefined) return progress
+    if (denial.kind === 'unknown') return { ...progress, policyDoubt: denial.reason }
     outcome ??= denial
   }
   return outcome === undefined ? progress : { ...progress, outcome }
@@ -57,7 +66,15 @@ function denialOf(context: Context, client: Client, target: Target): Outcome | u
       const { isMesh, project, parents = [] } = client.route
       const isSidecar = isMesh === true || (project === 'Istio' && parents.length === 0)
       const isPortOpen = project !== undefined && client.backend.port === undefined
-      return isSidecar || isPortOpen ? undefined : proxyDenial(context, target)
+      if (isSidecar || isPortOpen) return undefined
+      const entries = entryPointsOfRoute(context.cluster, client.route)
+      if (entries.length === 0 || entries.some(({ pods }) => pods.length === 0)) return proxyDenial(context, target)
+      const pods = entries.flatMap((entry) => entry.pods)
+      return deniesAll(
+        context,
+        pods.map((pod): Endpoint => ({ kind: 'pod', pod })),
+        target,
+      )
     }
     default:
       return undefined
@@ -76,7 +93,11 @@ const podOf = memoize(({ pods, meta, template }: PodSet): Pod => {
   return pods[0] ?? { ...template.spec, meta: own, phase: 'Running', podIPs: [], hostIPs: [], isReady: true }
 })
 
-function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at }: Target): Outcome | undefined {
+function deniesAll(
+  context: Context,
+  sources: readonly Endpoint[],
+  { pod, service, http, ...at }: Target,
+): Outcome | undefined {
   const { policyIndex } = preparedPoliciesOf(context)
   const target: Endpoint = { kind: 'pod', pod }
   let first: PolicyResult | undefined
@@ -85,22 +106,37 @@ function deniesAll(context: Context, sources: readonly Endpoint[], { pod, ...at 
     const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
     // Decisions are cached by class, so the reasons are computed only for a denial.
     // A node's class does not show from which of its addresses it sends.
-    if (!isOnHost(source) && decideConnection(policyIndex, { ...ends, ...at }) !== 'denied') return undefined
+    const isDecided = !isOnHost(source) && !context.evaluatesMesh
+    if (isDecided && decideConnection(policyIndex, { ...ends, ...at }) === 'allowed') return undefined
     const { answer } = evaluateConnection(context, {
       source,
       target,
       ...at,
       isThroughService: true,
+      service,
+      http,
       ...(family && { family }),
     })
-    if (answer.allowed !== false) return undefined
+    if (answer.allowed === true) return undefined
+    if (answer.allowed === null)
+      return {
+        kind: 'unknown',
+        reason: (answer.egress.decision === 'unknown' ? answer.egress : answer.ingress).because[0].sentence,
+      }
     first ??= answer
   }
   if (first === undefined) return undefined
   const direction = first.egress.decision === 'denied' ? 'egress' : 'ingress'
   const { because, changes } = first[direction]
   const policy = because.findLast(({ object }) => object !== undefined)?.object
-  return { kind: 'denied', direction, policy, reason: (because.at(-1) ?? because[0]).sentence, fix: changes[0] }
+  return {
+    kind: 'denied',
+    direction,
+    policy,
+    reason: (because.at(-1) ?? because[0]).sentence,
+    fix: changes[0],
+    ...(because[0].code === 'mesh.denied' && { mesh: true }),
+  }
 }
 
 /** The address of a host-network pod is known only once it runs on a real node. */
@@ -122,11 +158,12 @@ const proxyPods = memoizePerContext(({ cluster }) =>
   [...cluster.pods.values()].filter(({ meta }) => /ingress|gateway|traefik|envoy|contour|haproxy|kong/.test(meta.name)),
 )
 
-/** A route does not name the pods of its proxy, so no rule may allow a pod of another namespace, or a proxy in this one. */
+/** If the input does not show the pods of the proxy, no rule may allow a pod of another namespace, or a proxy in this one. */
 function proxyDenial(context: Context, target: Target): Outcome | undefined {
   const { cluster } = context
   const { policyIndex } = preparedPoliciesOf(context)
-  const { pod, ...at } = target
+  const { pod, protocol, port } = target
+  const at = { protocol, port }
   const proxies = proxyPods(context).filter(({ isReady }) => isReady)
   // Other plugins, such as Cilium, run host-network proxies whose connections have another source.
   const usesNodeAddress = platformOf(cluster).plugins[0]?.tunnelSource !== undefined
@@ -148,7 +185,12 @@ function proxyDenial(context: Context, target: Target): Outcome | undefined {
   })
   const neighbors = proxyPods(context).filter(({ meta }) => meta.namespace === pod.meta.namespace)
   const sources = [hypotheticalProxy(pod), ...neighbors.map((one): Endpoint => ({ kind: 'pod', pod: one }))]
-  if (policy === undefined || pod.hostNetwork || mayAllowOthers || !deniesAll(context, sources, target))
+  if (
+    policy === undefined ||
+    pod.hostNetwork ||
+    mayAllowOthers ||
+    deniesAll(context, sources, target)?.kind !== 'denied'
+  )
     return undefined
   const reason = `${printRef(policy.source.object)} isolates its pods, and no rule allows another namespace on port ${at.port}/${at.protocol}`
   return { kind: 'denied', direction: 'ingress', policy: policy.source.object, reason }

@@ -5,7 +5,7 @@ import type { Coverage } from '#context/coverage/coverage'
 import { coverageOf } from '#context/coverage/coverage'
 import { lookUpOrReportGap } from '#context/coverage/object-gaps'
 import { modeledProxyMode } from '#context/environment/engine-settings'
-import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import { contextWithMesh } from '#context/mesh'
 import type { Report } from '#context/report'
 import { statusOf } from '#context/report'
 import { readEndpoints } from '#context/targets/packet-endpoints'
@@ -16,12 +16,15 @@ import { parseProtocol } from '#context/targets/target-syntax'
 import { reportUnreachedBackend } from '#kube-proxy/path/unreached-backend'
 import type { IcmpInnerPacket, PacketPath, PathQuery } from '#model/path'
 import { pathJson } from '#netfilter/trace/print/print-path'
+import type { HttpRequest } from '#routes/http-request'
 import { pathNotes } from '../platform/path-notes'
 import { dropForStrayPod } from '../platform/stray-pods'
 import { createPathFinder, datapathTable } from './datapaths'
 import { followWithIpvs } from './ipvs-path'
+import { followWithMesh } from './mesh-path'
 import type { PathFinder, PathFinderRequest } from './path-finder'
 import { applyGapsToPath } from './path-gaps'
+import { resolveHost } from './resolve-host'
 
 export type PathRequest = PathFinderRequest & {
   readonly source: string
@@ -44,6 +47,8 @@ export type PathResult = Omit<PacketPath, 'findings'> & { readonly coverage: Cov
 export type PathReport = Report<PathResult> &
   Pick<PathFinder, 'names'> & {
     readonly question: PathQuery
+    /** Set if the target is a URL. */
+    readonly http?: HttpRequest | undefined
     readonly walk: PacketPath
     readonly notes: readonly string[]
   }
@@ -51,8 +56,9 @@ export type PathReport = Report<PathResult> &
 export const defaultSourcePort = 43210
 
 export function queryPath(given: Context, request: PathRequest): PathReport {
-  const context = contextWithEnforcedPolicies(given)
-  const { source, to, port, node, backend, about } = request
+  const context = contextWithMesh(given)
+  const { source, port, node, backend, about } = request
+  const { to, http, note } = resolveHost(context, source, request.to, port)
   requireNode(context.cluster, node)
   const pathFinder = createPathFinder(context, request)
   const { question, notes } = lookUpOrReportGap(context, [source, to], () =>
@@ -69,7 +75,8 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
       ...(about !== undefined && { about }),
     }),
   )
-  const traced = dropForStrayPod(context, followWithIpvs(context, pathFinder, question))
+  const meshed = followWithMesh(context, question, (one) => followWithIpvs(context, pathFinder, one), http)
+  const traced = dropForStrayPod(context, meshed.path)
   const { walk, gaps } = applyGapsToPath(context, question, traced)
   const findings = [...pathFinder.findings, ...walk.findings, ...reportUnreachedBackend(walk, backend)]
   return {
@@ -83,8 +90,9 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
     status: statusOf([walk.request, walk.reply].flatMap((leg) => leg?.verdict ?? [])),
     findings: relatedFindings(context.cluster, findings, { ip: question.destination.ip, port: question.port }),
     question,
+    http,
     walk,
-    notes,
+    notes: [...(note === undefined ? [] : [note]), ...meshed.notes, ...notes],
     names: pathFinder.names,
   }
 }

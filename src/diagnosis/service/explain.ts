@@ -20,7 +20,7 @@ import {
 } from '#context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#context/coverage/policy-gaps'
 import { proxySettings, unusedCiliumOptions, unusedOptions } from '#context/environment/engine-settings'
-import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import { contextWithMesh } from '#context/mesh'
 import { preparedPoliciesOf } from '#context/policies'
 import { badRequest, QueryError } from '#context/query-error'
 import type { Report } from '#context/report'
@@ -62,7 +62,7 @@ export function diagnoseService(
   service: Service,
   request: Omit<ExplainRequest, 'service'> & { readonly problemsOnly?: boolean },
 ): Report<ExplainResult> {
-  const context = contextWithEnforcedPolicies(given)
+  const context = contextWithMesh(given)
   const { cluster, options, environment } = context
   const { node, family, clusterDomain, conntrack, problemsOnly = false } = request
   const inputFindings = problemsOnly ? [] : context.findings

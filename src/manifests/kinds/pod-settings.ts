@@ -47,6 +47,9 @@ export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
     numbers: [...new Set(settings.flatMap(([name, value]) => numbersIn(name, value)))],
     listeners: own.flatMap((one) => listenersOf(one.container, one.settings)),
     probes: all.flatMap(({ container }) => probesOf(container)),
+    delayed: own.flatMap(({ container: { name, lifecycle } }) =>
+      isRecord(lifecycle) && isRecord(lifecycle.preStop) ? String(name) : [],
+    ),
     configMaps: [
       ...variables.flatMap(({ name, valueFrom }) =>
         isRecord(valueFrom)

@@ -29,7 +29,7 @@ import type { Writable } from './writable'
 /** `spec` is the parsed pod spec, and `placement` is the raw one, for scheduling constraints. */
 export type PodTemplate = {
   readonly labels: Labels
-  /** Only Portolan's attachment annotation is kept. */
+  /** Only Portolan's attachment annotation and those of service meshes are kept. */
   readonly annotations: Labels
   /** The names in annotations that list ports as `NAME:NUMBER`. */
   readonly annotatedPorts: readonly string[]
@@ -136,8 +136,13 @@ function parseTemplate(template: Fields): PodTemplate {
   const placement = mapAt(template, 'spec')
   const metadata = mapAt(template, 'metadata')
   const given = metadata.values.annotations
-  const attachment = isRecord(given) ? given[attachmentAnnotation] : undefined
-  const annotations = typeof attachment === 'string' ? { [attachmentAnnotation]: attachment } : {}
+  const isKept = (key: string): boolean =>
+    key === attachmentAnnotation || /(?:istio|linkerd|kuma)\.io\/|^consul\..*inject$/.test(key)
+  const annotations = Object.fromEntries(
+    Object.entries(isRecord(given) ? given : {}).flatMap(([key, value]) =>
+      isKept(key) && typeof value === 'string' ? [[key, value]] : [],
+    ),
+  )
   const annotatedPorts = Object.entries(isRecord(given) ? given : {})
     .flatMap(([key, value]) => (/ports?$/i.test(key) && typeof value === 'string' ? value.split(',') : []))
     .flatMap((entry) => /^ *([a-z][a-z\d-]*):\d/.exec(entry)?.[1] ?? [])

@@ -1,8 +1,10 @@
 /** The source or destination of a connection, and the classes of endpoints that no policy distinguishes. */
+
 import type { Family, Ip } from '#base/ip'
 import type { Labels } from '#model/meta'
 import type { ClusterNode } from '#model/node'
 import type { NamedPort, Pod } from '#model/pod'
+import type { Service } from '#model/service'
 import type { PolicyProtocol } from '#policy/rules/policy-rule'
 
 export type Endpoint =
@@ -23,6 +25,10 @@ export type EndpointConnection = {
   readonly icmpCode?: number
   /** The source addresses a Service, so the packet leaves the source even if that is also the target. */
   readonly isThroughService?: boolean
+  /** For a mesh: the Service that the source addresses, or that it names the pod's IP, and its request. */
+  readonly service?: Service | undefined
+  readonly isByAddress?: boolean
+  readonly http?: { readonly host: string; readonly method: string; readonly path: string } | undefined
 }
 
 /**

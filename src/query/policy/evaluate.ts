@@ -10,7 +10,7 @@ import { coverageOf, gapReason } from '#context/coverage/coverage'
 import { backendGaps, lookUpOrReportGap } from '#context/coverage/object-gaps'
 import { slicesOf } from '#context/environment/endpoint-slices'
 import { isNodeLocalDns } from '#context/environment/engine-settings'
-import { contextWithEnforcedPolicies } from '#context/platform/enforcement'
+import { contextWithMesh } from '#context/mesh'
 import { evaluateConnection, policyFindings } from '#context/policies'
 import { QueryError } from '#context/query-error'
 import type { Report } from '#context/report'
@@ -19,7 +19,8 @@ import { routesBetween } from '#context/targets/connections'
 import type { PolicyTarget } from '#context/targets/resolve-target'
 import { namespaceOfTarget, parseTarget, restrictToFamilyOf } from '#context/targets/resolve-target'
 import type { ProtocolName } from '#context/targets/target-syntax'
-import { parseProtocol, targetAndPort } from '#context/targets/target-syntax'
+import { parseProtocol, splitPort, targetAndPort } from '#context/targets/target-syntax'
+import { resolveHost } from '#diagnosis/path/resolve-host'
 import type { Cluster } from '#model/cluster'
 import type { Gap } from '#model/gap'
 import { gapMayHideKinds } from '#model/gap'
@@ -45,14 +46,20 @@ export type EvaluateReport = Report<EvaluateResult> & {
   readonly notes: readonly string[]
 }
 
-export function queryEvaluate(given: Context, request: EvaluateRequest): EvaluateReport {
-  const context = contextWithEnforcedPolicies(given)
+export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateReport {
+  const context = contextWithMesh(given)
+  const { to, http, note } = resolveHost(context, typed.source, typed.to, typed.port)
+  const request = { ...typed, to }
+  const isByAddress = parseIp(splitPort(to).text) !== undefined
   const findings = policyFindings(context)
   const requested = lookUpOrReportGap(context, [request.source, request.to], () => resolveRequest(context, request))
   const { source, target } = requested
   const hidden = [...memberGaps(context, source), ...memberGaps(context, target)]
   const { routes, notes } = connectionsOf(context, requested, hidden)
-  const evaluated = routes.map((route) => ({ route, ...evaluateConnection(context, route.connection) }))
+  const evaluated = routes.map((route) => ({
+    route,
+    ...evaluateConnection(context, { ...route.connection, http, isByAddress }),
+  }))
   // If one pair of pods is denied, the overall result is denied, even if other pods are missing from the input.
   const isDenied =
     evaluated.some(({ answer }) => answer.allowed === false) && !hidden.some(({ kind }) => kind === 'Service')
@@ -73,7 +80,7 @@ export function queryEvaluate(given: Context, request: EvaluateRequest): Evaluat
     status: result.allowed === null ? 'unknown' : result.allowed ? 'ok' : 'failed',
     findings,
     answers,
-    notes,
+    notes: note === undefined ? notes : [note, ...notes],
   }
 }
 

@@ -118,7 +118,7 @@ export const optionalClusterKinds: ReadonlyMap<string, ClusterKind> = new Map([
       hasOwnObjects: true,
     },
   ]),
-  ...platformConfigMaps
+  ...[...platformConfigMaps, { name: 'istio' }]
     .filter(({ name }) => !configMaps.some((one) => one.name === name))
     .map((one): [string, ClusterKind] => [
       `ConfigMap/${one.name}`,

@@ -1,4 +1,4 @@
-/** Opens one TCP connection from a pod, through an ephemeral container that reports the outcome as its exit status. */
+/** Opens one TCP connection from a pod, or sends one request, through an ephemeral container that reports the outcome as its exit status. */
 import { randomBytes } from 'node:crypto'
 import { setTimeout } from 'node:timers/promises'
 import { Failure } from '#base/failure'
@@ -10,7 +10,11 @@ export type Probe = {
   readonly address: string
   readonly port: number
   readonly image: string
+  /** Sends a GET request over the connection. */
+  readonly request?: { readonly scheme: 'http' | 'https'; readonly host: string; readonly target: string } | undefined
 }
+
+export type ProbeAnswer = { readonly outcome: ProbeOutcome; readonly httpStatus?: number }
 
 export type ProbeOutcome = 'connected' | 'refused' | 'timed-out' | 'unreachable'
 
@@ -30,6 +34,23 @@ case "$?:$error" in
 esac
 echo "$error" >&2
 exit 1`
+
+/**
+ * Runs after the connection succeeded. The kubelet reports the output only of a container that fails, so the status
+ * comes with an exit status of its own. Bash has no TLS, so HTTPS needs curl in the image.
+ */
+export const requestScript = `(${probeScript}) || exit
+if [ "$2" = http ]; then
+  status=$(timeout ${probeTimeoutSeconds} bash -c 'exec 3<>"/dev/tcp/$0/$1" &&
+    printf "GET %s HTTP/1.1\\r\\nHost: %s\\r\\nConnection: close\\r\\n\\r\\n" "$3" "$2" >&3 &&
+    read -r _ status _ <&3 && echo "$status"' "$0" "$1" "$3" "$4" 2>/dev/null)
+elif command -v curl >/dev/null; then
+  case "$0" in *:*) address="[$0]" ;; *) address="$0" ;; esac
+  status=$(curl -qgks --noproxy '*' -m ${probeTimeoutSeconds} -o /dev/null -w '%{http_code}' --connect-to "::$address:$1" "https://$3$4")
+else exit 0; fi
+echo "\${status:0:3}" >&2
+exit 13`
+const requestExitCode = 13
 
 export const probeOutcomes: ReadonlyMap<number, ProbeOutcome> = new Map([
   [0, 'connected'],
@@ -68,8 +89,8 @@ export async function probeConnection(
   client: Pick<ClusterClient, 'context' | 'get' | 'patch'>,
   probe: Probe,
   options: ProbeOptions,
-): Promise<{ readonly outcome: ProbeOutcome; readonly container: string }> {
-  const { namespace, pod, address, port, image } = probe
+): Promise<ProbeAnswer & { readonly container: string }> {
+  const { namespace, pod, address, port, image, request } = probe
   const path = `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}`
   const name = `portolan-probe-${randomBytes(3).toString('hex')}`
   const read = async (): Promise<PodObject> => {
@@ -88,7 +109,10 @@ export async function probeConnection(
     const container = {
       name,
       image,
-      command: ['bash', '-c', probeScript, address, String(port)],
+      command:
+        request === undefined
+          ? ['bash', '-c', probeScript, address, String(port)]
+          : ['bash', '-c', requestScript, address, String(port), request.scheme, request.host, request.target],
       terminationMessagePolicy: 'FallbackToLogsOnError',
       // These settings satisfy the `restricted` Pod Security Standard.
       securityContext: {
@@ -119,7 +143,7 @@ export async function probeConnection(
       )
     if (httpStatusOf(error) !== 409 || attempt === 5) throw error
   }
-  return { outcome: await awaitOutcome(read, { ...probe, name }, options), container: name }
+  return { ...(await awaitOutcome(read, { ...probe, name }, options)), container: name }
 }
 
 /** The reasons of a waiting container, from pkg/kubelet/images/types.go and pkg/kubelet/kuberuntime. */
@@ -132,7 +156,7 @@ async function awaitOutcome(
   read: () => Promise<PodObject>,
   { namespace, pod, image, name }: Probe & { readonly name: string },
   { say, now = () => performance.now(), sleep = setTimeout }: ProbeOptions,
-): Promise<ProbeOutcome> {
+): Promise<ProbeAnswer> {
   const describe = `see kubectl -n ${namespace} describe pod ${pod}`
   let announced: string | undefined
   for (const start = now(); ; await sleep(300)) {
@@ -142,7 +166,10 @@ async function awaitOutcome(
     const { waiting: { reason = '', message = reason } = {}, running, terminated } = state ?? {}
     if (terminated !== undefined) {
       const outcome = probeOutcomes.get(terminated.exitCode)
-      if (outcome !== undefined) return outcome
+      if (outcome !== undefined) return { outcome }
+      // As in curl, status 0 means that no response came.
+      if (terminated.exitCode === requestExitCode)
+        return { outcome: 'connected', httpStatus: Number(terminated.message) || 0 }
       throw didNotRun(`${terminated.message?.trim() || `exit status ${terminated.exitCode}`}; ${otherImage}`)
     }
     if (pullFailures.test(reason))

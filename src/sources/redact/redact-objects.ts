@@ -7,6 +7,7 @@ import { reduceProbeMessage, withoutQueries } from '#manifests/kinds/reason'
 import { referenceKinds } from '#manifests/reference-kinds'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
 import { creationFailureReason, eventReasons, probeFailureReason } from '#model/platform-object'
+import { hashOfValue } from '#model/route'
 import { clusterKinds, optionalClusterKinds, unsupportedClusterKinds } from '../cluster/kinds'
 import { reduceAnnotations, reduceContainer } from './reduce-free-text'
 import { createReadTracker } from './track-reads'
@@ -72,6 +73,16 @@ function reduceFreeText(value: unknown, kind: string, key = ''): unknown {
       kind,
       'event',
     )
+  if (/^(?:headers|queryParams)$/.test(key) && kind.endsWith('Route') && typeof value.value === 'string')
+    return { ...value, value: hashOfValue(value.value) }
+  // The settings of a mesh can have the credentials of its extension providers.
+  if (kind === 'ConfigMap' && key === 'data' && typeof value.mesh === 'string')
+    return {
+      mesh:
+        value.mesh
+          .match(/^(?:rootNamespace|trustDomain|enableAutoMtls|outboundTrafficPolicy:\s+mode).*/gm)
+          ?.join('\n') ?? '',
+    }
   if (key === 'annotations') return reduceAnnotations(value, kind)
   const fields = /^(init)?containers$/i.test(key) ? reduceContainer(value) : value
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, reduceFreeText(field, kind, name)]))

@@ -10,6 +10,7 @@ import { reduceSettings } from '#manifests/kinds/pod-settings'
 import { tryParseJson } from '#manifests/text/parse-json'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { components, distributions, plugins } from '#model/platforms'
+import { controllers, otherController } from '#routes/controllers'
 
 /** The strings at any depth below the fields whose name matches. */
 function namesIn(value: unknown, field: RegExp, isBelow = false): readonly string[] {
@@ -24,8 +25,11 @@ const argumentAnnotations = new Set(namesIn(distributions, /^argsAnnotation$/))
 const annotations = new Set([
   ...namesIn(tables, /annotation/i),
   'alb.ingress.kubernetes.io/target-type',
+  'ambient.istio.io/redirection',
   'control-plane.alpha.kubernetes.io/leader',
   'endpoints.kubernetes.io/last-change-trigger-time',
+  'ingressclass.kubernetes.io/is-default-class',
+  'istio.io/dry-run',
   'k8s.v1.cni.cncf.io/networks',
   'kube-vip.io/vipHost',
   'kubernetes.io/ingress.class',
@@ -33,6 +37,8 @@ const annotations = new Set([
 ])
 const annotationFamilies =
   /^(portolan\.dev\/|service\.cilium\.io\/|service\.kubernetes\.io\/topology-|service\.beta\.kubernetes\.io\/.*(probe.(request-path|protocol|port)|no_probe))/
+const routeAnnotations =
+  /^(?:nginx\.ingress|alb\.ingress|traefik\.ingress)\.kubernetes\.io\/(?:use-regex|rewrite-target|backend-protocol|ssl-redirect|canary(?:-weight.*|-by-header)?|group\.\w+|service\.serversscheme)$|^(?:traffic\.sidecar\.istio|(?:config\.)?linkerd)\.io\/(?:\w+Ports|\w+IPRanges|inject|default-inbound-policy)$/
 const domainOf = (key: string): string => key.slice(0, key.indexOf('/') + 1)
 /** Network plugins publish each node's addresses and tunnels in Node annotations. */
 const pluginDomains = new Set(
@@ -48,6 +54,10 @@ export function reduceAnnotations(given: RawRecord, kind: string): RawRecord {
       const text = String(value)
       if (argumentAnnotations.has(key)) return [[key, JSON.stringify(reduceServerArguments(text))]]
       if (key === lastApplied) return [[key, JSON.stringify(reduceLastApplied(text, kind))]]
+      if (routeAnnotations.test(key)) return [[key, value]]
+      // Only the presence of such an annotation matters.
+      if (kind === 'Ingress' && [...controllers, otherController].some(({ unmodeled }) => unmodeled.test(key)))
+        return [[key, 'true']]
       const isRead =
         annotations.has(key) || annotationFamilies.test(key) || (kind === 'Node' && pluginDomains.has(domainOf(key)))
       const isPortList = /ports?$/i.test(key) && /^( *([a-z][a-z\d-]*:)?\d{1,5}(,|$))+$/.test(text)

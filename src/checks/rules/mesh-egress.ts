@@ -1,0 +1,43 @@
+/** Reports the external addresses that a workload declares and that its Istio sidecar blocks. */
+import { resolutionsOf } from '#dependencies/resolve-dependency'
+import { evaluateMesh } from '#istio/evaluate-mesh'
+import { meshKinds } from '#model/mesh'
+import { placeOf } from '../fault'
+import { defineRule } from '../rule'
+import { completenessIn } from '../scope'
+
+export const meshEgressRule = defineRule({
+  codes: {
+    'check.mesh-egress-blocked': {
+      severity: 'error',
+      meaning:
+        'The mesh allows only registered destinations, and no ServiceEntry declares a host that a workload names. A note if the input is not complete.',
+      fix: 'Add a ServiceEntry for the host and port.',
+    },
+  },
+  kinds: meshKinds,
+  *run(scope) {
+    const { cluster } = scope.context
+    for (const {
+      dependency: { client, from, path, target, port, doubt },
+      name,
+      outcome,
+    } of resolutionsOf(scope.context)) {
+      const [pod] =
+        client.kind === 'workload' && outcome.kind === 'external' && name === undefined && doubt === undefined
+          ? client.workload.pods
+          : []
+      const verdict =
+        pod && typeof target === 'string' ? evaluateMesh(cluster, { client: pod, server: target, port }) : undefined
+      if (verdict?.decision !== 'denied') continue
+      const isUnread = [...cluster.gaps.values()].some(({ kind }) => kind === 'ServiceEntry')
+      yield {
+        code: 'check.mesh-egress-blocked',
+        ...placeOf(from, path),
+        message: `${path} refers to ${target}, but ${verdict.sentence}`,
+        proof: !isUnread && completenessIn(scope, 'Service', from.namespace) === 'complete' ? 'certain' : 'possible',
+        cause: { kind: 'absent', what: `ServiceEntry for ${target}` },
+      }
+    }
+  },
+})

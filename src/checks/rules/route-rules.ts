@@ -1,0 +1,128 @@
+/** Reports the rules of Ingresses and HTTPRoutes that get no request, and those whose backend speaks another protocol. */
+import { printRef } from '#base/finding'
+import { podSetsOf } from '#dependencies/pod-sets'
+import { resolutionsOf } from '#dependencies/resolve-dependency'
+import type { Cluster } from '#model/cluster'
+import { keyOf, refOf } from '#model/meta'
+import { ownerOf } from '#policy/evaluate/pod-owner'
+import { protocolMismatch } from '#routes/backend-protocol'
+import { entryPointsOf, entryPointsOfRoute } from '#routes/entry-points'
+import { describeRule, matchAtEntry, printBackends } from '#routes/match-request'
+import { isCanary } from '#routes/rank-rules'
+import { sampleRequest } from '#routes/sample-request'
+import { type Fault, placeOf } from '../fault'
+import { defineRule } from '../rule'
+import type { Scope } from '../scope'
+
+const codes = {
+  'route.shadowed': {
+    severity: 'warning',
+    meaning: 'Another rule takes the requests that this rule is for, and sends them to another backend.',
+    fix: 'Make the matches differ, reorder the rules, or delete one.',
+  },
+  'route.conflict': {
+    severity: 'warning',
+    meaning: 'Two rules with different backends match the same requests, and neither has precedence.',
+    fix: 'Make the matches differ, or delete one rule.',
+  },
+  'route.host-without-paths': {
+    severity: 'warning',
+    meaning: 'A rule of an Ingress has a host and no paths, and the next rule has paths and no host.',
+    fix: 'Remove the dash before http, so that both are one rule.',
+  },
+  'route.backend-protocol': {
+    severity: 'warning',
+    meaning: 'The proxy sends plain HTTP to a port whose probe uses HTTPS, or the reverse.',
+    fix: 'Set the backend protocol of the Ingress.',
+  },
+} as const
+type RuleFault = Fault<keyof typeof codes>
+
+export const routeRulesRule = defineRule({
+  codes,
+  kinds: ['Ingress', 'HTTPRoute', 'GRPCRoute', 'Gateway', 'IngressClass', 'GatewayClass'],
+  run: (scope) => [
+    ...unreachableRules(scope.context.cluster),
+    ...splitRules(scope.context.cluster),
+    ...wrongProtocols(scope),
+  ],
+})
+
+function* unreachableRules(cluster: Cluster): Iterable<RuleFault> {
+  for (const entry of entryPointsOf(cluster)) {
+    for (const [host, candidates] of entry.candidates) {
+      for (const own of candidates) {
+        const { route, rule } = own
+        const request = rule.type === 'Default' || isCanary(own) ? undefined : sampleRequest(own, '/portolan-sample')
+        if (request === undefined || rule.backends.length === 0) continue
+        const { winner, rival, doubt } = matchAtEntry(entry, request)
+        const other = winner?.rule === rule ? rival : winner
+        if (
+          other === undefined ||
+          other.rule === rule ||
+          printBackends(other.rule.backends) === printBackends(rule.backends)
+        )
+          continue
+        // An unknown controller can give each Ingress its own address. A more specific host takes only its own requests.
+        if (other.route !== route && !entry.controller.isShared && entry.controller.order !== 'as-written') continue
+        if ((doubt !== undefined && rival === undefined) || (other.host !== host && other.host.length > host.length))
+          continue
+        const target = printBackends(other.rule.backends) || 'no backend'
+        const what = `${host}${rule.value}`
+        const isTie = rival !== undefined && (rival.rule === rule || winner?.rule === rule)
+        yield {
+          code: isTie ? 'route.conflict' : 'route.shadowed',
+          ...placeOf(route.meta, rule.path),
+          message: isTie
+            ? `${describeRule(other)} also matches ${what}, so requests go to ${printBackends(rule.backends)} or to ${target}`
+            : `the rule for ${what} gets no requests, because ${describeRule(other)} takes them first and sends them to ${target}`,
+          // The manifests of one directory can be alternatives that are never deployed together.
+          proof:
+            route.meta.uid === undefined && route.meta.origin.file !== other.route.meta.origin.file && host === ''
+              ? 'possible'
+              : 'likely',
+          cause: { kind: 'other', id: `rules for ${what} at ${entry.name}` },
+        }
+      }
+    }
+  }
+}
+
+function splitRules({ routes }: Cluster): readonly RuleFault[] {
+  return [...routes.values()].flatMap(({ meta, ingress }) =>
+    (ingress?.splitRules ?? []).map(
+      ({ path, host }): RuleFault => ({
+        code: 'route.host-without-paths',
+        ...placeOf(meta, path),
+        message: `the rule for ${host} has no paths, and the next rule has paths but no host, so they apply to other hosts`,
+        proof: 'likely',
+      }),
+    ),
+  )
+}
+
+function* wrongProtocols({ context }: Scope): Iterable<RuleFault> {
+  const { cluster } = context
+  for (const {
+    dependency: { client, path },
+    service,
+    ports: [port] = [],
+    backends: [pod] = [],
+  } of resolutionsOf(context)) {
+    if (client.kind !== 'proxy' || service === undefined || port === undefined || pod === undefined) continue
+    const [entry] = entryPointsOfRoute(cluster, client.route)
+    const settings = podSetsOf(cluster).get(printRef(ownerOf(cluster, pod)))?.settings
+    const mismatch = entry && protocolMismatch(entry, client.route, { service, port, pod, settings })
+    if (entry === undefined || mismatch === undefined) continue
+    yield {
+      code: 'route.backend-protocol',
+      ...placeOf(client.route.meta, path),
+      message: `${entry.controller.title} sends ${mismatch.sendsTls ? 'TLS' : 'plain HTTP'} to Service ${keyOf(service.meta)}, which serves ${mismatch.sendsTls ? 'plain HTTP' : 'TLS'}, so requests fail`,
+      evidence: [mismatch.probe],
+      hint: mismatch.fix,
+      proof: 'likely',
+      isMismatch: true,
+      cause: { kind: 'field', object: refOf(client.route.meta), path: mismatch.sendsTls ? 'TLS' : 'HTTP' },
+    }
+  }
+}

@@ -1,0 +1,58 @@
+/** The parts of an HTTP request that routes match. */
+
+export type HttpRequest = {
+  readonly isTls: boolean
+  readonly host: string
+  readonly port: number
+  readonly path: string
+  readonly query: ReadonlyMap<string, string>
+  readonly method: string
+  /** By lowercase name. */
+  readonly headers: ReadonlyMap<string, string>
+}
+
+export type RequestOptions = {
+  readonly method?: string | undefined
+  /** Each is `NAME: VALUE`. */
+  readonly headers?: readonly string[] | undefined
+}
+
+export function isUrl(text: string): boolean {
+  return text.includes('://')
+}
+
+/** Returns a message if the text is not a request. A `Host` header replaces the host, as it does in curl. */
+export function parseRequest(url: string, { method = 'GET', headers = [] }: RequestOptions = {}): HttpRequest | string {
+  const [, scheme = '', host, port, path, query = ''] =
+    /^(\w+):\/\/(?:[^/?#]*@)?([a-z\d_.-]+|\[[a-f\d:.]+\])(?::(\d{1,5}))?(\/[^?#\s]*)?(?:\?([^#\s]*))?(?:#.*)?$/i.exec(
+      url,
+    ) ?? []
+  if (host === undefined || Number(port ?? 80) > 65535) return 'the URL is not of the form http[s]://HOST[:PORT][/PATH]'
+  if (!/^(?:https?|wss?)$/i.test(scheme))
+    return `the scheme ${scheme} is not http or https; write HOST:PORT for another protocol`
+  if (!/^[a-z]+$/i.test(method)) return `"${method}" is not an HTTP method`
+  const pairs = headers.map((header) => /^([\w!#$%&'*+.^`|~-]+):[ \t]*(.*?)\s*$/.exec(header))
+  if (pairs.includes(null)) return "a header is not of the form 'NAME: VALUE'"
+  const own = new Map(pairs.map((pair) => [pair?.[1]?.toLowerCase() ?? '', pair?.[2] ?? '']))
+  const isTls = /^(?:https|wss)$/i.test(scheme)
+  return {
+    isTls,
+    host: (own.get('host')?.replace(/:\d+$/, '') ?? host).toLowerCase().replace(/\.$/, ''),
+    port: Number(port ?? (isTls ? 443 : 80)),
+    path: path ?? '/',
+    // The first value of a repeated parameter counts.
+    query: new Map(
+      query
+        .split('&')
+        .reverse()
+        .map((pair) => [pair.split('=')[0] ?? '', pair.split('=').slice(1).join('=')]),
+    ),
+    method: method.toUpperCase(),
+    headers: own,
+  }
+}
+
+/** Leaves out the query, which can have a token. */
+export function printRequest({ isTls, host, port, path }: HttpRequest): string {
+  return `http${isTls ? 's' : ''}://${host}${port === (isTls ? 443 : 80) ? '' : `:${port}`}${path}`
+}
