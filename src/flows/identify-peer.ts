@@ -90,6 +90,8 @@ export function identifyPeer(index: DirectoryIndex, flow: QueryInput): PeerIdent
 }
 
 const loopback = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
+/** In Istio's ambient mode, the kubelet's probes come from this address. */
+const ambientProbeAddress = '169.254.7.127'
 const linkLocal = ['169.254.0.0/16', 'fe80::/10'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
 
 function rejection(address: string, { pod, direction, peerPort }: QueryInput): UnattributedReason | undefined {
@@ -100,6 +102,7 @@ function rejection(address: string, { pod, direction, peerPort }: QueryInput): U
   if (pod.address !== null && canonicalAddress(pod.address) === printIp(ip)) return 'itself'
   // Keep link-local DNS traffic, because NodeLocal DNSCache listens on such an address.
   const isDns = direction === 'EGRESS' && peerPort === dnsPort
+  if (direction === 'INGRESS' && address === ambientProbeAddress) return undefined
   return !isDns && linkLocal.some((range) => containsIp(range, ip)) ? 'link-local' : undefined
 }
 

@@ -1,4 +1,5 @@
 /** Chooses the workloads that get a policy, and a selector for each that survives rollouts. */
+
 import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
 import type { DirectoryIndex } from '#flows/directory'
@@ -8,6 +9,7 @@ import { explainBadName } from '#manifests/kinds/names'
 import { type LabelSelector, matchesSelector } from '#model/selector'
 import { type GenerateCode, generateFinding } from './findings'
 import type { FlowCollector } from './gather-flows'
+import { hasSidecar } from './mesh-rules'
 import { policyName } from './policy-name'
 import { areValidLabels, type PodInventory, selectableLabels, withoutVersionLabels } from './select-pods'
 
@@ -21,6 +23,7 @@ export type TargetWorkload = {
   readonly name: string
   readonly selector: LabelSelector
   readonly isHostNetwork: boolean
+  readonly hasSidecar: boolean
   /** True when flows were recorded at the workload's own pods. */
   readonly isRecorded: boolean
   /** Other workloads that the selector also matches, sorted, such as `Deployment canary`. */
@@ -65,7 +68,18 @@ export function chooseTargets(
     }
     const { namespace, kind, name, isHostNetwork, isRecorded } = one
     const alsoSelects = others(candidates, one, selector)
-    return [{ namespace, kind, name, selector, isHostNetwork, isRecorded, alsoSelects }]
+    return [
+      {
+        namespace,
+        kind,
+        name,
+        selector,
+        isHostNetwork,
+        hasSidecar: [...one.labelSets.values()].some(hasSidecar),
+        isRecorded,
+        alsoSelects,
+      },
+    ]
   })
   findings.push(...targets.flatMap(reportTarget), ...reportSilent(candidates, choice))
   return { targets, findings, known: candidates.map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`) }

@@ -12,6 +12,7 @@ import { generateFinding } from './findings'
 import { hasFqdns } from './fqdn-rules'
 import { collectedConnections, type FlowCollector, type FlowSkipReason, indexObservedPods } from './gather-flows'
 import { type MergeMode, mergeRules } from './merge-rules'
+import { rulesForIstiod } from './mesh-rules'
 import { rulesOfPeer } from './peer-rules'
 import { type PolicyKind, policyName } from './policy-name'
 import { printPolicy } from './policy-text'
@@ -99,9 +100,14 @@ export function generatePolicies(
     ...reportRules(rules, allowsDns === true),
   ])
   if (kind === 'networkpolicy') for (const { ingress } of all) allowTunnelAddresses(ingress, options.tunnelAddresses)
+  const istiod = rulesForIstiod(inventory)
+  for (const { target, egress } of all) for (const rule of target.hasSidecar ? istiod : []) addRule(egress, rule)
   allowDns(
     rulesForDns(inventory, options.resolver),
-    all.filter(({ egress, dnsPorts }) => allowsDns === true || (hasFqdns(egress) && dnsPorts.size === 0)),
+    all.filter(
+      ({ target, egress, dnsPorts }) =>
+        allowsDns === true || target.hasSidecar || (hasFqdns(egress) && dnsPorts.size === 0),
+    ),
   )
   const render = kind === 'networkpolicy' ? renderNetworkPolicy : renderCiliumPolicy
   const policies = all.map((rules): GeneratedPolicy => {

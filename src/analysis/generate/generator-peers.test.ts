@@ -290,3 +290,24 @@ test.each([
   expect(codesOf(generate(flows))).toContain('generate.service-untold')
   expect(generate(flows).proof).toMatchObject({ allowed: 0, unknown: 1, faults: [] })
 })
+
+describe('pods in an Istio mesh', () => {
+  test('a sidecar may reach istiod and DNS, although neither was recorded', () => {
+    const { spec } = policyOf([observed({ pod: { labels: { app: 'db', 'security.istio.io/tlsMode': 'istio' } } })])
+    expect(spec.egress).toMatchObject([
+      { to: [{ podSelector: { matchLabels: { app: 'istiod' } } }], ports: [tcp(15012)] },
+      { ports: [{ port: 53 }, { port: 53 }] },
+    ])
+  })
+
+  test('an ambient pod keeps its tunnel and its probes', () => {
+    const { spec } = policyOf([
+      observed({ port: 15008 }),
+      observed({ peer: null, peerAddress: '169.254.7.127', port: 8080 }),
+    ])
+    expect(spec.ingress).toMatchObject([
+      { from: [block('169.254.7.127/32')], ports: [tcp(8080)] },
+      { ports: [tcp(15008)] },
+    ])
+  })
+})
