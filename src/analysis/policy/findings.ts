@@ -85,13 +85,15 @@ export const lintFindings = {
   },
   'policy.overlapping-ranges': {
     severity: 'warning',
-    meaning: 'One CIDR in a rule contains another, or allows what the other excepts.',
+    meaning:
+      'One CIDR in a rule contains another, or allows what the other excepts. A note if it allows only a part of the exception.',
     fix: 'Remove the inner CIDR, or add the exception to both.',
   },
   'policy.empty-rule': {
     severity: 'warning',
-    meaning: 'A Cilium rule is empty ({}). It allows nothing, unlike an empty NetworkPolicy rule.',
-    fix: 'Add peers to the rule. To allow everything, use the entity all.',
+    meaning:
+      'A Cilium rule is empty ({}). It allows nothing, unlike an empty NetworkPolicy rule. A note for an empty deny rule, which only turns on default deny.',
+    fix: 'Add peers to an allow rule, or keep it for default deny.',
   },
   'policy.empty-peers': {
     severity: 'warning',

@@ -47,6 +47,9 @@ function mayBeElsewhere({ context, units }: Scope, fault: Fault): boolean {
     [...unit.cluster.pods.values()].some(({ meta }) => labelsMatchSelector(selector, meta.labels)),
   )
   if (!usesLabelKey(cluster, namespace, selector) || isInOtherUnit) return true
+  // A release that was not rendered, or an operator, can create pods with any labels.
+  const creators = [...cluster.podCreators.values()].filter(({ object }) => object.namespace === namespace)
+  if (units.length > 0 && creators.some(({ isRole, labels }) => !isRole && labels === undefined)) return true
   // A value that extends or shortens an existing one is a mistake.
   const isSimilar = podsByNamespace(cluster)
     .get(namespace)
@@ -60,7 +63,7 @@ function mayBeElsewhere({ context, units }: Scope, fault: Fault): boolean {
   // In a repository, peers often come from elsewhere.
   if (fault.code !== 'policy.selects-nothing') return units.length > 0
   // A program such as a notebook server or a CI runner starts pods that no manifest describes.
-  return [...cluster.podCreators.values()].some(({ object, isRole }) => isRole && object.namespace === namespace)
+  return creators.some(({ isRole }) => isRole)
 }
 
 const policiesByObject = memoizePerContext((context) =>

@@ -72,6 +72,25 @@ export function idleServiceFault(
   }
 }
 
+/** A document that cannot be parsed can hide the pods of a Service, but a near match elsewhere is still likely to be a typo. */
+export function typoDespiteGap(
+  { context: { cluster } }: Scope,
+  service: Service,
+): Fault<'check.selector-typo'> | undefined {
+  const { meta, selector } = service
+  const neighbors = podSetsByNamespace(cluster).get(meta.namespace) ?? []
+  const near = selector && neighbors.find(({ template }) => isTypoOf(selector, template.labels))
+  if (near === undefined || selectedPods(cluster, service).length > 0) return undefined
+  return {
+    ...placeOf(meta, 'spec.selector'),
+    code: 'check.selector-typo',
+    message: `the selector matches no pod that could be read, and differs by one character from the pod labels of ${printRef(refOf(near.meta))}`,
+    hint: 'correct the selector or the labels of the pods',
+    proof: 'likely',
+    cause: { kind: 'no-backends', service: meta },
+  }
+}
+
 function whyNoPods(scope: Scope, service: Service): string | undefined {
   const { cluster } = scope.context
   const { selector, meta, type } = service

@@ -24,7 +24,7 @@ import type { Rule } from '../rule'
 import { allowForAbsentPods, completenessIn, isInScope, type Scope } from '../scope'
 import { weighAbsentService } from '../weigh-reference'
 import { namespacesWithUnseenClients } from './policies'
-import { idleServiceFault, noPodsProof, serviceWithoutPodsCodes } from './service-without-pods'
+import { idleServiceFault, noPodsProof, serviceWithoutPodsCodes, typoDespiteGap } from './service-without-pods'
 import { targetPortProof } from './target-port'
 
 export const servicesRule: Rule = {
@@ -73,7 +73,10 @@ function checkService(scope: Scope, service: Service, hasUnseenClients: boolean)
       contextFinding('coverage.gap', { message, hint: 'run portolan explain with the same --ruleset for details' }),
     )
   }
-  return [...faults, ...gaps.map(faultOf)]
+  const typo = result.coverage.gaps.some(({ reason }) => reason === 'unparsable')
+    ? typoDespiteGap(scope, service)
+    : undefined
+  return [...faults, ...(typo ? [typo] : []), ...gaps.map(faultOf)]
 }
 
 /** `isElsewhere` is set if another proxy than kube-proxy implements the Service. */

@@ -122,10 +122,22 @@ function reachesDns({ policyIndex }: LintContext, { subject, policies, targets, 
           ports.some(
             (port) =>
               (port.protocol ?? protocol) === protocol &&
-              (port.kind === 'named' ? /dns|domain|53/.test(port.name) : port.range.from <= 53 && port.range.to >= 53),
+              (port.kind === 'named'
+                ? /dns|domain|53/.test(port.name)
+                : serverPorts(peers).some((number) => port.range.from <= number && port.range.to >= number)),
           )),
     ),
   )
+}
+
+/** DNS servers without privileges, as on OpenShift, listen on 5353. A rule can mean them unless it selects kube-system. */
+function serverPorts(peers: readonly PeerMatch[] | 'any'): readonly number[] {
+  const isKubeSystem = (peer: PeerMatch): boolean => peer.kind === 'pods' && namespaceOf(peer) === 'kube-system'
+  return peers !== 'any' && peers.every(isKubeSystem) ? [53] : [53, 5353]
+}
+
+function namespaceOf({ namespaces }: Extract<PeerMatch, { readonly kind: 'pods' }>): string | undefined {
+  return 'name' in namespaces ? namespaces.name : namespaces.selector.matchLabels['kubernetes.io/metadata.name']
 }
 
 /** The DNS pods may listen on a different port from the Service's port 53. */

@@ -87,11 +87,15 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumRul
   const given = Object.entries(members).filter(([, value]) => value !== undefined)
   if (given.length === 0) {
     const direction = section.startsWith('ingress') ? 'ingress' : 'egress'
-    const message = section.endsWith('Deny')
-      ? 'the rule is empty: in Cilium it denies nothing'
-      : `the rule is empty: in Cilium it allows nothing, and makes ${direction} default deny`
+    if (section.endsWith('Deny')) {
+      // A deny rule overrides every allow rule, so adding peers here would close working connections.
+      const message = `the rule is empty: it matches no peer, and only makes ${direction} default deny`
+      const hint = 'nothing is needed if default deny is its purpose'
+      return [{ ...lintFinding('policy.empty-rule', source, { message, path, hint }), severity: 'info' }]
+    }
+    const message = `the rule is empty: in Cilium it allows nothing, and makes ${direction} default deny`
     const everybody = section.startsWith('ingress') ? 'fromEntities: [all]' : 'toEntities: [all]'
-    const hint = `write ${everybody} to match every peer, or delete the rule`
+    const hint = `write ${everybody} to allow every peer, or keep the rule for default deny`
     return [lintFinding('policy.empty-rule', source, { message, path, hint })]
   }
   const empty = given.filter(([name, value]) => name in peerFields && Array.isArray(value) && value.length === 0)

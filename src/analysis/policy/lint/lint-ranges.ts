@@ -72,13 +72,15 @@ function lintRule(meta: Meta, ranges: readonly Range[]): readonly Finding[] {
       const other = ranges.find((one, place) => place !== at && prefixesOverlap(one.cidr, hole) && !isOut(one, hole))
       return other === undefined ? [] : [{ hole, other }]
     })
-    return ineffective.map(({ hole, other }) => {
+    return ineffective.map(({ hole, other }): Finding => {
       const message = `the exception ${printPrefix(hole)} has no effect where ${printPrefix(other.cidr)} of the same rule allows it`
-      return lintFinding('policy.overlapping-ranges', source, {
-        message,
-        path: inner.path,
-        hint: 'make the same exception in both ranges',
-      })
+      // A smaller range inside an exception is the usual way to allow the internet and one private host.
+      const isCancelled = containsPrefix(other.cidr, hole)
+      const hint = isCancelled
+        ? 'delete the exception, or add it to both ranges if that traffic must be denied'
+        : `nothing is needed if ${printPrefix(other.cidr)} is meant to be allowed`
+      const finding = lintFinding('policy.overlapping-ranges', source, { message, path: inner.path, hint })
+      return isCancelled ? finding : { ...finding, severity: 'info' }
     })
   })
 }
