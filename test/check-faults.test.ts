@@ -252,7 +252,7 @@ test('policy matrix reads a repository despite a kustomization that it cannot re
 test('a kustomization with a remote patch is not rendered', async () => {
   const kustomization = 'patches: [{path: "https://example.invalid/a.yaml"}]'
   const { units } = await check('--from', writeTree({ 'a/kustomization.yaml': kustomization }))
-  expect(units?.skipped).toEqual([{ name: 'a', reason: expect.stringContaining('downloads nothing') }])
+  expect(units?.skipped).toMatchObject([{ name: 'a', reason: expect.stringContaining('is not in the repository') }])
 })
 
 test.each([

@@ -6,7 +6,8 @@ import { runWithProgress } from '#base/progress-generator'
 import { changedConnections } from '#checks/change/changed-connections'
 import { totalChangeCount } from '#checks/change/stream-changes'
 import { type CheckResult, checkCluster } from '#checks/check-cluster'
-import { checkUnits, type RepositoryTree } from '#checks/check-units'
+import { checkUnits } from '#checks/check-units'
+import type { RepositoryTree } from '#checks/repository-coverage'
 import { printCheck } from '#cli/check/print-check'
 import { createContext } from '#context/context'
 import { buildCluster } from '#manifests/build-cluster'
@@ -32,7 +33,6 @@ function writeTree(files: Files): string {
 async function treeOf(files: Files): Promise<RepositoryTree> {
   const directory = writeTree(files)
   const { units, skipped } = await readRepository(await findUnits(directory), {
-    directory,
     options: {},
     progress: progressFromOptions({}),
   })
@@ -360,4 +360,39 @@ test('a Service without pods fails the check whether or not the directory has an
   const files = { 'a.yaml': shop, 'b.yaml': service }
   for (const extra of [{}, { 'package.json': '{"name": "shop"}' }])
     expect(await runWords(['check', '--from', writeTree({ ...files, ...extra })])).toMatchObject({ code: 1 })
+})
+
+const dnsRule = (namespace: string): string =>
+  `{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ${namespace}}}}], ports: [{port: 5353, protocol: UDP}, {port: 5353}]}`
+const egress = (...rules: readonly string[]): string =>
+  policy(`{podSelector: {}, policyTypes: [Egress], egress: [${rules}]}`)
+const ranges = (cidr: string): string =>
+  `{to: [{ipBlock: {cidr: 0.0.0.0/0, except: [10.0.0.0/8]}}, {ipBlock: {cidr: ${cidr}}}]}`
+
+test.each([
+  ['DNS on port 5353 of OpenShift', egress(dnsRule('openshift-dns')), []],
+  ['port 5353 in kube-system', egress(dnsRule('kube-system')), ['policy.dns-blocked']],
+  ['an empty deny rule', cilium('{endpointSelector: {}, ingressDeny: [{}]}'), []],
+  ['one host inside an exception', egress(ranges('10.1.2.3/32')), []],
+  ['a range that cancels an exception', egress(ranges('10.0.0.0/8')), ['policy.overlapping-ranges']],
+  [
+    'a policy for the pods of a release that is not rendered',
+    cilium('{endpointSelector: {matchLabels: {app: webhook}}, ingress: [{fromEntities: [cluster]}]}') +
+      object('helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'hooks', '{}'),
+    [],
+  ],
+])('check gives the expected findings for a policy with %s', async (_title, text, expected) => {
+  expect(codes(await check({ 'a.yaml': web + text }))).toEqual(expected)
+})
+
+test('a broken document does not hide a selector typo in another file', async () => {
+  const broken = `${web.replaceAll('web', 'mail')}${web.replaceAll('web', 'blog')}\n-----\n${web.replaceAll('web', 'news').slice(4)}`
+  const { out } = await runWords(['check', writeTree({ 'a.yaml': web + service('wbe'), 'b.yaml': broken })])
+  expect(out).toContain('[check.selector-typo]')
+})
+
+test('a renamed workload lists no connections if there are no policies', async () => {
+  const other = web.replaceAll('web', 'blog')
+  const result = await check({ 'a.yaml': web + other.replaceAll('blog', 'news') }, { 'a.yaml': web + other })
+  expect(result.change?.connections).toEqual([])
 })

@@ -22,6 +22,7 @@ import type { UrlChange } from './change/changed-urls'
 import type { NamespaceChanges } from './change/stream-changes'
 import type { Problem } from './grade'
 import { groupProblems } from './group-problems'
+import type { RepositoryCoverage, SkippedInput } from './repository-coverage'
 import { runRules } from './run-rules'
 import { completenessIn, type Scope } from './scope'
 import { createSuppressionFilter } from './suppression'
@@ -58,13 +59,13 @@ export type CheckResult = {
   /** The deployable units of a repository. */
   readonly units?: {
     readonly checked: readonly string[]
-    /** `pull` is the command that downloads the unit's chart for `--charts`. */
-    readonly skipped: readonly { readonly name: string; readonly reason: string; readonly pull?: string }[]
+    readonly skipped: readonly Omit<SkippedInput, 'digest' | 'releases'>[]
+    readonly coverage: RepositoryCoverage
     /** Set if more units were skipped than examined. The result is then not `ok`. */
     readonly isMostlySkipped: boolean
     /** The units that only the base has. */
     readonly removed?: readonly string[]
-    /** The number of skipped units that the base does not skip. They are first in `skipped`. */
+    /** The number of units that the change adds, edits or removes, and that cannot be checked. They are first in `skipped`. */
     readonly newlySkipped?: number
   }
   readonly change?: {

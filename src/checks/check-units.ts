@@ -1,22 +1,16 @@
 /** Checks the deployable units of a repository separately, and reports a finding that several units share once. */
 
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
-import { severityRank } from '#analysis/service/group-by-cause'
-import { groupBy } from '#base/group-by'
 import type { ProgressGenerator } from '#base/progress-generator'
-import { joinWithLimit } from '#base/text'
-import { createContext, withPolicyEngineOf } from '#context/context'
+import { type Context, createContext, withPolicyEngineOf } from '#context/context'
 import { checkChange } from './change/check-change'
-import { gainedServices, pairUnits, servicesLostWith, type UnitContext } from './change/pair-units'
+import { gainedServices, pairUnits, servicesLostWith } from './change/pair-units'
 import { countByNamespace } from './change/stream-changes'
 import { type CheckRequest, type CheckResult, isGap, summarizeCheck } from './check-cluster'
 import { grade } from './grade'
+import { mergeFindings } from './merge-findings'
+import { coverageOfTree, type RepositoryTree, unexaminedChanges } from './repository-coverage'
 import { runRules } from './run-rules'
-
-export type RepositoryTree = {
-  readonly units: readonly UnitContext[]
-  readonly skipped: NonNullable<CheckResult['units']>['skipped']
-}
 
 /** With `base`, the result has only what the change from `base` to `tree` introduces. */
 export function* checkUnits(
@@ -39,9 +33,15 @@ export function* checkUnits(
     }
     const before = withPolicyEngineOf(pairs.get(unit)?.context ?? createContext({}, context.options), context)
     const units = { before: oldContexts, after: contexts }
-    results.push(yield* checkChange({ before, after: context, units, moved }, request))
+    const { change, ...result } = yield* checkChange({ before, after: context, units, moved }, request)
+    // Without policies, every pair of workloads is allowed, and a list of the pairs says nothing.
+    const isOpen = ![before, context].some(hasPolicies)
+    results.push({
+      ...result,
+      ...(change && { change: isOpen ? { ...change, connections: [], unlisted: [] } : change }),
+    })
   }
-  const newlySkipped = tree.skipped.filter(({ name }) => base?.skipped.every((one) => one.name !== name))
+  const newlySkipped = base === undefined ? [] : unexaminedChanges(tree, base)
   const paired = new Set(pairs.values())
   const removed = (base?.units ?? []).filter(
     (old) => !paired.has(old) && !newlySkipped.some(({ name }) => name === old.name),
@@ -57,7 +57,7 @@ export function* checkUnits(
   const isBlind = results.some(
     (one) => hasExamined(one) && one.findings.some((own) => isGap(own) && own.severity !== 'info'),
   )
-  const findings = distinct(
+  const findings = mergeFindings(
     [...results, ...removals].flatMap((result) =>
       result.findings.map((one): FindingWithRelated => (isGap(one) ? { ...one, severity: 'info' } : one)),
     ),
@@ -93,19 +93,22 @@ export function* checkUnits(
     },
     checked,
     completeness: request.completeness ?? 'partial',
-    assumptions: [...new Set(results.flatMap(({ assumptions }) => assumptions))],
+    assumptions: [...new Set([tree, ...results].flatMap(({ assumptions = [] }) => assumptions))],
     ...(examined === 0 && {
       skippedKinds: [...new Set(results.flatMap(({ skippedKinds = [] }) => skippedKinds))].sort(),
     }),
     units: {
       checked: tree.units.map(({ name }) => name),
-      skipped: [...new Set([...newlySkipped, ...tree.skipped])],
+      skipped: [...new Set([...newlySkipped, ...tree.skipped])].map(
+        ({ digest: _digest, releases: _releases, ...shown }) => shown,
+      ),
+      coverage: coverageOfTree(tree),
       isMostlySkipped,
       ...(base !== undefined && { removed: removed.map(({ name }) => name), newlySkipped: newlySkipped.length }),
     },
     ...(base !== undefined && {
       change: {
-        resolved: distinct(results.flatMap(({ change }) => change?.resolved ?? [])),
+        resolved: mergeFindings(results.flatMap(({ change }) => change?.resolved ?? [])),
         ...(unlisted.length > 0 && { unlisted }),
         ...(urls.length > 0 && { urls }),
         existing: sum(({ change }) => change?.existing ?? 0),
@@ -123,19 +126,7 @@ function hasExamined({ checked }: CheckResult): boolean {
   return Object.values(checked).some((size) => size > 0)
 }
 
-/** Overlays give one source object different namespaces, so the source position identifies a finding. */
-function distinct(problems: readonly FindingWithRelated[]): readonly FindingWithRelated[] {
-  const sorted = problems.toSorted((a, b) => severityRank[a.severity] - severityRank[b.severity])
-  const keyOf = ({ code, origin, object, path, message }: FindingWithRelated): string =>
-    JSON.stringify([code, origin, path, object === undefined ? message : [object.kind, object.name]])
-  const bySource = [...groupBy(sorted, keyOf).values()].map(([first]) => first)
-  // Generated install files repeat the objects of their sources.
-  const copyKey = (one: FindingWithRelated): string =>
-    one.object === undefined ? keyOf(one) : JSON.stringify([one.code, one.object, one.path, one.message])
-  return [...groupBy(bySource, copyKey).values()].map(([first, ...copies]) => {
-    const files = [...new Set(copies.flatMap(({ origin }) => origin?.file ?? []))]
-    return files.length === 0
-      ? first
-      : { ...first, evidence: [...first.evidence, `also in ${joinWithLimit(files, 3)}`] }
-  })
+function hasPolicies({ cluster }: Context): boolean {
+  const { networkPolicies, tierPolicies, ciliumPolicies, calicoPolicies, trafficPolicies } = cluster
+  return [networkPolicies, tierPolicies, ciliumPolicies, calicoPolicies, trafficPolicies].some(({ size }) => size > 0)
 }

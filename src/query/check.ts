@@ -2,15 +2,21 @@
 import type { ProgressGenerator } from '#base/progress-generator'
 import { checkChange, type FlowReplayResult, type ProposedChange } from '#checks/change/check-change'
 import { type CheckRequest, type CheckResult, checkCluster } from '#checks/check-cluster'
-import { checkUnits, type RepositoryTree } from '#checks/check-units'
+import { checkUnits } from '#checks/check-units'
+import type { RepositoryTree } from '#checks/repository-coverage'
 import type { Context } from '#context/context'
 
 export type CheckInput =
   | { readonly context: Context }
   | { readonly change: ProposedChange; readonly replay?: FlowReplayResult | undefined }
-  | { readonly tree: RepositoryTree; readonly base?: RepositoryTree | undefined }
+  | { readonly tree: RepositoryTree; readonly base?: RepositoryTree | undefined; readonly ignore?: readonly string[] }
 
 export function queryCheck(input: CheckInput, request: CheckRequest = {}): ProgressGenerator<CheckResult> {
-  if ('tree' in input) return checkUnits(input.tree, request, input.base)
+  if ('tree' in input)
+    return checkUnits(
+      input.tree,
+      { ...request, ignore: [...(input.ignore ?? []), ...(request.ignore ?? [])] },
+      input.base,
+    )
   return 'change' in input ? checkChange(input.change, request, input.replay) : checkCluster(input.context, request)
 }

@@ -11,25 +11,31 @@ export type DirectoryListing = { readonly files: readonly string[]; readonly ign
 
 export const manifestFileName = /\.(?:ya?ml|json|gz)$/i
 
-export async function listDirectory(directory: string): Promise<DirectoryListing> {
+/** `followsLink` decides whether a symbolic link is listed. */
+export async function listDirectory(
+  directory: string,
+  followsLink: (path: string) => boolean = () => true,
+): Promise<DirectoryListing> {
   const found = { files: [], ignored: [] }
-  await walk(directory, found, new Set())
+  await walk(directory, { ...found, followsLink }, new Set())
   return found
 }
 
-type Found = { readonly files: string[]; readonly ignored: string[] }
+type Found = { readonly files: string[]; readonly ignored: string[]; readonly followsLink: (path: string) => boolean }
 
 /** `seen` holds real directory paths, so that a symlink loop terminates. */
 async function walk(directory: string, found: Found, seen: Set<string>): Promise<void> {
   const place = await realpath(directory).catch(explain(directory))
   if (seen.has(place)) return
   seen.add(place)
-  const names = await readdir(directory).catch(explain(directory))
-  for (const name of names.sort()) {
+  const entries = await readdir(directory, { withFileTypes: true }).catch(explain(directory))
+  for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
+    const { name } = entry
     const path = join(directory, name)
     const isHidden = name.startsWith('.')
     if (isHidden && !manifestFileName.test(name)) continue
-    const kind = await kindOf(path)
+    if (entry.isSymbolicLink() && !found.followsLink(path)) continue
+    const kind = entry.isFile() ? 'file' : await kindOf(path)
     if (kind === 'folder' && isHidden) continue
     if (kind === 'folder') await walk(path, found, seen)
     else if (kind === 'file' && !isHidden && manifestFileName.test(name)) found.files.push(path)

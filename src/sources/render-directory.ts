@@ -1,14 +1,15 @@
 /** Renders a Kustomize or Helm directory with the user's own kubectl or helm. Plugins stay off. */
 import { execFile } from 'node:child_process'
-import { existsSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
-import type { Origin } from '#base/finding'
+import type { Finding, Origin } from '#base/finding'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
 import { maxInputBytes } from './decode-text'
 import { sourceFinding } from './findings'
+import { digestFiles, digestOf, withRenderCache } from './render-cache'
 
 const timeoutSeconds = 120
 
@@ -34,6 +35,9 @@ export type HelmReleaseOptions = {
   /** YAML or JSON. It overrides the files and `baseValues`. */
   readonly values: string
   readonly parameters: readonly { readonly name: string; readonly value: string; readonly isString: boolean }[]
+  /** The APIs that the cluster serves, as `GROUP/VERSION` or `GROUP/VERSION/KIND`. */
+  readonly apiVersions?: readonly string[]
+  readonly kubeVersion?: string | undefined
 }
 
 /** `summary` is the cause in one line, for a list of units. */
@@ -59,11 +63,13 @@ export type RenderOptions = {
   readonly readsOuterFiles?: boolean | undefined
   /** Keeps Kustomize from fetching a Git repository. */
   readonly isOffline?: boolean
+  /** Every file and directory that the tool reads, apart from value files. If set, the output is cached. */
+  readonly inputs?: readonly string[] | undefined
 }
 
 /** `root` is the path of the kustomization, of Chart.yaml or of a chart archive. */
 export async function renderDirectory(root: string, options: RenderOptions = {}): Promise<ParsedText> {
-  const { namespace = 'default', release: given, readsOuterFiles, isOffline } = options
+  const { namespace = 'default', release: given, readsOuterFiles, isOffline, inputs } = options
   const isArchive = root.endsWith('.tgz')
   const directory = isArchive ? root : dirname(root)
   const release =
@@ -99,13 +105,19 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     return child
   }
   // To validate values, Helm downloads the schemas that a chart's schema refers to. Releases before 3.16 lack the flag.
+  const render = async (): Promise<string> => {
+    if (tool !== 'helm') return (await run([])).stdout
+    const { stdout } = await run(['--skip-schema-validation']).catch((error: { readonly stderr?: string }) =>
+      error.stderr?.includes('unknown flag') ? run([]) : Promise.reject(error),
+    )
+    return stdout
+  }
+  const valueFiles = given?.valueFiles.map((file) => digestFiles(file, [file]))
   const running =
-    tool === 'helm'
-      ? run(['--skip-schema-validation']).catch((error: { readonly stderr?: string }) =>
-          error.stderr?.includes('unknown flag') ? run([]) : Promise.reject(error),
-        )
-      : run([])
-  const { stdout } = await running.catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
+    inputs === undefined
+      ? render()
+      : withRenderCache(tool, digestOf(args, { ...given, valueFiles }, digestFiles(directory, inputs)), render)
+  const stdout = await running.catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
     const reason =
       error.killed === true ? `no result after ${timeoutSeconds} s` : error.stderr?.trim() || errorMessageOf(error)
     const message =
@@ -128,31 +140,55 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     hint: 'for other options, render it yourself and pass - as the path',
   })
   const templateAt = tool === 'helm' ? findTemplates(stdout, directory) : undefined
-  const originOf = (origin: Origin | undefined): Origin => ({ file: templateAt?.(origin?.line ?? 0) ?? root })
+  const originOf = (origin: Origin | undefined, kind?: string): Origin =>
+    templateAt?.(origin?.line ?? 0, kind) ?? { file: root }
   return {
     ...parsed,
-    value: parsed.value.map((object) => ({ ...object, origin: originOf(object.origin) })),
-    findings: [note, ...parsed.findings.map((one) => ({ ...one, origin: originOf(one.origin) }))],
+    value: parsed.value.map((object) => ({ ...object, origin: originOf(object.origin, object.kind) })),
+    findings: [note, ...parsed.findings.map((one) => ({ ...one, origin: originOf(one.origin), ...hintFor(one) }))],
+    gaps: (parsed.gaps ?? []).map((gap) => ({ ...gap, origin: originOf(gap.origin) })),
   }
+}
+
+function hintFor({ code }: Finding): Pick<Finding, 'hint'> {
+  return code === 'manifest.broken-document'
+    ? { hint: 'correct the template or its values; quote a value that YAML misreads' }
+    : {}
 }
 
 /**
  * Helm prints `# Source: CHART/PATH` before each document. Returns a function that maps a line of the output to its
- * template, unless the template is in an archive.
+ * template, unless the template is in an archive. The result has a line if the template defines the kind once.
  */
-function findTemplates(output: string, directory: string): (line: number) => string | undefined {
+function findTemplates(output: string, directory: string): (line: number, kind?: string) => Origin | undefined {
   const sources = output.split('\n').flatMap((text, index) => {
     const path = /^# Source: [^/]+\/(.+)/.exec(text)?.[1]
-    return path === undefined ? [] : { line: index + 1, file: join(directory, path) }
+    // A template can print such a comment too.
+    return path === undefined || path.includes('..') ? [] : { line: index + 1, file: join(directory, path) }
   })
-  return (line) => {
+  return (line, kind) => {
     const file = sources.findLast((one) => one.line <= line)?.file
-    return file !== undefined && existsSync(file) ? file : undefined
+    const text = file === undefined ? undefined : readTemplate(file)
+    if (file === undefined || text === undefined) return undefined
+    const [first, ...others] = text
+      .split('\n')
+      .flatMap((one, index) => (one.trimEnd() === `kind: ${kind}` ? index + 1 : []))
+    return first === undefined || others.length > 0 ? { file } : { file, line: first }
   }
 }
 
-function valueFlags({ valueFiles, parameters }: HelmReleaseOptions): readonly string[] {
+function readTemplate(file: string): string | undefined {
+  try {
+    return readFileSync(file, 'utf8')
+  } catch {
+    return undefined
+  }
+}
+
+function valueFlags({ valueFiles, parameters, apiVersions = [], kubeVersion }: HelmReleaseOptions): readonly string[] {
   return [
+    ...apiVersions.map((version) => `--api-versions=${version}`),
+    ...(kubeVersion === undefined ? [] : [`--kube-version=${kubeVersion}`]),
     ...valueFiles.map((file) => `--values=${resolve(file)}`),
     '--values=-',
     ...parameters.map(({ name, value, isString }) => {

@@ -1,64 +1,22 @@
 import { execFileSync } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { tmpdir } from 'node:os'
-import { dirname, join } from 'node:path'
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
-import type { CheckResult } from '#checks/check-cluster'
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
 import { renderDirectory } from '#sources/render-directory'
 import { runWords } from '../run-words'
-import { currentRelease, installBinaries } from './binaries'
 import { describeLab } from './describe-lab'
+import {
+  app,
+  chart,
+  check,
+  type Files,
+  object,
+  problems,
+  unvisitedServer,
+  useRenderTools,
+  writeTree,
+} from './repository-fixtures'
 
-type Files = Readonly<Record<string, string>>
-
-function writeTree(files: Files): string {
-  const directory = mkdtempSync(join(tmpdir(), 'repository-'))
-  onTestFinished(() => rmSync(directory, { recursive: true }))
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(directory, name)), { recursive: true })
-    writeFileSync(join(directory, name), text)
-  }
-  return directory
-}
-
-async function check(files: Files, base?: Files): Promise<CheckResult> {
-  const flags = base === undefined ? [] : ['--base', writeTree(base)]
-  return JSON.parse((await runWords(['check', '--from', writeTree(files), ...flags, '-o', 'json'])).out)
-}
-
-/** Starts a loopback server that fails the test if it receives a request. Returns its URL. */
-async function unvisitedServer(): Promise<string> {
-  const requests: unknown[] = []
-  const server = createServer((request, response) => {
-    requests.push(request.url)
-    response.writeHead(404).end()
-  })
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
-  onTestFinished(() => {
-    server.close()
-    expect(requests).toEqual([])
-  })
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-}
-
-const problems = ({ findings }: CheckResult) => findings.filter(({ severity }) => severity !== 'info')
-const object = (apiVersion: string, kind: string, name: string, spec: string): string =>
-  `---\napiVersion: ${apiVersion}\nkind: ${kind}\nmetadata: {name: "${name}"}\nspec: ${spec}\n`
-const app = (name: string, selector: string): string =>
-  object(
-    'apps/v1',
-    'Deployment',
-    name,
-    '{selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: web}]}}}',
-  ) + object('v1', 'Service', name, `{selector: {app: "${selector}"}, ports: [{port: 80}]}`)
-const chart = {
-  'chart/Chart.yaml': 'apiVersion: v2\nname: chart\nversion: 1.0.0\n',
-  'chart/values.yaml': 'app: web\n',
-  'chart/typo.yaml': 'app: wbe\n',
-  'chart/templates/app.yaml': app('{{ .Release.Name }}', '{{ .Values.app }}'),
-}
 const helmRelease = (fields: string): string =>
   object(
     'helm.toolkit.fluxcd.io/v2',
@@ -75,12 +33,7 @@ const application = (helm: string): string =>
   )
 
 describeLab('check of a repository with helm and kubectl', () => {
-  beforeAll(async () => {
-    vi.stubEnv('PATH', (await installBinaries(currentRelease)).path)
-  })
-  afterAll(() => {
-    vi.unstubAllEnvs()
-  })
+  useRenderTools()
 
   test('a chart without a release uses its default values', async () => {
     expect(await check(chart)).toMatchObject({ status: 'ok', checked: { services: 1 } })
@@ -199,15 +152,15 @@ describeLab('check of a repository with helm and kubectl', () => {
       'prod/kustomization.yaml': kustomization.replace('URL', url),
     })
     expect(problems(result)).toMatchObject([{ origin: { file: expect.stringMatching(/base\/app\.yaml$/) } }])
-    expect(result.units?.skipped).toEqual([
-      { name: 'part of prod', reason: expect.stringContaining('downloads nothing') },
+    expect(result.units?.skipped).toMatchObject([
+      { name: 'part of prod', reason: expect.stringContaining('is not in the repository') },
     ])
   })
 
   test.each([
-    ['a base outside the input', 'resources: [../../outer]'],
-    ['a transformer in a file', 'transformers: [patch.yaml]'],
-  ])('a URL in %s is not downloaded', async (_title, kustomization) => {
+    ['a base outside the input', 'resources: [../../outer]', 'leads outside the repository'],
+    ['a transformer in a file', 'transformers: [patch.yaml]', '/patch.yaml, which is not in the repository'],
+  ])('a URL in %s is not downloaded', async (_title, kustomization, reason) => {
     const url = await unvisitedServer()
     const tree = writeTree({
       'outer/kustomization.yaml': `resources: ["${url}/crds.yaml"]`,
@@ -215,7 +168,7 @@ describeLab('check of a repository with helm and kubectl', () => {
       'repo/prod/patch.yaml': `{apiVersion: builtin, kind: PatchTransformer, metadata: {name: a}, path: "${url}/patch.yaml"}`,
     })
     const { out } = await runWords(['check', '--from', join(tree, 'repo'), '-o', 'json'])
-    expect(JSON.parse(out).units.skipped).toEqual([{ name: 'prod', reason: expect.stringContaining(url) }])
+    expect(JSON.parse(out).units.skipped).toEqual([{ name: 'prod', reason: expect.stringContaining(reason) }])
   })
 
   test.each(['patches: [{path: patch.yaml}]', 'patchesStrategicMerge: [patch.yaml]'])(
@@ -244,7 +197,7 @@ describeLab('check of a repository with helm and kubectl', () => {
       'base/kustomization.yaml': `resources: [app.yaml, "${await unvisitedServer()}/crds.yaml"]`,
       'flux.yaml': object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', 'web', '{path: base}'),
     })
-    expect(result.units?.skipped.map(({ name }) => name)).toEqual(['part of prod', 'part of base'])
+    expect(result.units?.skipped.map(({ name }) => name)).toEqual(['part of base', 'part of prod'])
   })
 
   test('a chart in helmCharts can supply the backend of a route', async () => {

@@ -10,7 +10,7 @@ import { replayFlows } from '#query/policy/replay-change'
 import { sourceFindings } from '#sources/findings'
 import { readSources, sourceWithoutTemplates } from '#sources/read-from'
 import { progressFromOptions } from '#sources/read-text'
-import { hasNestedUnits, isSourceTree, readTree } from '#sources/repository/read-tree'
+import { isRepository, isSourceTree, readTrees } from '#sources/repository/read-tree'
 import type { CommandContext } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { buildQueryContext, type ContextFlags, readQueryObjects, readQueryOptions } from '../input/read-context'
@@ -33,6 +33,8 @@ type CheckFlags = ContextFlags &
     readonly complete?: boolean
     readonly partial?: boolean
     readonly charts?: string
+    readonly download?: boolean
+    readonly values?: readonly string[]
     readonly readsNodes?: boolean
     readonly ruleset?: readonly string[]
     readonly output: 'text' | 'wide' | 'json' | 'yaml' | 'sarif' | 'md'
@@ -41,6 +43,7 @@ type CheckFlags = ContextFlags &
 export function addCheck(program: Command, { io, end }: CommandContext): void {
   const command = program.command('check').description('Find network problems in a cluster or in a change')
   addObjectOptions(command)
+    .argument('[path...]', 'A repository, a directory or files; the same as --from')
     .option(
       '-n, --namespace <name>',
       'Check one namespace; with --apply, the default namespace of the manifests',
@@ -73,6 +76,14 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
         .argParser(asText)
         .conflicts(['apply', 'ruleset']),
     )
+    .addOption(
+      new Option('--download', 'Download remote charts and bases into a cache').conflicts(['apply', 'ruleset']),
+    )
+    .addOption(
+      new Option('--values <file>', 'Render charts with this values file; may repeat')
+        .argParser(repeatableOption(asText))
+        .conflicts(['apply', 'ruleset']),
+    )
   addEngineOptions(
     addFlowSourceOptions(command, 'Also check node state and recorded failures; with --apply, replay recorded flows'),
   )
@@ -87,7 +98,8 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
         .default('error'),
     )
     .addOption(outputOption(['wide', 'sarif', 'md']))
-    .action(async (flags: CheckFlags) => {
+    .action(async (paths: readonly string[], given: CheckFlags) => {
+      const flags = paths.length === 0 ? given : { ...given, from: [...(given.from ?? []), ...paths] }
       if (flags.apply === undefined && flags.flows !== undefined)
         throw new Failure(
           'usage.bad-argument',
@@ -124,8 +136,8 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
     namespace: flags.namespace,
   }
   const progress = progressFromOptions(reading)
-  const treeAt = async (path: string): ReturnType<typeof readTree> =>
-    readTree(path, { reading, query: await readQueryOptions(io, flags), charts: flags.charts })
+  const treesAt = async (path: string): Promise<CheckInput> =>
+    readTrees(path, { ...flags, reading, query: await readQueryOptions(io, flags) })
   const [root, ...others] = flags.from ?? []
   if (flags.base !== undefined && (root === undefined || others.length > 0))
     throw new Failure('usage.bad-argument', '--base requires exactly one --from, which names the new tree')
@@ -135,15 +147,15 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
     others.length === 0 &&
     flags.apply === undefined &&
     flags.ruleset === undefined
-  if (flags.charts !== undefined && !isTree)
+  const treeFlag = (['charts', 'download', 'values'] as const).find((name) => flags[name] !== undefined)
+  if (treeFlag !== undefined && !isTree)
     throw new Failure(
       'usage.bad-argument',
-      '--charts requires exactly one --from, which names a repository, and no --broker',
+      `--${treeFlag} requires exactly one --from, which names a repository, and no --broker`,
     )
-  if (isTree && ((flags.base ?? flags.charts) !== undefined || (await hasNestedUnits(root)))) {
+  if (isTree && ((flags.base ?? treeFlag) !== undefined || (await isRepository(root)))) {
     rejectFilesWithClusterFlags(flags)
-    const base = flags.base === undefined ? undefined : await treeAt(flags.base)
-    return { base, tree: await treeAt(root) }
+    return treesAt(root)
   }
   const manifests =
     flags.apply &&
@@ -152,7 +164,7 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
       progress,
     ))
   const objects = await readQueryObjects(io, flags, { command: 'check' })
-  if (isTree && (await isSourceTree(root, objects))) return { tree: await treeAt(root) }
+  if (isTree && (await isSourceTree(root, objects))) return treesAt(root)
   const context = await buildQueryContext(io, flags, {
     objects,
     rules: await readNodeDumps(io, objects.cluster, flags),

@@ -80,7 +80,7 @@ export function printCheckMarkdown(result: CheckResult): string {
       : [`### ${title}${total > maxMarkdownRows ? ` (first ${maxMarkdownRows} of ${total})` : ''}`, body.trimEnd()]
   const parts = [
     `## Portolan check: ${verdicts[result.status][0]}`,
-    `${summaryOf(result)}.`,
+    `${escapeMarkdown(summaryOf(result))}.`,
     ...section(
       'Findings',
       problems.length,
@@ -155,20 +155,44 @@ function describeChange({ before, after, ...ends }: MatrixChange): MatrixChange 
 
 function summaryOf(result: CheckResult): string {
   const { skipped = [], isMostlySkipped, newlySkipped = 0 } = result.units ?? {}
-  if (newlySkipped > 0)
-    return `${countsOf(result)}, but it leaves ${pluralize(newlySkipped, 'unit')} that cannot be checked`
-  if (isMostlySkipped) return `${countsOf(result)}; most units (${skipped.length}) cannot be checked`
   const hasGap = result.units !== undefined && result.status === 'unknown' && result.findings.some(isGap)
-  return hasGap ? `${countsOf(result)}; some objects cannot be evaluated` : countsOf(result)
+  const changed = joinWithLimit(
+    skipped.slice(0, newlySkipped).map(({ name }) => name),
+    2,
+  )
+  const limit =
+    newlySkipped > 0
+      ? `${changed} changed and ${newlySkipped === 1 ? 'was' : 'were'} not checked`
+      : isMostlySkipped
+        ? `most units (${skipped.length}) cannot be checked`
+        : hasGap && 'some objects cannot be evaluated'
+  return [countsOf(result), limit, coverageOf(result)].filter(Boolean).join('; ')
 }
 
-function countsOf({ summary: { errors, warnings }, checked, change }: CheckResult): string {
+function coverageOf({ units }: CheckResult): string | undefined {
+  if (units === undefined) return undefined
+  const { workloads, releases, skippedReleases } = units.coverage
+  const total = releases + skippedReleases
+  const seen = `saw ${pluralize(workloads, 'workload')}`
+  return total === 0 ? seen : `${seen}, and rendered ${releases} of ${pluralize(total, 'Helm release')}`
+}
+
+function downloadAdvice({ units }: CheckResult, isWide: boolean): string | undefined {
+  const remote = units?.skipped.filter(({ hosts }) => hosts !== undefined) ?? []
+  const hosts = [...new Set(remote.flatMap(({ hosts: own = [] }) => own))].sort()
+  if (remote.length === 0) return undefined
+  return `Add --download to check ${pluralize(remote.length, 'more unit')}, with charts and bases from ${joinWithLimit(hosts, isWide ? hosts.length : 4)}.`
+}
+
+function countsOf({ summary: { errors, warnings }, checked, change, units }: CheckResult): string {
   const problems = joinWithLimit([
     ...(errors > 0 ? [pluralize(errors, 'error')] : []),
     ...(warnings > 0 ? [pluralize(warnings, 'warning')] : []),
   ])
   if (problems === '' && Object.values(checked).every((total) => total === 0))
     return 'Nothing was examined: the input has no Services, pods, policies or routes'
+  if (change !== undefined && units !== undefined && checked.policies + connectionCount({ change }) === 0)
+    return `The change adds ${problems || 'no problems'}`
   if (change !== undefined)
     return `The change adds ${problems || 'no problems'}, and changes what policies allow for ${pluralize(connectionCount({ change }), 'connection')}`
   const scope = [
@@ -205,16 +229,18 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
     if (units.removed?.length)
       lines.push(`Removed: ${joinWithLimit(units.removed, isWide ? units.removed.length : 3)}.`)
     const shown = isWide ? units.skipped : units.skipped.slice(0, 3)
-    lines.push(...shown.map(({ name, reason }) => `Not checked: ${name}: ${reason}`))
+    lines.push(
+      ...shown.map(
+        ({ name, reason }) => `Not checked: ${name.replace(/(^|^part of )\.$/, '$1the root directory')}: ${reason}`,
+      ),
+    )
     if (shown.length < units.skipped.length)
       lines.push(`Not checked: ${pluralize(units.skipped.length - shown.length, 'more unit')} (see -o wide).`)
     if (change?.existing)
       lines.push(`Not shown: ${pluralize(change.existing, 'existing problem')} (run without --base).`)
-    const pulls = pullCommands(result)
-    if (pulls.length > 0)
-      lines.push(
-        `To check ${pluralize(pulls.length, 'remote chart')}, run the helm pull commands ${isWide ? 'below' : 'from -o wide'} in a directory, and add --charts DIR.`,
-      )
+    const advice = downloadAdvice(result, isWide)
+    const offline = 'Or run the helm pull commands below in a directory, and add --charts DIR.'
+    if (advice !== undefined) lines.push(advice, ...(isWide && pullCommands(result).length > 0 ? [offline] : []))
     else if (result.status === 'unknown' && units.skipped.length > 0)
       lines.push(
         'To check these units, render them and pass the output to --from -, or run portolan check on the cluster.',

@@ -20,6 +20,9 @@ export function podCreatorOf({ kind, apiVersion, value }: RawObject): PodCreator
   const namespace = typeof metadata.namespace === 'string' ? metadata.namespace : 'default'
   const object = { kind, namespace, name: metadata.name }
   if (isRole) return { object, isRole }
+  // A Service that is skipped for an unresolved variable still exists.
+  if (kind === 'Service' && apiVersion === 'unresolved.variables/v1')
+    return { object, labels: {}, services: [object.name] }
   if (kind === 'Canary' && apiVersion.startsWith('flagger.app/')) return { object, services: canaryServices(spec) }
   const labels = ['template', 'metadata', 'labels'].reduce<unknown>(
     (at, key) => (isRecord(at) ? at[key] : undefined),

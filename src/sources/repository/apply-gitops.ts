@@ -4,24 +4,28 @@ import { isRecord } from '#base/json'
 import { kindTable } from '#manifests/kind-table'
 import type { RawObject } from '#manifests/text/raw-object'
 import { sourceFinding } from '../findings'
+import { digestOf } from '../render-cache'
 import type { Unit } from './find-units'
-import { type GitOpsTarget, listAt, valueAtPath } from './targets'
+import { type GitOpsTarget, listAt, ownerName, valueAtPath } from './targets'
 
-export function deployUnit({ name, text }: Unit, target: GitOpsTarget): Unit {
-  return { name, text: { ...text, value: text.value.map((object) => deploy(object, target)) } }
+export function deployUnit({ text, ...unit }: Unit, target: GitOpsTarget): Unit {
+  return { ...unit, text: { ...text, value: text.value.map((object) => deploy(object, target)) } }
 }
 
 const variable = /\$\{(\w+)(?::?[=-]([^}]*))?\}/g
 const numberField = /^(?:port|number|replicas)$|Port$/
 
-function deploy(object: RawObject, { namespace, isFluxKustomization, variables }: GitOpsTarget): RawObject {
+function deploy(object: RawObject, target: GitOpsTarget): RawObject {
+  const { namespace, isFluxKustomization, variables, hiddenVariables = [], labels } = target
+  // A default applies only if no Secret or unread ConfigMap can set the variable.
+  const isHidden = (name: string): boolean => hiddenVariables === 'any' || hiddenVariables.includes(name)
   const substitute = (value: unknown, key = ''): unknown => {
     if (Array.isArray(value)) return value.map((one) => substitute(one))
     if (isRecord(value))
       return Object.fromEntries(Object.entries(value).map(([own, one]) => [substitute(own), substitute(one, own)]))
     if (typeof value !== 'string') return value
     const text = value.replace(variable, (whole, name: string, fallback?: string) =>
-      String(valueAtPath(variables, name) ?? fallback ?? whole),
+      String(valueAtPath(variables, name) ?? (isHidden(name) ? whole : (fallback ?? whole))),
     )
     // Flux substitutes in the YAML text, so a variable with digits becomes a number.
     return text !== value && numberField.test(key) && /^\d+$/.test(text) ? Number(text) : text
@@ -32,7 +36,9 @@ function deploy(object: RawObject, { namespace, isFluxKustomization, variables }
     namespace !== undefined &&
     !/^Namespace$|Cluster|Admin/.test(object.kind) &&
     (isFluxKustomization || value.metadata.namespace === undefined)
-  return { ...object, value: isMoved ? { ...value, metadata: { ...value.metadata, namespace } } : value }
+  const own = isRecord(value.metadata.labels) ? value.metadata.labels : {}
+  const added = { ...(isMoved && { namespace }), ...(isRecord(labels) && { labels: { ...own, ...labels } }) }
+  return { ...object, value: { ...value, metadata: { ...value.metadata, ...added } } }
 }
 
 /** A variable in a field that Portolan evaluates has its value only at deploy time, so the object is not evaluated. */
@@ -48,7 +54,16 @@ export function withoutTemplates(unit: Unit): Unit {
   const value = unit.text.value.flatMap((object) =>
     templates.has(object) ? asPodCreator(object) : withDefaultReplicas(object),
   )
-  return { ...unit, text: { ...unit.text, value, findings: [...unit.text.findings, ...notes] } }
+  const unread = [...templates].map((object) => ({
+    name: ownerName(object),
+    reason: 'it has a variable without a value',
+    digest: digestOf(object.value),
+  }))
+  return {
+    ...unit,
+    text: { ...unit.text, value, findings: [...unit.text.findings, ...notes] },
+    templates: [...(unit.templates ?? []), ...unread],
+  }
 }
 
 function isTemplate({ kind, value }: RawObject): boolean {
@@ -65,9 +80,9 @@ function isTemplate({ kind, value }: RawObject): boolean {
   return JSON.stringify(evaluated).includes('${')
 }
 
-/** A skipped workload can still supply the pods of a Service. An unknown API group makes Portolan read it as a pod creator. */
+/** A skipped workload can still supply pods, and a skipped Service a backend. An unknown API group makes Portolan read it as a pod creator. */
 function asPodCreator(object: RawObject): readonly RawObject[] {
-  return valueAtPath(object.value.spec, 'template') === undefined
+  return object.kind !== 'Service' && valueAtPath(object.value.spec, 'template') === undefined
     ? []
     : [{ ...object, apiVersion: 'unresolved.variables/v1' }]
 }

@@ -29,7 +29,8 @@ export function combineUnits(parts: readonly Unit[], name: string): readonly Uni
     if (keys.some((key) => taken.has(key))) apart.add(part)
     else for (const key of keys) taken.add(key)
   }
-  const texts = parts.filter((part) => !apart.has(part)).map(({ text }) => text)
+  const joined = parts.filter((part) => !apart.has(part))
+  const texts = joined.map(({ text }) => text)
   if (texts.length === 0) return []
   const objects = texts.flatMap(({ value }) => value)
   const isShared = ({ kind }: RawObject): boolean => kind === 'Namespace' || kind === 'ConfigMap'
@@ -43,7 +44,15 @@ export function combineUnits(parts: readonly Unit[], name: string): readonly Uni
     findings: texts.flatMap(({ findings }) => findings),
     gaps: texts.flatMap(({ gaps = [] }) => gaps),
   }
-  return [{ name, text }, ...parts.filter((part) => apart.has(part))]
+  const unit = {
+    name,
+    text,
+    releases: joined.flatMap(({ releases = [] }) => releases),
+    omitted: joined.flatMap(({ omitted = [] }) => omitted),
+    templates: joined.flatMap(({ templates = [] }) => templates),
+    assumptions: joined.flatMap(({ assumptions = [] }) => assumptions),
+  }
+  return [unit, ...parts.filter((part) => apart.has(part))]
 }
 
 /**

@@ -6,8 +6,12 @@ import type { RawRecord } from '#manifests/text/raw-object'
 import { type LocalContents, parseDocuments, readDocuments } from './read-kustomizations'
 import { listAt, valueAtPath } from './targets'
 
-export async function dropRemotePatches(contents: LocalContents): Promise<LocalContents> {
-  const local = [...contents.kustomizations.values()].flatMap(generatedObjects)
+/** `supplied` are the remote objects that are available. */
+export async function dropRemotePatches(
+  contents: LocalContents,
+  supplied: readonly RawRecord[],
+): Promise<LocalContents> {
+  const local = [...supplied, ...[...contents.kustomizations.values()].flatMap(generatedObjects)]
   for (const file of contents.resources) local.push(...(await readDocuments(file)).flatMap(withItems))
   // A patch can use the name that an object has after a base adds its prefix or suffix.
   const affixes = [...contents.kustomizations.values()]

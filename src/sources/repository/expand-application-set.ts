@@ -2,21 +2,16 @@
 import { posix } from 'node:path'
 import { isRecord } from '#base/json'
 import type { RawObject } from '#manifests/text/raw-object'
-import { type GitOpsTarget, gitOpsTargetsOf, listAt, valueAtPath } from './targets'
+import { matchesGlob } from './glob'
+import { blockedTarget, type GitOpsTarget, gitOpsTargetsOf, listAt, valueAtPath } from './targets'
 
 type Parameters = ReadonlyMap<string, string>
 
 export function expandApplicationSet(set: RawObject, directories: readonly string[]): readonly GitOpsTarget[] {
   const owner = `ApplicationSet ${valueAtPath(set.value, 'metadata', 'name')}`
-  const skip = (blocker: string): GitOpsTarget => ({
-    owner,
-    path: '.',
-    cluster: '',
-    namespace: undefined,
-    isFluxKustomization: false,
-    isRecursive: false,
-    blocker,
-  })
+  const skip = (blocker: string): GitOpsTarget => ({ ...blockedTarget(owner, blocker), definition: set.value.spec })
+  if (valueAtPath(set.value, 'spec', 'templatePatch') !== undefined)
+    return [skip('Portolan does not apply its field spec.templatePatch')]
   const template = JSON.stringify(valueAtPath(set.value, 'spec', 'template') ?? {})
   return listAt(set.value.spec, 'generators').flatMap((generator) => {
     const sets = parametersOf(generator, directories)
@@ -28,7 +23,7 @@ export function expandApplicationSet(set: RawObject, directories: readonly strin
         return value === undefined ? whole : JSON.stringify(value).slice(1, -1)
       })
       const targets = gitOpsTargetsOf({ ...set, kind: 'Application', value: JSON.parse(text) })
-      return JSON.stringify(targets).includes('{{')
+      return JSON.stringify(targets.map(({ definition: _definition, ...used }) => used)).includes('{{')
         ? skip('its template uses a function or an unknown parameter')
         : targets
     })
@@ -41,7 +36,7 @@ function parametersOf(generator: unknown, directories: readonly string[]): reado
   const patterns = listAt(valueAtPath(generator, 'git'), 'directories')
   if (patterns.length === 0) return undefined
   const isIncluded = (path: string): boolean => {
-    const matching = patterns.filter((one) => matchesGlob(String(valueAtPath(one, 'path')), path))
+    const matching = patterns.filter((one) => matchesGlob(String(valueAtPath(one, 'path')).replaceAll('**', '*'), path))
     return matching.length > 0 && matching.every((one) => valueAtPath(one, 'exclude') !== true)
   }
   return directories.filter(isIncluded).map(
@@ -65,12 +60,4 @@ function parametersOf(generator: unknown, directories: readonly string[]): reado
 function flatten(value: unknown, path: string): readonly (readonly [string, string])[] {
   if (!isRecord(value)) return [[path, String(value)]]
   return Object.entries(value).flatMap(([key, one]) => flatten(one, path === '' ? key : `${path}.${key}`))
-}
-
-function matchesGlob(pattern: string, path: string): boolean {
-  const source = posix
-    .normalize(pattern)
-    .replaceAll(/[^\w/*-]/g, '\\$&')
-    .replaceAll(/\*+/g, '[^/]*')
-  return new RegExp(`^${source}$`).test(path)
 }

@@ -1,11 +1,21 @@
 /** Finds the deployable units of a directory tree: leaf kustomizations, charts and plain manifests. */
+import { statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import type { SkippedInput } from '#checks/repository-coverage'
 import type { ParsedText } from '#manifests/parse-text'
-import { listDirectory } from '../list-directory'
+import { listDirectory, manifestFileName } from '../list-directory'
 import { isRenderRoot } from '../render-directory'
-import { isInDirectoryOf, type Kustomizations, readDocuments, readKustomizations } from './read-kustomizations'
+import { type Boundary, createBoundary } from './boundary'
+import { isAtOrBelow } from './glob'
+import {
+  isInDirectoryOf,
+  type Kustomizations,
+  localChartPaths,
+  readDocuments,
+  readKustomizations,
+} from './read-kustomizations'
 
-/** `file` is a kustomization or a Chart.yaml. `blocker` is set if rendering all of it needs a download or an absent file. */
+/** `file` is a kustomization or a Chart.yaml. `blocker` is set if kubectl cannot render it as it is, without a download. */
 export type RenderRoot = { readonly file: string; readonly blocker?: string }
 
 /** Objects that are deployed together. `name` is relative to the repository, so that the units of two checkouts can be paired. */
@@ -14,17 +24,27 @@ export type Unit = {
   readonly text: ParsedText
   /** The number of directories and releases with network objects that a Flux or Argo CD object combines in this unit. */
   readonly sources?: number
+  /** The Helm releases that were rendered for the unit. */
+  readonly releases?: readonly string[]
+  /** The parts that were left out, such as a remote base or a chart dependency. */
+  readonly omitted?: readonly SkippedUnit[]
+  /** The objects and files that are templates. A finding reports each. */
+  readonly templates?: readonly SkippedUnit[]
+  readonly assumptions?: readonly string[]
 }
 
-/** `pull` is the command that downloads the charts that the unit needs. */
-export type SkippedUnit = { readonly name: string; readonly reason: string; readonly pull?: string }
+export type SkippedUnit = SkippedInput
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
 
-export type RepositoryLayout = Pick<Kustomizations, 'basesOf' | 'includesOf' | 'sourcesOf' | 'localContentsOf'> & {
+export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
+  readonly boundary: Boundary
   readonly roots: readonly RenderRoot[]
   readonly plainFiles: readonly string[]
   /** Files that look like patches, but that no kustomization uses. They are checked only if Flux or Argo CD deploys them. */
   readonly looseFiles: readonly string[]
+  readonly helmfiles: readonly string[]
+  /** Symbolic links to manifests and directories outside the repository. They are not followed. */
+  readonly outerLinks: readonly string[]
   /** Returns the kustomization of a directory, even if another one includes it. */
   readonly kustomizationAt: (directory: string) => RenderRoot | undefined
 }
@@ -32,24 +52,37 @@ export type RepositoryLayout = Pick<Kustomizations, 'basesOf' | 'includesOf' | '
 const vendored =
   /(?:^|[\\/])(?:node_modules|vendor(?:[_-]\w+)?|third[_-]party|testdata\d*|test-?fixtures|fixtures)[\\/]/
 const patchDirectory = /(?:^|[\\/])patch(?:es)?[\\/]/
+const helmfile = /(?:^|[\\/])helmfile(?:\.d[\\/][^\\/]+)?\.ya?ml(?:\.gotmpl)?$/
 
-export async function findUnits(directory: string): Promise<RepositoryLayout> {
-  const { files, ignored } = await listDirectory(directory)
+/** `exclude` has glob patterns, relative to `directory`. */
+export async function findUnits(directory: string, exclude: readonly string[] = []): Promise<RepositoryLayout> {
+  const boundary = createBoundary(directory)
+  const links: string[] = []
+  const { files, ignored } = await listDirectory(directory, (path) => {
+    const isInside = boundary.contains(path)
+    if (!isInside) links.push(path)
+    return isInside
+  })
   const prefix = join(directory, 'x').length - 1
-  const isOwn = (file: string): boolean => !vendored.test(file.slice(prefix))
+  const isOwn = (file: string): boolean =>
+    !vendored.test(file.slice(prefix)) && !isAtOrBelow(exclude, boundary.nameOf(file))
   const markers = [...files, ...ignored].filter((file) => isRenderRoot(file) && isOwn(file))
   const charts = markers.filter((file) => basename(file) === 'Chart.yaml')
   const isInChart = (file: string): boolean => charts.some((chart) => chart !== file && isInDirectoryOf(chart, file))
   const kustomizations = markers.filter((file) => !charts.includes(file) && !isInChart(file))
-  const graph = await readKustomizations(directory, kustomizations)
+  const graph = await readKustomizations(boundary, kustomizations)
   const byDirectory = new Map(kustomizations.map((file) => [resolve(dirname(file)), file]))
   const rootOf = (file: string): RenderRoot => {
+    const hazard = graph.hazardOf(file)
+    if (hazard !== undefined) return { file, blocker: hazard }
     const download = graph.downloadOf(file)
-    if (download !== undefined) return { file, blocker: `it includes ${download}, and Portolan downloads nothing` }
+    if (download !== undefined) return { file, blocker: `it includes ${download}, which is not in the repository` }
     const absent = graph.absentFileOf(file)
     return absent === undefined ? { file } : { file, blocker: `its generator file ${absent} is not in the repository` }
   }
   const included = new Set(kustomizations.flatMap((file) => [...graph.includesOf(file), ...graph.dataFilesOf(file)]))
+  for (const entry of kustomizations.flatMap((file) => graph.localContentsOf(file)?.removed ?? []))
+    if ('chart' in entry) for (const chart of localChartPaths(entry)) included.add(chart)
   // Kustomizations that include each other have no leaf above them, and would go unnoticed. Rendering them reports the cycle.
   const isInCycle = (file: string): boolean =>
     graph.includesOf(file).some((one) => graph.includesOf(one).includes(file))
@@ -60,21 +93,30 @@ export async function findUnits(directory: string): Promise<RepositoryLayout> {
     if (!isLibrary) roots.push(rootOf(file))
   }
   // A patch is not a whole object, so it must not be checked as one.
+  // A kustomization in the root directory does not own the whole repository.
+  const owns = (one: string, file: string): boolean =>
+    one.length - basename(one).length === prefix ? dirname(one) === dirname(file) : isInDirectoryOf(one, file)
   const mayBePatch = (file: string): boolean =>
-    kustomizations.some((one) => isInDirectoryOf(one, file)) ||
+    kustomizations.some((one) => owns(one, file)) ||
     (kustomizations.length > 0 && patchDirectory.test(file.slice(prefix)))
-  const others = files.filter((file) => isOwn(file) && !isRenderRoot(file) && !isInChart(file) && !included.has(file))
+  const others = files.filter(
+    (file) => isOwn(file) && !isRenderRoot(file) && !isInChart(file) && !included.has(file) && !helmfile.test(file),
+  )
+  const mayHaveObjects = (link: string): boolean =>
+    manifestFileName.test(link) || statSync(link, { throwIfNoEntry: false })?.isDirectory() === true
   return {
+    ...graph,
+    boundary,
     roots,
+    helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),
+    outerLinks: links.filter(
+      (link) => isOwn(join(link, 'x')) && !isInChart(link) && !included.has(link) && mayHaveObjects(link),
+    ),
     plainFiles: others.filter((file) => !mayBePatch(file)),
     looseFiles: others.filter((file) => mayBePatch(file) && !byDirectory.has(resolve(dirname(file)))),
     kustomizationAt: (path) => {
       const file = byDirectory.get(resolve(path))
       return file === undefined ? undefined : rootOf(file)
     },
-    basesOf: graph.basesOf,
-    includesOf: graph.includesOf,
-    sourcesOf: graph.sourcesOf,
-    localContentsOf: graph.localContentsOf,
   }
 }

@@ -3,11 +3,12 @@ import { posix } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { kindTable } from '#manifests/kind-table'
 import type { RawObject } from '#manifests/text/raw-object'
+import { digestOf } from '../render-cache'
 import { deployUnit } from './apply-gitops'
 import { combineFiles, combineUnits } from './combine-units'
 import { expandApplicationSet } from './expand-application-set'
 import type { Repository, SkippedUnit, Unit } from './find-units'
-import { pullCommand } from './pulled-charts'
+import { matchesGlob } from './glob'
 import { type GitOpsTarget, gitOpsTargetsOf, type ObjectsOfKind, ownerName } from './targets'
 
 export type RepositoryParts = {
@@ -24,13 +25,23 @@ export type RepositoryParts = {
   readonly isDirectory: (path: string) => boolean
   /** Every directory that has manifests, a kustomization or a chart below it. */
   readonly directories: readonly string[]
-  readonly renderOverlay: (unit: Unit, target: GitOpsTarget) => Promise<Unit | SkippedUnit>
-  readonly hasPulledCharts: boolean
-  /** Returns undefined if the target is not a chart, or if its chart is not available. */
+  /** The targets of the objects that stand for Helmfile releases. */
+  readonly helmfileTargets: ReadonlyMap<RawObject, GitOpsTarget>
+  /** Whether the settings allow a file or directory as an entry point. */
+  readonly isSelected: (name: string) => boolean
+  readonly isIgnoredByFlux: (name: string) => boolean
+  /** Hashes files and directories of the repository. */
+  readonly digestOf: (paths: readonly string[]) => string
+  /** Returns an entry point once for each set of values that applies to it. */
+  readonly variantsOf: (part: Part) => Promise<readonly Part[]>
+  readonly renderOverlays: (unit: Unit, target: GitOpsTarget) => Promise<Unit | SkippedUnit>
+  readonly hasRemoteCharts: boolean
+  /** Returns undefined if the target is not a chart. */
   readonly renderRelease: (target: GitOpsTarget) => Promise<Unit | SkippedUnit> | undefined
 }
 
 type Part = Unit | SkippedUnit
+type Deployment = { readonly cluster: string; readonly unit: Unit; readonly source: string; readonly by?: GitOpsTarget }
 
 export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repository> {
   const all = [...parts.rendered, ...parts.files]
@@ -38,29 +49,39 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
     ('text' in part ? part.text.value : []).flatMap((object) =>
       object.kind === 'ApplicationSet' && object.apiVersion.startsWith('argoproj.io/')
         ? expandApplicationSet(object, parts.directories)
-        : gitOpsTargetsOf(object, lookUp),
+        : (parts.helmfileTargets.get(object) ?? gitOpsTargetsOf(object, lookUp)),
     )
   const targeted = new Set<Part>()
+  const reached = new Set<Part>()
   const deployers = new Set(all)
   for (const part of deployers) {
-    for (const one of targetsIn(part).flatMap((target) => partsAt(parts, target))) {
-      if (one !== part) targeted.add(one)
-      deployers.add(one)
+    for (const target of targetsIn(part)) {
+      for (const one of partsAt(parts, target)) {
+        if (one !== part) targeted.add(one)
+        if (isDeployed(parts, target, one)) deployers.add(one)
+      }
     }
   }
-  const reached = new Set<Part>()
   const units: Unit[] = []
   const skipped = new Map<string, SkippedUnit>()
 
+  // Several clusters can deploy one release with different values.
+  const skip = (part: SkippedUnit): void => {
+    const { digest } = skipped.get(part.name) ?? {}
+    skipped.set(
+      part.name,
+      digest === undefined
+        ? part
+        : { ...part, digest: [...new Set([...digest.split(' '), part.digest])].sort().join(' ') },
+    )
+  }
+
   const follow = async (entry: Part): Promise<void> => {
-    if ('reason' in entry) {
-      skipped.set(entry.name, entry)
-      return
-    }
-    const deployed = [{ cluster: '', unit: entry, source: '' }]
+    if ('reason' in entry) return skip(entry)
+    const deployed: Deployment[] = [{ cluster: '', unit: entry, source: '' }]
     const seen = new Set<string>()
     const followed = new Set<string>()
-    for (const { unit } of deployed) {
+    for (const { unit, by } of deployed) {
       // A HelmRepository or OCIRepository can be deployed after its release, so all parts are searched for it.
       const lookUp: ObjectsOfKind = (kind) =>
         lookUpIn([unit, ...deployed.map((one) => one.unit).reverse(), ...(kind.endsWith('Repository') ? all : [])])(
@@ -71,16 +92,17 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
         const key = JSON.stringify(target)
         if (seen.has(key)) continue
         seen.add(key)
-        const own = partsAt(parts, target)
-        for (const part of own) reached.add(part)
+        const found = partsAt(parts, target)
+        for (const part of found) reached.add(part)
+        const own = found.filter((part) => isDeployed(parts, target, part))
         // An entry point that deploys itself is already included.
         if (own.length === 1 && own[0] === entry) continue
         const resolved = await resolve(parts, target, own)
         if (resolved.length > 0 && resolved.every((part) => 'text' in part)) followed.add(target.owner)
         for (const part of resolved) {
-          if ('reason' in part) skipped.set(part.name, part)
+          if ('reason' in part) skip(part.name === target.owner ? withDigest(parts, part, target, { own, by }) : part)
           else if (part !== entry)
-            deployed.push({ cluster: target.cluster, unit: deployUnit(part, target), source: key })
+            deployed.push({ cluster: target.cluster, unit: deployUnit(part, target), source: key, by: target })
         }
       }
     }
@@ -105,12 +127,45 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
     }
   }
 
-  const isEntry = (part: Part): boolean => !targeted.has(part)
-  for (const entry of [...combineFiles(parts.files.filter(isEntry)), ...parts.rendered.filter(isEntry)])
-    await follow(entry)
+  const isEntry = (part: Part): boolean => !targeted.has(part) && parts.isSelected(part.name)
+  for (const entry of combineFiles(parts.files.filter(isEntry))) await follow(entry)
+  for (const entry of parts.rendered.filter(isEntry)) for (const one of await parts.variantsOf(entry)) await follow(one)
   // Also follow parts that only deploy each other, which no top-level object reaches.
-  for (const part of targeted) if (!reached.has(part)) await follow(part)
+  for (const part of targeted) if (!reached.has(part) && parts.isSelected(part.name)) await follow(part)
   return { units: withUniqueNames(units), skipped: [...skipped.values()] }
+}
+
+/** Hashes what a target would deploy. The patches of its parent count, because they are not applied to a remote release. */
+function withDigest(
+  parts: RepositoryParts,
+  part: SkippedUnit,
+  { chart, definition, release, namespace, path, overlays = [] }: GitOpsTarget,
+  { own, by }: { readonly own: readonly Part[]; readonly by: GitOpsTarget | undefined },
+): SkippedUnit {
+  const paths = [...(release?.valueFiles ?? []), ...overlays.flatMap(({ components }) => components)]
+  const files = parts.digestOf(path === undefined || path === '.' ? paths : [path, ...paths])
+  const source = chart && [chart.name, chart.version, chart.repository]
+  const skippedParts = own.map((one) => ('reason' in one ? one.digest : undefined))
+  return {
+    ...part,
+    digest: digestOf(part.digest, definition, source, release, namespace, files, skippedParts, by?.overlays),
+  }
+}
+
+/** Applies Flux's `.sourceignore`, and Argo CD's `include` and `exclude`, in which `*` also matches a slash. */
+function isDeployed(
+  parts: RepositoryParts,
+  { path = '.', isFluxKustomization, files }: GitOpsTarget,
+  { name }: Part,
+): boolean {
+  if (name === path) return true
+  if (isFluxKustomization) return !parts.isIgnoredByFlux(name)
+  const matches = (pattern: string): boolean =>
+    matchesGlob(pattern.replaceAll(/\*+/g, '**'), posix.relative(path, name))
+  return (
+    (files?.include === undefined || matches(files.include)) &&
+    (files?.exclude === undefined || !matches(files.exclude))
+  )
 }
 
 function lookUpIn(parts: readonly Part[]): ObjectsOfKind {
@@ -144,32 +199,26 @@ function partsAt(
 }
 
 async function resolve(parts: RepositoryParts, target: GitOpsTarget, found: readonly Part[]): Promise<readonly Part[]> {
-  const { owner: name, path, blocker } = target
-  if (path === undefined) {
-    if (blocker !== undefined && parts.hasPulledCharts) return [{ name, reason: blocker }]
-    const pull = blocker === undefined && target.chart ? pullCommand(target.chart) : undefined
-    return [
-      (await parts.renderRelease(target)) ?? {
-        name,
-        reason: 'its chart is not in the repository',
-        ...(pull && { pull }),
-      },
-    ]
-  }
-  if (blocker !== undefined) return [{ name, reason: blocker }]
-  if (!parts.isDirectory(path)) return [{ name, reason: `${path} is not in the repository` }]
+  const { owner: name, path, blocker, overlays = [] } = target
+  if (blocker !== undefined) return [{ name, reason: blocker, ...(path === undefined && { releases: 1 }) }]
+  if (path !== undefined && !parts.isDirectory(path)) return [{ name, reason: `${path} is not in the repository` }]
   const release = await parts.renderRelease(target)
-  if (release !== undefined) return [release]
+  if (release !== undefined) return ['reason' in release ? release : await parts.renderOverlays(release, target)]
+  if (path === undefined) return [{ name, reason: 'its chart is not in the repository', releases: 1 }]
   const base = found.length === 0 && path !== '.' ? await parts.renderBase(path) : undefined
   const own = base === undefined ? found : [base]
-  if (target.overlay === undefined) return own
+  if (overlays.length === 0) return own
   const units = own.filter((part) => 'text' in part)
   const [whole, ...apart] = combineUnits(units, units.length === 1 ? (units[0]?.name ?? path) : path)
   const matters = (object: RawObject): boolean =>
-    kindTable.has(object.kind) || gitOpsTargetsOf(object).some((one) => one.path !== undefined || parts.hasPulledCharts)
+    kindTable.has(object.kind) || gitOpsTargetsOf(object).some((one) => one.path !== undefined || parts.hasRemoteCharts)
   // Many repositories patch every release, including those whose charts are not available.
-  if (whole === undefined || (target.overlay.components.length === 0 && !whole.text.value.some(matters))) return own
-  return [await parts.renderOverlay(whole, target), ...apart, ...own.filter((part) => 'reason' in part)]
+  if (
+    whole === undefined ||
+    (overlays.every(({ components }) => components.length === 0) && !whole.text.value.some(matters))
+  )
+    return own
+  return [await parts.renderOverlays(whole, target), ...apart, ...own.filter((part) => 'reason' in part)]
 }
 
 /** Namespaces and ConfigMaps only support the checks of other objects. */

@@ -14,7 +14,7 @@ export async function readAsSingleUnit(
   options: ReadOptions,
   progress: Progress,
 ): Promise<ParsedText> {
-  const { units, skipped } = await readRepository(await findUnits(directory), { directory, options, progress })
+  const { units, skipped } = await readRepository(await findUnits(directory), { options, progress })
   const [main, ...apart] = combineUnits(units, directory)
   const namesOf = (some: readonly { readonly name: string }[]): string =>
     joinWithLimit(

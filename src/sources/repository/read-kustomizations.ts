@@ -6,6 +6,7 @@ import { isRecord } from '#base/json'
 import { parseYaml } from '#manifests/text/parse-yaml'
 import type { RawRecord } from '#manifests/text/raw-object'
 import { splitYaml } from '#manifests/text/split-yaml'
+import { type Boundary, realPathOf } from './boundary'
 
 /** The part of a kustomization that is in the repository. */
 export type LocalContents = {
@@ -14,11 +15,17 @@ export type LocalContents = {
   readonly files: readonly string[]
   /** The files among them that define objects. */
   readonly resources: readonly string[]
-  /** The `helmCharts` entries that were removed, each with the namespace that its objects would get. */
-  readonly charts: readonly RawRecord[]
+  /** The resources and `helmCharts` entries that were removed. */
+  readonly removed: readonly RemovedEntry[]
   /** Whether a file is outside the directory of the kustomization that names it. */
   readonly hasOuterFiles: boolean
 }
+
+/** `file` is the kustomization that has the entry. `namespace` is the one that the objects of the chart get. */
+export type RemovedEntry = { readonly file: string } & (
+  | { readonly url: string }
+  | { readonly chart: RawRecord; readonly home: string; readonly namespace: unknown }
+)
 
 /** Each function takes the path of a kustomization file, and covers its bases and components too. */
 export type Kustomizations = {
@@ -31,8 +38,12 @@ export type Kustomizations = {
   readonly sourcesOf: (file: string) => readonly string[]
   /** Returns the patches and other files that are not resources. */
   readonly dataFilesOf: (file: string) => readonly string[]
+  /** Returns the reason why Kustomize must not run: it would leave the repository, or read what Portolan cannot inspect. */
+  readonly hazardOf: (file: string) => string | undefined
   /** Returns the first URL or Helm chart that a render would download. */
   readonly downloadOf: (file: string) => string | undefined
+  /** Returns the first URL of a generator file, which is left out even with downloads. */
+  readonly remoteFileOf: (file: string) => string | undefined
   /** Returns the first file of a generator that does not exist, such as a `.env` file that Git ignores. */
   readonly absentFileOf: (file: string) => string | undefined
   /** Returns undefined unless every file is known to be in the repository. */
@@ -44,9 +55,12 @@ const remote = /^(?:[a-z+]+:\/\/|[a-z][a-z\d-]*@[^/]*[:/]|git::|(?:(?:github|git
 const fileNames = ['kustomization.yaml', 'kustomization.yml', 'Kustomization']
 const generatorKeys = ['configMapGenerator', 'secretGenerator']
 const pluginKeys = ['generators', 'transformers', 'validators']
+const plainKeys = ['apiVersion', 'kind', 'resources']
 
-/** An included kustomization can be in a vendored or hidden directory, or outside `directory`. */
-export async function readKustomizations(directory: string, found: readonly string[]): Promise<Kustomizations> {
+/** An included kustomization can be in a vendored or hidden directory, or outside the input. */
+export async function readKustomizations(boundary: Boundary, found: readonly string[]): Promise<Kustomizations> {
+  const hazards = new Map<string, string>()
+  const pluginEntries = new Map<string, readonly string[]>()
   const specs = new Map<string, RawRecord>()
   const includes = new Map<string, readonly string[]>()
   const dataFiles = new Map<string, readonly string[]>()
@@ -55,28 +69,42 @@ export async function readKustomizations(directory: string, found: readonly stri
   const queue = new Set(found)
   const follow = (path: string): string => {
     const file = fileNames.map((name) => join(path, name)).find((one) => existsSync(one))
-    if (file === undefined) return path
+    if (file === undefined || !boundary.contains(path)) return path
+    if (!boundary.contains(file)) return file
     const first = byRealPath.get(realDirectoryOf(file)) ?? file
     byRealPath.set(realDirectoryOf(file), first)
     queue.add(first)
     return first
   }
   for (const file of queue) {
-    const locate = (entry: string): string =>
-      remote.test(entry) || isAbsolute(entry) ? entry : join(dirname(file), entry)
-    const [spec = {}] = await readDocuments(file)
-    const own = entriesOf(spec).map((entry) => (remote.test(entry) ? entry : follow(locate(entry))))
-    const plugins: RawRecord[] = []
-    for (const entry of textsAt(spec, pluginKeys))
-      plugins.push(...(entry.includes('\n') ? parseDocuments(entry) : await readDocuments(locate(entry))))
-    specs.set(file, spec)
+    const locate = (entry: string): string => (remote.test(entry) ? entry : pathFrom(file, entry))
+    const spec = await readKustomization(file)
+    if (spec === undefined) hazards.set(file, 'is not valid YAML')
+    const own = entriesOf(spec ?? {}).map((entry) => (remote.test(entry) ? entry : follow(locate(entry))))
+    const plugins = textsAt(spec ?? {}, pluginKeys)
+    specs.set(file, spec ?? {})
     includes.set(file, own)
-    dataFiles.set(file, [...dataEntriesOf(spec), ...plugins.flatMap(pathsIn)].map(locate))
+    dataFiles.set(file, [...dataEntriesOf(spec ?? {}), ...plugins.flatMap(pathsInPlugins)].map(locate))
+    pluginEntries.set(
+      file,
+      plugins.flatMap((entry) => (entry.includes('\n') || remote.test(entry) ? [] : follow(locate(entry)))),
+    )
   }
   const withIncludes = (file: string): readonly string[] => {
     const all = new Set([file])
     for (const one of all) for (const path of includes.get(one) ?? []) all.add(path)
     return [...all]
+  }
+  // The paths in the configuration of a plugin are relative to the kustomization that uses the plugin.
+  for (const [file, entries] of pluginEntries) {
+    for (const path of entries.flatMap(withIncludes).filter((one) => !remote.test(one) && boundary.contains(one))) {
+      const spec = specs.get(path)
+      const text = spec === undefined ? ((await readSmallFile(path)) ?? '') : ''
+      if (!isValidYaml(text) || Object.keys(spec ?? {}).some((key) => !plainKeys.includes(key)))
+        hazards.set(file, 'has a plugin whose configuration cannot be inspected')
+      const named = pathsInPlugins(text).map((entry) => (remote.test(entry) ? entry : pathFrom(file, entry)))
+      dataFiles.set(file, [...(dataFiles.get(file) ?? []), ...named])
+    }
   }
   const dataFilesOf = (file: string): readonly string[] => withIncludes(file).flatMap((one) => dataFiles.get(one) ?? [])
   const specsOf = (file: string): readonly (readonly [string, RawRecord])[] =>
@@ -88,6 +116,14 @@ export async function readKustomizations(directory: string, found: readonly stri
       (includes.get(file) ?? []).filter((one) => specs.has(one) && specs.get(one)?.kind !== 'Component'),
     sourcesOf: (file) => withIncludes(file).filter((path) => path !== file && !specs.has(path) && !remote.test(path)),
     dataFilesOf,
+    hazardOf: (file) => {
+      const all = [...withIncludes(file), ...dataFilesOf(file)]
+      const outer = all.find((path) => !remote.test(path) && !boundary.contains(path))
+      if (outer !== undefined) return boundary.describe(outer)
+      const unread = all.find((path) => hazards.has(path))
+      return unread && `${boundary.nameOf(unread)} ${hazards.get(unread)}`
+    },
+    remoteFileOf: (file) => dataFilesOf(file).find((path) => remote.test(path)),
     downloadOf: (file) =>
       [...withIncludes(file).slice(1), ...dataFilesOf(file)].find((path) => remote.test(path)) ??
       specsOf(file).flatMap(([, spec]) => chartsOf(spec).map(({ name }) => `Helm chart ${name}`))[0],
@@ -98,14 +134,48 @@ export async function readKustomizations(directory: string, found: readonly stri
           .flatMap(pathsIn)
           .filter((entry) => isAbsent(one, entry)),
       )[0],
-    localContentsOf: (file) => localContents(directory, specsOf(file)),
+    localContentsOf: (file) => localContents(boundary.directory, specsOf(file)),
   }
+}
+
+/** Kustomize resolves the links in the directory of a kustomization before it applies `..`. */
+function pathFrom(file: string, entry: string): string {
+  if (isAbsolute(entry)) return entry
+  const [written, actual] = [join(dirname(file), entry), join(realDirectoryOf(file), entry)]
+  return !entry.includes('..') || realPathOf(written) === realPathOf(actual) ? written : actual
+}
+
+async function readKustomization(file: string): Promise<RawRecord | undefined> {
+  const text = (await readSmallFile(file)) ?? ''
+  const spec = withKnownKeys(parseDocuments(text)[0] ?? {})
+  return isValidYaml(text) && isRecord(spec) ? spec : undefined
+}
+
+function isValidYaml(text: string): boolean {
+  return splitYaml(text).every((document) => 'value' in parseYaml(document))
+}
+
+function pathsInPlugins(text: string): readonly string[] {
+  return parseDocuments(text).map(withKnownKeys).flatMap(pathsIn)
+}
+
+/** Kustomize ignores the case of a key. Of two lists whose keys differ in case, either can apply, so both are kept. */
+function withKnownKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(withKnownKeys)
+  if (!isRecord(value)) return value
+  const entries = new Map<string, unknown>()
+  for (const [written, own] of Object.entries(value)) {
+    const key = knownKeys.get(written.toUpperCase().toLowerCase())
+    const [earlier, next] = key === undefined ? [undefined, own] : [entries.get(key), withKnownKeys(own)]
+    entries.set(key ?? written, earlier === undefined ? next : [earlier, next].flat())
+  }
+  return Object.fromEntries(entries)
 }
 
 function localContents(directory: string, specs: readonly (readonly [string, RawRecord])[]): LocalContents | undefined {
   const kustomizations = new Map(specs.map(([file, spec]) => [file, withoutDownloads(file, spec)]))
   const reads = [...kustomizations].flatMap(([file, spec]) =>
-    [...entriesOf(spec), ...dataEntriesOf(spec)].map((entry) => ({ file, entry, path: join(dirname(file), entry) })),
+    [...entriesOf(spec), ...dataEntriesOf(spec)].map((entry) => ({ file, entry, path: pathFrom(file, entry) })),
   )
   const isKnown = ({ entry, path }: (typeof reads)[number]): boolean =>
     !remote.test(entry) && !isAbsolute(entry) && isInside(directory, path)
@@ -121,12 +191,15 @@ function localContents(directory: string, specs: readonly (readonly [string, Raw
     resources: files.flatMap(({ file, entry, path }) =>
       entriesOf(kustomizations.get(file) ?? {}).includes(entry) ? path : [],
     ),
-    charts: specs.flatMap(([, spec]) =>
-      chartsOf(spec).map((chart) => ({
-        ...chart,
+    removed: specs.flatMap(([file, spec]): readonly RemovedEntry[] => [
+      ...textsAt(spec, ['resources', 'bases']).flatMap((url) => (remote.test(url) ? { file, url } : [])),
+      ...chartsOf(spec).map((chart) => ({
+        file,
+        chart: { ...chart, namespace: chart.namespace ?? spec.namespace },
+        home: pathFrom(file, String((isRecord(spec.helmGlobals) && spec.helmGlobals.chartHome) || 'charts')),
         namespace: specs[0]?.[1].namespace ?? spec.namespace ?? chart.namespace,
       })),
-    ),
+    ]),
     hasOuterFiles: files.some(({ file, path }) => !isInDirectoryOf(file, path)),
   }
 }
@@ -160,6 +233,14 @@ function withoutDownloads(file: string, { helmCharts: _charts, helmGlobals: _glo
   )
 }
 
+/** The places where Kustomize looks for the chart of a `helmCharts` entry before it downloads one. */
+export function localChartPaths({
+  chart: { name, version },
+  home,
+}: Extract<RemovedEntry, { readonly chart: unknown }>): readonly string[] {
+  return [join(home, `${name}-${version}`), home].map((parent) => join(parent, String(name), 'Chart.yaml'))
+}
+
 function isAbsent(file: string, entry: string): boolean {
   return !remote.test(entry) && !existsSync(resolve(dirname(file), entry))
 }
@@ -175,6 +256,13 @@ const dataKeys = [
   'openapi',
 ]
 
+const pathKeys = ['path', 'paths', 'files', 'envs', 'env', 'targetFilePath', 'replacements', 'items']
+const knownKeys = new Map(
+  [...dataKeys, ...pathKeys, ...pluginKeys, 'resources', 'bases', 'components', 'helmCharts', 'helmGlobals'].map(
+    (key) => [key.toLowerCase(), key],
+  ),
+)
+
 /** Kustomize also downloads the files of generators and patches. */
 function dataEntriesOf(spec: RawRecord): readonly string[] {
   return dataKeys.flatMap((key) => spec[key]).flatMap(pathsIn)
@@ -184,9 +272,7 @@ function dataEntriesOf(spec: RawRecord): readonly string[] {
 function pathsIn(entry: unknown): readonly string[] {
   if (typeof entry === 'string') return entry.includes('\n') ? [] : [withoutKey(entry)]
   if (!isRecord(entry)) return []
-  return ['path', 'paths', 'files', 'envs', 'env', 'targetFilePath', 'replacements']
-    .flatMap((key) => entry[key])
-    .flatMap(pathsIn)
+  return pathKeys.flatMap((key) => entry[key]).flatMap(pathsIn)
 }
 
 /** The file of a generator can have the form `KEY=PATH`. */
@@ -214,11 +300,15 @@ export function isInside(directory: string, path: string): boolean {
 
 /** An unreadable file has no documents. The tool that renders it reports the cause. */
 export async function readDocuments(file: string): Promise<readonly RawRecord[]> {
+  return parseDocuments((await readSmallFile(file)) ?? '')
+}
+
+/** Returns undefined for a pipe or a device, because reading it could block. */
+export async function readSmallFile(file: string): Promise<string | undefined> {
   try {
-    // Reading a pipe or a device could block.
-    return statSync(file).isFile() ? parseDocuments(await readFile(file, 'utf8')) : []
+    return statSync(file).isFile() ? await readFile(file, 'utf8') : undefined
   } catch {
-    return []
+    return undefined
   }
 }
 

@@ -1,10 +1,11 @@
 /** Reads a directory tree as the deployable units that `check` evaluates. */
 
 import { existsSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { basename, dirname, join, resolve } from 'node:path'
+import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import type { UnitContext } from '#checks/change/pair-units'
-import type { RepositoryTree } from '#checks/check-units'
+import type { RepositoryTree } from '#checks/repository-coverage'
 import { indexObjects } from '#checks/suppression'
 import { createContext, type QueryOptions } from '#context/context'
 import { buildCluster } from '#manifests/build-cluster'
@@ -12,16 +13,36 @@ import type { Cluster } from '#model/cluster'
 import { isFromManifest } from '#model/pod'
 import { objectSourceAt } from '../read-from'
 import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
+import { findGitRoot } from './boundary'
+import { findDependencies } from './chart-dependencies'
+import { readValueFlags } from './chart-variants'
 import { findUnits, type Repository } from './find-units'
 import { joinAddOns } from './join-add-ons'
 import { readRepository } from './read-repository'
+import { createRemoteInputs } from './remote-inputs'
+import { readSettings, settingsFileName } from './settings'
 
-/** Whether the path is the root of a Git repository, or has a kustomization or a chart below its top level. */
-export async function hasNestedUnits(path: string): Promise<boolean> {
+/** Whether `check` reads the path as a repository. A single kustomization or chart is otherwise read as one cluster. */
+export async function isRepository(path: string): Promise<boolean> {
   if (path === '-' || (await kindOfPath(path)) !== 'folder') return false
-  if (existsSync(join(path, '.git'))) return true
-  const { roots } = await findUnits(path)
-  return roots.length > 0 && roots.every(({ file }) => resolve(dirname(file)) !== resolve(path))
+  if (['.git', settingsFileName].some((name) => existsSync(join(path, name)))) return true
+  const layout = await findUnits(path)
+  const { roots, plainFiles, helmfiles, outerLinks, boundary } = layout
+  const top = roots.find(({ file }) => resolve(dirname(file)) === resolve(path))
+  if (top === undefined) return roots.length + helmfiles.length + outerLinks.length > 0
+  if (basename(top.file) === 'Chart.yaml') {
+    if (boundary.inspect(path).outerLink !== undefined || existsSync(join(path, 'ci'))) return true
+    const remote = await createRemoteInputs({}, progressFromOptions({}))
+    return (await findDependencies(path, { boundary, remote })).additions.length > 0
+  }
+  if (findGitRoot(path) !== undefined) return false
+  // Without Git, only other manifests show that the kustomization is at the root of a repository.
+  const hasSubdirectories = layout.includesOf(top.file).some((file) => /^[^.:]+\//.test(boundary.nameOf(file)))
+  const isSelfContained = layout.hazardOf(top.file) === undefined
+  return (
+    isSelfContained &&
+    (roots.length + plainFiles.length + outerLinks.length > 1 || (top.blocker !== undefined && hasSubdirectories))
+  )
 }
 
 const sourceTreeCodes = ['manifest.duplicate-object', 'source.unreadable-file', 'policy.refused']
@@ -40,20 +61,61 @@ export async function isSourceTree(
   return !isExported && [...cluster.pods.values()].every(isFromManifest) && (await findUnits(path)).roots.length === 0
 }
 
-type TreeOptions = { readonly reading: ReadOptions; readonly query: QueryOptions; readonly charts?: string | undefined }
+export type TreeOptions = {
+  readonly reading: ReadOptions
+  readonly query: QueryOptions
+  /** An older tree. */
+  readonly base?: string | undefined
+  /** A directory of chart archives. */
+  readonly charts?: string | undefined
+  readonly download?: boolean | undefined
+  /** Value files for the charts that no release deploys. */
+  readonly values?: readonly string[] | undefined
+}
 
-export async function readTree(path: string, { reading, query, charts }: TreeOptions): Promise<RepositoryTree> {
-  const { units, skipped } = await readUnits(path, reading, charts)
+/** `ignore` has the suppressions of the settings. */
+export type Trees = {
+  readonly tree: RepositoryTree
+  readonly base?: RepositoryTree
+  readonly ignore: readonly string[]
+}
+
+/** The settings come from the base, so that a change cannot allow a host or suppress its own findings. */
+export async function readTrees(path: string, options: TreeOptions): Promise<Trees> {
+  const { base } = options
+  const settings = await readSettings(base ?? path)
+  const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds, ignore } = settings
+  if (options.download === true && allowedHosts === undefined && !['', 'false', '0'].includes(process.env.CI ?? ''))
+    throw new Failure(
+      'usage.bad-argument',
+      `in CI, --download requires allowedHosts in ${join(base ?? path, settingsFileName)}; check without --download lists the hosts`,
+    )
+  const download = options.download ? { allowedHosts, timeoutSeconds, silentHosts: new Set<string>() } : undefined
+  const read = async (root: string): Promise<RepositoryTree> => {
+    const progress = progressFromOptions(options.reading)
+    if (root === '-' || (await kindOfPath(root)) !== 'folder') {
+      const text = await objectSourceAt(root, options.reading)(progress)
+      return toTree({ units: [{ name: '.', text }], skipped: [] }, options.query)
+    }
+    const layout = await findUnits(root, settings.exclude)
+    const given = await readValueFlags(options.values ?? [], layout, path)
+    const own = { ...settings, values: given.length > 0 ? given : settings.values, isStrict: base === undefined }
+    const reader = { options: options.reading, progress, charts: options.charts, download, settings: own }
+    return toTree(await readRepository(layout, reader), options.query)
+  }
+  return { ...(base !== undefined && { base: await read(base) }), tree: await read(path), ignore }
+}
+
+function toTree({ units, skipped }: Repository, query: QueryOptions): RepositoryTree {
   const contexts = joinAddOns(units).map(({ name, text, sources }): UnitContext => {
     const { value: cluster, findings } = buildCluster(text.value, { gaps: text.gaps ?? [] })
     return { name, sources, context: createContext({ cluster, findings: [...text.findings, ...findings] }, query) }
   })
-  return { units: contexts, skipped }
-}
-
-async function readUnits(path: string, options: ReadOptions, charts?: string): Promise<Repository> {
-  const progress = progressFromOptions(options)
-  if (path !== '-' && (await kindOfPath(path)) === 'folder')
-    return readRepository(await findUnits(path), { directory: path, options, progress, charts })
-  return { units: [{ name: '.', text: await objectSourceAt(path, options)(progress) }], skipped: [] }
+  return {
+    units: contexts,
+    skipped,
+    releases: [...new Set(units.flatMap(({ releases = [] }) => releases))],
+    templates: units.flatMap(({ templates = [] }) => templates),
+    assumptions: [...new Set(units.flatMap(({ assumptions = [] }) => assumptions))],
+  }
 }

@@ -4,6 +4,7 @@ import type { Origin } from '#base/finding'
 import { isRecord } from '#base/json'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { HelmReleaseOptions } from '../render-directory'
+import { unappliedField } from './unapplied-field'
 
 export type GitOpsTarget = {
   /** The object that deploys the target, such as `HelmRelease shop/web`. */
@@ -19,15 +20,36 @@ export type GitOpsTarget = {
    */
   readonly isFluxKustomization: boolean
   readonly variables?: unknown
+  /** The variables that an unreadable Secret or ConfigMap can set. */
+  readonly hiddenVariables?: readonly string[] | 'any'
+  /** Labels that the controller adds to the metadata of each object. */
+  readonly labels?: unknown
+  /** The patterns with which Argo CD selects the files of a directory. */
+  readonly files?: { readonly include: string | undefined; readonly exclude: string | undefined }
+  /** The definition of the target, to detect a change to one that cannot be rendered. */
+  readonly definition?: unknown
+  readonly assumptions?: readonly string[]
   readonly isRecursive: boolean
   /** The Helm settings. The paths of value files are relative to the repository. */
-  readonly release?: HelmReleaseOptions
+  readonly release?: HelmReleaseOptions & {
+    readonly ignoresMissingFiles?: boolean
+    /** Flux's `valuesFiles` replace the chart's `values.yaml`. */
+    readonly replacesDefaults?: boolean
+  }
   /** Set for a chart from a registry. `origin` is the object that deploys it. */
   readonly chart?: RemoteChart & { readonly origin: Origin }
   /** The reason why the target cannot be rendered from the repository alone. */
   readonly blocker?: string
-  /** Kustomize fields that the controller adds. The components are relative to the repository. */
-  readonly overlay?: { readonly patches: readonly unknown[]; readonly components: readonly string[] }
+  /** Kustomizations that the controller applies to the objects, in order. */
+  readonly overlays?: readonly Overlay[]
+}
+
+/** The components are relative to the repository. `fields` are further fields of a kustomization. */
+export type Overlay = {
+  readonly patches: readonly unknown[]
+  readonly components: readonly string[]
+  readonly ignoresMissingComponents: boolean
+  readonly fields: Readonly<Record<string, unknown>>
 }
 
 /** `version` can be a range. */
@@ -57,9 +79,32 @@ export function gitOpsTargetsOf(object: RawObject, lookUp: ObjectsOfKind = () =>
     origin,
     lookUp,
   }
-  if (kind === 'Kustomization' && apiVersion.startsWith('kustomize.toolkit.fluxcd.io/')) return [kustomization(source)]
-  if (kind === 'HelmRelease' && apiVersion.startsWith('helm.toolkit.fluxcd.io/')) return [helmRelease(source)]
-  return kind === 'Application' && apiVersion.startsWith('argoproj.io/') ? application(source) : []
+  const read = readers.get(`${apiVersion.split('/')[0]} ${kind}`)
+  if (read === undefined) return []
+  const field = unappliedField(kind, value.spec)
+  const blocker = `Portolan does not apply its field spec.${field}`
+  const targets = [read(source)].flat()
+  if (field !== undefined && targets.length === 0)
+    return [{ ...blockedTarget(source.owner, blocker), definition: value.spec }]
+  return targets.map((target) => ({ definition: value.spec, ...target, ...(field !== undefined && { blocker }) }))
+}
+
+const readers = new Map<string, (source: Source) => GitOpsTarget | readonly GitOpsTarget[]>([
+  ['kustomize.toolkit.fluxcd.io Kustomization', kustomization],
+  ['helm.toolkit.fluxcd.io HelmRelease', helmRelease],
+  ['argoproj.io Application', application],
+])
+
+export function blockedTarget(owner: string, blocker: string): GitOpsTarget {
+  return {
+    owner,
+    path: '.',
+    cluster: '',
+    namespace: undefined,
+    isFluxKustomization: false,
+    isRecursive: false,
+    blocker,
+  }
 }
 
 type Source = {
@@ -71,14 +116,37 @@ type Source = {
   readonly lookUp: ObjectsOfKind
 }
 
-function overlayOf(spec: unknown, path: string): Pick<GitOpsTarget, 'overlay'> {
+/** Images are left out, because they do not change connections. */
+function overlaysOf(spec: unknown, path: string): readonly Overlay[] {
   // Only inline patches are kept. A `path` is not valid in these objects, and could be a URL.
-  const patches = listAt(spec, 'patches').map((one) => ({
-    patch: valueAtPath(one, 'patch'),
+  const patches = [
+    ...listAt(spec, 'patchesStrategicMerge').map((patch) => ({ patch })),
+    ...listAt(spec, 'patches'),
+    ...listAt(spec, 'patchesJson6902'),
+  ].map((one) => ({
+    patch: textAt(one, 'patch') ?? JSON.stringify(valueAtPath(one, 'patch')),
     target: valueAtPath(one, 'target'),
   }))
   const components = listAt(spec, 'components').map((one) => normalize(`${path}/${one}`))
-  return patches.length + components.length === 0 ? {} : { overlay: { patches, components } }
+  const pairs = valueAtPath(spec, 'commonLabels')
+  const includeSelectors = valueAtPath(spec, 'labelWithoutSelector') !== true
+  const includeTemplates = valueAtPath(spec, 'labelIncludeTemplates') === true
+  const replicas = listAt(spec, 'replicas').map((one) => ({
+    name: valueAtPath(one, 'name'),
+    count: Number(valueAtPath(one, 'count')),
+  }))
+  const fields = Object.entries({
+    namespace: textAt(spec, 'namespace'),
+    namePrefix: textAt(spec, 'namePrefix'),
+    nameSuffix: textAt(spec, 'nameSuffix'),
+    commonAnnotations: valueAtPath(spec, 'commonAnnotations'),
+    labels: isRecord(pairs) ? [{ pairs, includeSelectors, includeTemplates }] : undefined,
+    replicas: replicas.length > 0 ? replicas : undefined,
+  }).filter(([, value]) => value !== undefined)
+  const ignoresMissingComponents = valueAtPath(spec, 'ignoreMissingComponents') === true
+  return patches.length + components.length + fields.length === 0
+    ? []
+    : [{ patches, components, ignoresMissingComponents, fields: Object.fromEntries(fields) }]
 }
 
 type Scope = Pick<Source, 'namespace' | 'lookUp'>
@@ -116,16 +184,24 @@ function kustomization({ owner, namespace, spec, lookUp }: Source): GitOpsTarget
   const isArtifact = valueAtPath(spec, 'sourceRef', 'kind') === 'ExternalArtifact'
   const inGit = isArtifact ? pathInGit(valueAtPath(spec, 'sourceRef', 'name'), written, lookUp) : written
   const path = inGit ?? written
+  const references = listAt(valueAtPath(spec, 'postBuild'), 'substituteFrom')
+  const scope = { namespace, lookUp }
   const variables = [
-    ...listAt(valueAtPath(spec, 'postBuild'), 'substituteFrom').map((one) =>
-      referencedData(one, { namespace, lookUp }),
-    ),
+    ...references.map((one) => referencedData(one, scope)),
     valueAtPath(spec, 'postBuild', 'substitute'),
   ]
+  // SOPS leaves the keys of a Secret readable.
+  const unread = references
+    .filter((one) => referencedData(one, scope) === undefined)
+    .map((one) => referenced(one, scope))
+  const keysOf = (secret: unknown): readonly string[] =>
+    ['data', 'stringData'].flatMap((key) => Object.keys(valueAtPath(secret, key) ?? {}))
   return {
     owner,
     path,
-    ...overlayOf(spec, path),
+    overlays: overlaysOf(spec, path),
+    labels: valueAtPath(spec, 'commonMetadata', 'labels'),
+    hiddenVariables: unread.includes(undefined) ? 'any' : unread.flatMap(keysOf),
     ...(inGit === undefined && {
       blocker: 'its source is an ExternalArtifact, which a controller builds',
     }),
@@ -145,7 +221,9 @@ function remoteChart(spec: unknown, scope: Scope): RemoteChart | undefined {
   )
   const [url, name] = [textAt(source, 'url'), textAt(chart, 'chart')]
   if (name !== undefined) return { name, version: textAt(chart, 'version'), repository: url }
-  const version = textAt(source, 'ref', 'tag') ?? textAt(source, 'ref', 'semver')
+  const version = textAt(source, 'ref', 'semver') ?? textAt(source, 'ref', 'tag')?.replace(/@sha256:.*/, '')
+  // A digest alone names no version.
+  if (version === undefined && textAt(source, 'ref', 'digest') !== undefined) return undefined
   return url === undefined ? undefined : { name: posix.basename(url), version, repository: posix.dirname(url) }
 }
 
@@ -156,11 +234,14 @@ function helmRelease({ owner, name, namespace, spec, origin, lookUp }: Source): 
     targetPath: textAt(one, 'targetPath'),
     isOptional: valueAtPath(one, 'optional') === true,
   }))
-  const missing = references.find(({ text, isOptional }) => text === undefined && !isOptional)
+  const unread = references.filter(({ text, isOptional }) => text === undefined && !isOptional)
+  const missing = unread.find(({ targetPath }) => targetPath === undefined)
   const chart = valueAtPath(spec, 'chart', 'spec')
   const targetNamespace = textAt(spec, 'targetNamespace')
   const isLocal = valueAtPath(chart, 'sourceRef', 'kind') === 'GitRepository'
-  const valueFiles = listAt(chart, 'valuesFiles').map((file) => normalize(String(file)))
+  const valueFiles = [textAt(chart, 'valuesFile') ?? [], listAt(chart, 'valuesFiles')]
+    .flat()
+    .map((file) => normalize(String(file)))
   const remote = isLocal ? undefined : remoteChart(spec, { namespace, lookUp })
   return {
     owner,
@@ -170,13 +251,23 @@ function helmRelease({ owner, name, namespace, spec, origin, lookUp }: Source): 
     namespace: targetNamespace ?? namespace,
     isFluxKustomization: false,
     isRecursive: false,
+    overlays: listAt(spec, 'postRenderers').flatMap((one) => overlaysOf(valueAtPath(one, 'kustomize'), '.')),
+    labels: valueAtPath(spec, 'commonMetadata', 'labels'),
+    assumptions: unread.map(
+      ({ title, targetPath }) => `the value ${targetPath} of ${owner}, from ${title}, does not affect the network`,
+    ),
     release: {
+      ignoresMissingFiles: valueAtPath(chart, 'ignoreMissingValuesFiles') === true,
+      replacesDefaults: valueFiles.length > 0,
       name: textAt(spec, 'releaseName') ?? (targetNamespace === undefined ? name : `${targetNamespace}-${name}`),
       valueFiles,
       values: JSON.stringify(valueAtPath(spec, 'values') ?? {}),
       baseValues: references.flatMap(({ text, targetPath }) => (targetPath === undefined ? (text ?? []) : [])),
-      parameters: references.flatMap(({ text, targetPath }) =>
-        text === undefined || targetPath === undefined ? [] : { name: targetPath, value: text, isString: false },
+      // An object with the placeholder in a field that Portolan evaluates is not checked, as for any variable.
+      parameters: references.flatMap(({ text, targetPath, isOptional }) =>
+        targetPath === undefined || (text === undefined && isOptional)
+          ? []
+          : { name: targetPath, value: text ?? `\${UNREAD_VALUE}`, isString: false },
       ),
     },
     ...(!isLocal && packagedValues(valueFiles)),
@@ -215,13 +306,18 @@ function application({ owner, name, spec, origin }: Source): readonly GitOpsTarg
       }),
       ...(path === undefined && packagedValues(valueFiles.filter((file) => !file.startsWith('$')))),
       cluster: ownCluster.includes(cluster) ? '' : cluster,
-      namespace: textAt(spec, 'destination', 'namespace'),
-      ...overlayOf(valueAtPath(source, 'kustomize'), path ?? '.'),
+      namespace: textAt(helm, 'namespace') ?? textAt(spec, 'destination', 'namespace'),
+      overlays: overlaysOf(valueAtPath(source, 'kustomize'), path ?? '.'),
+      files: { include: textAt(source, 'directory', 'include'), exclude: textAt(source, 'directory', 'exclude') },
+      definition: source,
       isFluxKustomization: false,
       isRecursive: valueAtPath(source, 'directory', 'recurse') === true,
       release: {
         name: textAt(helm, 'releaseName') ?? name,
         valueFiles: valueFiles.map(locate),
+        ignoresMissingFiles: valueAtPath(helm, 'ignoreMissingValueFiles') === true,
+        apiVersions: listAt(helm, 'apiVersions').map(String),
+        kubeVersion: textAt(helm, 'kubeVersion'),
         values: values === undefined ? (textAt(helm, 'values') ?? '') : JSON.stringify(values),
         parameters: listAt(helm, 'parameters').map((one) => ({
           name: String(valueAtPath(one, 'name')),
@@ -233,7 +329,7 @@ function application({ owner, name, spec, origin }: Source): readonly GitOpsTarg
   })
 }
 
-function normalize(path: string): string {
+export function normalize(path: string): string {
   return posix.join('.', path, '.').replace(/\/$/, '')
 }
 
@@ -241,7 +337,7 @@ export function valueAtPath(value: unknown, ...keys: readonly string[]): unknown
   return keys.reduce((parent, key) => (isRecord(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined), value)
 }
 
-function textAt(value: unknown, ...keys: readonly string[]): string | undefined {
+export function textAt(value: unknown, ...keys: readonly string[]): string | undefined {
   const text = valueAtPath(value, ...keys)
   return typeof text === 'string' && text !== '' ? text : undefined
 }

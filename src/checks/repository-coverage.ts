@@ -1,0 +1,54 @@
+/** States how much of a repository was examined, and which parts of a change were not. */
+import { groupBy } from '#base/group-by'
+import { keyOf } from '#model/meta'
+import type { UnitContext } from './change/pair-units'
+
+export type SkippedInput = {
+  readonly name: string
+  readonly reason: string
+  /** The command that downloads the unit's charts for `--charts`. */
+  readonly pull?: string
+  /** The hosts that `--download` would contact for the unit. */
+  readonly hosts?: readonly string[]
+  /** The number of Helm releases and chart dependencies in the unit. */
+  readonly releases?: number
+  /** A hash of the unit's definition, to detect a change to it. */
+  readonly digest?: string
+}
+
+export type RepositoryTree = {
+  readonly units: readonly UnitContext[]
+  readonly skipped: readonly SkippedInput[]
+  /** The names of the Helm releases that were rendered. */
+  readonly releases?: readonly string[]
+  /** Objects and files with unresolved variables. */
+  readonly templates?: readonly SkippedInput[]
+  readonly assumptions?: readonly string[]
+}
+
+/** A workload that several units have counts once. */
+export type RepositoryCoverage = Readonly<Record<'workloads' | 'releases' | 'skippedReleases', number>>
+
+export function coverageOfTree({ units, skipped, releases = [] }: RepositoryTree): RepositoryCoverage {
+  const workloads = units.flatMap(({ context }) =>
+    [...context.cluster.workloads.values()].map(({ meta }) => `${meta.kind} ${keyOf(meta)}`),
+  )
+  return {
+    workloads: new Set(workloads).size,
+    releases: releases.length,
+    skippedReleases: skipped.reduce((sum, one) => sum + (one.releases ?? 0), 0),
+  }
+}
+
+/** Returns the inputs that the change adds, edits or removes, and that cannot be checked. */
+export function unexaminedChanges(tree: RepositoryTree, base: RepositoryTree): readonly SkippedInput[] {
+  const unread = ({ skipped, templates = [] }: RepositoryTree): readonly SkippedInput[] => [...skipped, ...templates]
+  const [before, after] = [groupBy(unread(base), ({ name }) => name), groupBy(unread(tree), ({ name }) => name)]
+  const changed = unread(tree).filter(({ name, digest }) => !before.get(name)?.some((one) => one.digest === digest))
+  // The Services of a release that was never rendered are unknown, so its removal cannot be checked either.
+  const present = new Set([...(tree.releases ?? []), ...tree.units.map(({ name }) => name)])
+  const removed = base.skipped
+    .filter(({ name, releases = 0 }) => releases > 0 && !after.has(name) && !present.has(name.replace(/^part of /, '')))
+    .map((one) => ({ ...one, reason: `the change removes it, and ${one.reason}` }))
+  return [...changed, ...removed]
+}

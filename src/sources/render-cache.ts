@@ -1,0 +1,77 @@
+/** Keeps the output of helm and kubectl in the user's cache directory, keyed by everything that the tool reads. */
+import { createHash, randomUUID } from 'node:crypto'
+import { readdirSync, readFileSync, realpathSync, statSync } from 'node:fs'
+import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { homedir } from 'node:os'
+import { delimiter, dirname, join, relative } from 'node:path'
+
+const maxAgeMilliseconds = 14 * 24 * 3600 * 1000
+
+export function cacheDirectory(kind: 'renders' | 'downloads'): string {
+  return join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'portolan', kind)
+}
+
+export function digestOf(...values: readonly unknown[]): string {
+  return createHash('sha256').update(JSON.stringify(values)).digest('hex')
+}
+
+/** Hashes the names, relative to `root`, and the contents of files and of whole directories. */
+export function digestFiles(root: string, paths: readonly string[]): string {
+  const hash = createHash('sha256')
+  const add = (path: string, parents: readonly string[]): void => {
+    hash.update(`\0${relative(root, path)}\0`)
+    try {
+      const stats = statSync(path)
+      if (stats.isFile()) hash.update(`${stats.size}\0`).update(readFileSync(path))
+      const real = stats.isDirectory() ? realpathSync(path) : undefined
+      if (real === undefined || parents.includes(real)) return
+      for (const name of readdirSync(path).sort()) if (name !== '.git') add(join(path, name), [...parents, real])
+    } catch {
+      hash.update('unreadable')
+    }
+  }
+  for (const path of paths) add(path, [])
+  return hash.digest('hex')
+}
+
+/** A cache that cannot be read or written only costs time. */
+export async function withRenderCache(tool: string, inputs: string, render: () => Promise<string>): Promise<string> {
+  const file = join(cacheDirectory('renders'), digestOf(identityOf(tool), inputs))
+  const known = await readFile(file, 'utf8').catch(() => undefined)
+  if (known !== undefined) return known
+  const output = await render()
+  await store(file, output).catch(() => undefined)
+  return output
+}
+
+/** An upgrade replaces the executable. */
+function identityOf(tool: string): unknown {
+  for (const directory of (process.env.PATH ?? '').split(delimiter)) {
+    for (const name of [tool, `${tool}.exe`]) {
+      try {
+        const { size, mtimeMs } = statSync(join(directory, name))
+        return [directory, name, size, mtimeMs]
+      } catch {
+        // The tool is in another directory.
+      }
+    }
+  }
+  return tool
+}
+
+const pruned = new Set<string>()
+
+/** Rendered Secrets are in the output, so only the user can read the cache. */
+async function store(file: string, output: string): Promise<void> {
+  const directory = dirname(file)
+  await mkdir(directory, { recursive: true, mode: 0o700 })
+  const draft = `${file}.${randomUUID()}`
+  await writeFile(draft, output, { mode: 0o600 })
+  await rename(draft, file)
+  if (pruned.has(directory)) return
+  pruned.add(directory)
+  for (const name of await readdir(directory)) {
+    const path = join(directory, name)
+    if ((await stat(path)).mtimeMs < Date.now() - maxAgeMilliseconds) await rm(path, { force: true })
+  }
+}

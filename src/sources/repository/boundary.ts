@@ -1,0 +1,79 @@
+/** Decides which paths belong to a repository. Its files can come from a stranger, so nothing else is read. */
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
+
+export type Boundary = {
+  readonly directory: string
+  /** Follows symbolic links. The path need not exist. */
+  readonly contains: (path: string) => boolean
+  /** Searches a directory that Helm would read in full. `hasUnrelated` is set if it has one of `unrelatedNames`. */
+  readonly inspect: (path: string) => { readonly outerLink?: string; readonly hasUnrelated?: boolean }
+  /** Returns the path relative to the repository, with forward slashes. */
+  readonly nameOf: (path: string) => string
+  /** Returns the reason why a path outside the repository is not read. */
+  readonly describe: (path: string) => string
+}
+
+/** These directories are never part of a chart. `.git` can hold the token of a CI job. */
+export const unrelatedNames: readonly string[] = ['.git', 'node_modules']
+
+/** If `directory` is below the root of a Git repository, a relative path can lead to the rest of that repository. A link cannot. */
+export function createBoundary(directory: string): Boundary {
+  const root = realPathOf(directory)
+  const gitRoot = findGitRoot(root) ?? root
+  const contains = (path: string): boolean => {
+    const isWrittenInside = [directory, root].some((one) => isWithin(one, path))
+    const [limit, real] = [isWrittenInside ? root : gitRoot, realPathOf(path)]
+    return isWithin(limit, real) && !relative(limit, real).toLowerCase().split(sep).includes('.git')
+  }
+  const nameOf = (path: string): string => relative(directory, path).replaceAll(sep, '/') || '.'
+  return {
+    directory,
+    contains,
+    nameOf,
+    describe: (path) => `${nameOf(path)} leads outside the repository, and is not read`,
+    inspect: (path) => {
+      if (!contains(path)) return { outerLink: path }
+      let hasUnrelated = false
+      const queue = new Map([[realPathOf(path), path]])
+      for (const parent of queue.values()) {
+        for (const entry of isDirectory(parent) ? readdirSync(parent, { withFileTypes: true }) : []) {
+          const own = join(parent, entry.name)
+          if (unrelatedNames.includes(entry.name)) hasUnrelated = true
+          else if (entry.isSymbolicLink() && !contains(own)) return { outerLink: own }
+          else if (!entry.isFile() && !queue.has(realPathOf(own))) queue.set(realPathOf(own), own)
+        }
+      }
+      return { hasUnrelated }
+    },
+  }
+}
+
+export function findGitRoot(directory: string): string | undefined {
+  const path = resolve(directory)
+  if (existsSync(join(path, '.git'))) return path
+  return dirname(path) === path ? undefined : findGitRoot(dirname(path))
+}
+
+/** Resolves the links in the part of the path that exists. */
+export function realPathOf(path: string): string {
+  const full = resolve(path)
+  try {
+    return realpathSync.native(full)
+  } catch {
+    return dirname(full) === full ? full : join(realPathOf(dirname(full)), basename(full))
+  }
+}
+
+export function isWithin(directory: string, path: string): boolean {
+  const rest = relative(directory, path)
+  return rest.split(sep)[0] !== '..' && !isAbsolute(rest)
+}
+
+function isDirectory(path: string): boolean {
+  try {
+    return statSync(path).isDirectory()
+  } catch {
+    return false
+  }
+}

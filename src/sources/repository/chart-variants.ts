@@ -1,0 +1,85 @@
+/** Renders a chart that no release deploys with the values that the user names, or else with those of its `ci` directory. */
+import { basename, dirname, join, relative, resolve } from 'node:path'
+import { Failure } from '#base/failure'
+import { isWithin } from './boundary'
+import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
+import { readSmallFile } from './read-kustomizations'
+import { listBelow, type Renderer, renderChart } from './render-chart'
+import type { Settings, ValueSet } from './settings'
+
+type Part = Unit | SkippedUnit
+
+/** `plain` is the chart with its default values. */
+export async function renderVariants(
+  plain: Part,
+  file: string,
+  settings: Settings,
+  renderer: Renderer,
+): Promise<readonly Part[]> {
+  const { boundary } = renderer.layout
+  const render = async (sets: readonly ValueSet[]): Promise<readonly Part[]> => {
+    const parts: Part[] = []
+    for (const {
+      files,
+      texts = [],
+      title = files.join(', '),
+      namespace,
+      release = basename(resolve(dirname(file))),
+    } of sets) {
+      const part = await renderChart(file, renderer, {
+        owner: `${plain.name === '.' ? 'the chart' : plain.name} with ${title}`,
+        namespace,
+        release: { name: release, valueFiles: files, baseValues: texts, values: '', parameters: [] },
+      })
+      parts.push('text' in part ? { ...part, releases: [plain.name] } : part)
+    }
+    return parts
+  }
+  const named = settings.values.filter(({ chart }) => (chart ?? plain.name) === plain.name)
+  if (named.length > 0) return render(named)
+  // chart-testing installs a chart once with each of these files.
+  const directory = join(dirname(file), 'ci')
+  const names = boundary.inspect(directory).outerLink === undefined ? listBelow(directory) : []
+  const tested = await render(
+    names
+      .filter((name) => /^[^\\/]*values\.ya?ml$/.test(name))
+      .map((name) => ({ files: [boundary.nameOf(join(directory, name))], title: `ci/${name}` })),
+  )
+  const isRendered = (part: Part): boolean => 'text' in part
+  // A chart with required values has no default rendering. One that always fails is listed once.
+  if (!isRendered(plain)) return tested.some(isRendered) ? tested : [plain]
+  return [plain, ...tested]
+}
+
+/**
+ * Reads the files of `--values`. A file in a chart's directory applies to that chart, and any other file to every chart.
+ * `tree` is the new tree of a change. Its base has its own version of a file in that tree.
+ */
+export async function readValueFlags(
+  files: readonly string[],
+  layout: RepositoryLayout,
+  tree: string,
+): Promise<readonly ValueSet[]> {
+  const { directory, nameOf, contains } = layout.boundary
+  const charts = layout.roots.filter(({ file }) => basename(file) === 'Chart.yaml').map(({ file }) => dirname(file))
+  if (files.length > 0 && charts.length === 0 && directory === tree)
+    throw new Failure('usage.bad-argument', `--values needs a chart, and ${directory} has none`)
+  const read = await Promise.all(
+    files.map(async (file) => {
+      const isOwn = isWithin(tree, file)
+      const path = isOwn ? join(directory, relative(tree, file)) : file
+      const text = !isOwn || contains(path) ? await readSmallFile(path) : undefined
+      if (text === undefined && directory === tree)
+        throw new Failure(
+          'input.unreadable',
+          `cannot read --values ${file}; it must be a file, and not a link that leaves ${tree}`,
+        )
+      return { name: basename(file), text: text ?? '', owner: charts.find((chart) => isWithin(chart, path)) }
+    }),
+  )
+  return charts.flatMap((chart) => {
+    const own = read.filter(({ owner = chart }) => owner === chart)
+    const title = own.map(({ name }) => name).join(', ')
+    return own.length === 0 ? [] : { chart: nameOf(chart), files: [], texts: own.map(({ text }) => text), title }
+  })
+}

@@ -1,0 +1,40 @@
+/** Matches paths against the glob patterns of Argo CD, Flux and `.portolan.yaml`. */
+import { posix } from 'node:path'
+
+/** Supports `*`, `?`, `[a-z]`, `{a,b}`, and `**`, which also matches slashes. */
+export function matchesGlob(pattern: string, path: string): boolean {
+  const [, head, options, tail] = /^([^{]*)\{([^{}]*)\}(.*)$/.exec(pattern) ?? []
+  // Each group multiplies the work, and real patterns have one or two.
+  if (options !== undefined && pattern.split('{').length <= 4)
+    return options.split(',').some((option) => matchesGlob(`${head}${option.trim()}${tail}`, path))
+  // The ends of all matches so far. A regular expression could take exponential time.
+  let ends = [0]
+  for (const token of posix.normalize(pattern).match(/\*\*\/|\*+|\[[^\]]+\]|./gs) ?? [])
+    ends = [...new Set(ends.flatMap((start) => advance(token, path, start)))]
+  return ends.includes(path.length)
+}
+
+function advance(token: string, path: string, start: number): readonly number[] {
+  const rest = path.slice(start)
+  if (token.startsWith('*')) {
+    const length = token === '*' ? (rest.split('/')[0]?.length ?? 0) : rest.length
+    const ends = Array.from({ length: length + 1 }, (_, index) => start + index)
+    return token === '**/' ? ends.filter((end) => end === start || path[end - 1] === '/') : ends
+  }
+  const [next] = rest
+  if (next === undefined) return []
+  const isMatch = token === '?' ? next !== '/' : token.length > 1 ? isInClass(token.slice(1, -1), next) : token === next
+  return isMatch ? [start + 1] : []
+}
+
+function isInClass(members: string, character: string): boolean {
+  if (/^[!^]/.test(members)) return !isInClass(members.slice(1), character)
+  return [...members.matchAll(/(.)(?:-(.))?/g)].some(([, from = '', to = from]) => from <= character && character <= to)
+}
+
+/** Whether a pattern matches the path or one of its parent directories. */
+export function isAtOrBelow(patterns: readonly string[], path: string): boolean {
+  return patterns
+    .map((pattern) => pattern.replace(/\/$/, ''))
+    .some((pattern) => pattern === '.' || matchesGlob(pattern, path) || matchesGlob(`${pattern}/**`, path))
+}

@@ -1,0 +1,72 @@
+/** Reads a file of a source tree, which can also be a data file, a template or an encrypted file. */
+import { Failure } from '#base/failure'
+import type { Finding } from '#base/finding'
+import { kindTable } from '#manifests/kind-table'
+import { type ParsedText, parseManifestText } from '#manifests/parse-text'
+import { sourceFinding } from '../findings'
+import type { Progress } from '../progress'
+import { type ReadOptions, readPath } from '../read-text'
+import { isCheckedKind } from './follow-targets'
+
+export type ManifestReader = { readonly options: ReadOptions; readonly progress: Progress }
+
+/** Go templates, and the placeholders of envsubst and sed scripts. */
+const placeholder = /\{\{|\$\{|@[A-Z_]+@/
+
+/** Data files, templates and encrypted files are normal in a source tree, and are not findings. */
+export async function readManifest(path: string, { options, progress }: ManifestReader): Promise<ParsedText> {
+  const nothing = { value: [], findings: [] }
+  const unreadable = (reason: string): ParsedText => {
+    const finding = sourceFinding('source.unreadable-file', {
+      message: `the file is skipped: ${reason}`,
+      origin: { file: path },
+    })
+    return { value: [], findings: [finding] }
+  }
+  try {
+    const { decoded } = await readPath(path, options, progress)
+    if (decoded.kind !== 'text') return nothing
+    const { text } = decoded
+    if (!isManifest(text) || text.includes('ENC[AES256_GCM')) return nothing
+    const parsed = parseManifestText(text, path)
+    const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
+    if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken)))
+      return { value: [], findings: templateNotes(text, path) }
+    if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message)
+    return {
+      ...parsed,
+      findings: parsed.findings.filter((one) => isBroken(one) || one.code === 'manifest.duplicate-key'),
+    }
+  } catch (error) {
+    if (error instanceof Failure) return unreadable(error.message)
+    throw error
+  }
+}
+
+/** A template that is not valid YAML gets a note if it has a kind that Portolan checks. */
+function templateNotes(text: string, file: string): readonly Finding[] {
+  const [kind] = [...text.matchAll(/^kind: *(\w+)/gm)].flatMap(([, one = '']) => (isCheckedKind(one) ? one : []))
+  if (kind === undefined) return []
+  return [
+    sourceFinding('source.unresolved-variable', {
+      message: `the ${kind} in this file is not checked: the file is a template, and is not valid YAML`,
+      origin: { file },
+      hint: 'render the file, and pass the result to --from -',
+    }),
+  ]
+}
+
+/** Other tools use the same keys, and their documents can quote manifests, so only the outermost `kind` is tested. */
+function isManifest(text: string): boolean {
+  if (!/\bapiVersion["']?\s*:/.test(text) || !/\b(?:metadata|items)["']?\s*:/.test(text)) return false
+  const pattern =
+    /^\s*[[{]/.test(text) || /^(?:--- +)?\{/m.test(text)
+      ? /()\bkind"?\s*:\s*["']?([\w-]+)/g
+      : /^( *)["']?kind["']?:\s*["']?([\w-]+)/gm
+  const found = [...text.matchAll(pattern)].map(([, indent = '', kind = '']) => ({ depth: indent.length, kind }))
+  const outermost = found.reduce((min, { depth }) => Math.min(min, depth), Number.POSITIVE_INFINITY)
+  const known = [...kindTable.keys()].map((kind) => kind.toLowerCase())
+  return found.some(
+    ({ depth, kind }) => depth === outermost && (/^[A-Z]/.test(kind) || known.includes(kind.toLowerCase())),
+  )
+}

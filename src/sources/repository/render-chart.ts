@@ -1,0 +1,154 @@
+/** Renders a chart of the repository or a chart archive, with the values of a release. */
+import { readdirSync, statSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
+import { Failure } from '#base/failure'
+import type { ParsedText } from '#manifests/parse-text'
+import { digestFiles, digestOf } from '../render-cache'
+import { EmptyRenderFailure, type HelmReleaseOptions, RenderFailure, renderDirectory } from '../render-directory'
+import type { Boundary } from './boundary'
+import { findDependencies, renderCopyOfChart } from './chart-dependencies'
+import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
+import { matchesGlob } from './glob'
+import { chartMarker, skipForMissing } from './missing-inputs'
+import type { ManifestReader } from './read-manifest'
+import type { RemoteInputs } from './remote-inputs'
+import { withScratchDirectory } from './render-overlay'
+import { type GitOpsTarget, type RemoteChart, valueAtPath } from './targets'
+
+export type Renderer = ManifestReader & {
+  readonly layout: RepositoryLayout
+  readonly remote: RemoteInputs
+  readonly apiVersions: readonly string[]
+  /** The manifests that were read, by path. Overlays share the files of their bases. */
+  readonly sources: Map<string, Promise<ParsedText>>
+  /** The number of remote bases that lead to this repository. */
+  readonly depth: number
+}
+
+export type Release = Pick<GitOpsTarget, 'owner' | 'namespace' | 'release' | 'chart' | 'assumptions'>
+
+export async function renderRemoteChart(
+  chart: RemoteChart,
+  renderer: Renderer,
+  target: Release,
+): Promise<Unit | SkippedUnit> {
+  const found = await renderer.remote.chart(chart)
+  if ('file' in found) return renderChart(found.file, renderer, target)
+  const skipped = skipForMissing(target.owner, 'it needs chart', [found])
+  return found.failure === undefined ? { ...skipped, reason: 'its chart is not in the repository' } : skipped
+}
+
+/** `file` is a Chart.yaml or an archive. Without `target`, the chart has its default values. */
+export async function renderChart(file: string, renderer: Renderer, target?: Release): Promise<Unit | SkippedUnit> {
+  const { boundary } = renderer.layout
+  const isArchive = file.endsWith('.tgz')
+  const chart = isArchive ? file : dirname(file)
+  const name = target?.owner ?? boundary.nameOf(chart)
+  const { outerLink, hasUnrelated } = isArchive ? {} : boundary.inspect(chart)
+  if (outerLink !== undefined) return { name, reason: boundary.describe(outerLink), releases: 1 }
+  const { found: valueFiles, absent } = findValueFiles(target?.release, boundary)
+  const { additions, missing } = isArchive
+    ? { additions: [], missing: [] }
+    : await findDependencies(chart, { boundary, remote: renderer.remote })
+  const copied = additions.flatMap((one) => ('from' in one ? one.from : []))
+  const skip = (skipped: SkippedUnit): SkippedUnit => ({
+    ...skipped,
+    digest: digestOf(target?.release, ...[chart, ...copied, ...valueFiles].map((path) => digestFiles(path, [path]))),
+  })
+  if (absent !== undefined)
+    return skip({ name, reason: `its value file ${absent} is not in the repository`, releases: 1 })
+  const given = target?.release ?? { name: basename(resolve(chart)), values: '', parameters: [] }
+  const apiVersions = [...(target?.release?.apiVersions ?? []), ...renderer.apiVersions]
+  const namespace = target?.namespace ?? renderer.options.namespace
+  const render = (root: string): Promise<ParsedText> =>
+    renderWithValues(root, namespace, { ...given, valueFiles, apiVersions })
+  const replaced = target?.release?.replacesDefaults && valueFiles.length > 0 ? [{ to: 'values.yaml', text: '' }] : []
+  const changes = [...additions, ...replaced]
+  const unit = { name, releases: [name], assumptions: target?.assumptions ?? [] }
+  try {
+    const text = await (changes.length > 0 || hasUnrelated ? renderCopyOfChart(file, changes, render) : render(file))
+    const markers = text.value.filter(({ kind }) => kind === chartMarker('', '').kind)
+    const enabled = missing.filter((one) =>
+      markers.some(({ value }) => valueAtPath(value, 'metadata', 'name') === one.name),
+    )
+    const origin = target?.chart?.origin
+    const value = origin === undefined ? text.value : text.value.map((object) => ({ ...object, origin }))
+    if (enabled.length === 0) return { ...unit, text: withoutNotes({ ...text, value }) }
+    if (markers.length === value.length) return skip(skipForMissing(name, 'it depends on', enabled))
+    // A change to the chart's own templates is checked, so only the files with values and versions count.
+    const settings = ['Chart.yaml', 'requirements.yaml', 'values.yaml'].map((one) => join(chart, one))
+    const digest = digestOf(target?.release, ...[...settings, ...valueFiles].map((path) => digestFiles(path, [path])))
+    const omitted = [{ ...skipForMissing(`part of ${name}`, 'it depends on', enabled), digest }]
+    return { ...unit, text: withoutNotes({ ...text, value }), omitted }
+  } catch (error) {
+    if (error instanceof EmptyRenderFailure) return { ...unit, text: { value: [], findings: [] } }
+    if (!(error instanceof Failure)) throw error
+    const reason = error instanceof RenderFailure ? error.summary : error.message
+    if (missing.length === 0) return skip({ name, reason, releases: 1 })
+    const skipped = skipForMissing(name, 'it depends on', missing)
+    return skip({ ...skipped, reason: `${skipped.reason}; without that, ${reason}`, releases: 1 })
+  }
+}
+
+export function withoutNotes(text: ParsedText): ParsedText {
+  const findings = text.findings.filter(
+    ({ code, severity }) => severity !== 'info' || code === 'manifest.duplicate-key',
+  )
+  return { ...text, findings }
+}
+
+/** Expands glob patterns. `absent` is the first required file that is not in the repository. */
+function findValueFiles(
+  release: GitOpsTarget['release'],
+  boundary: Boundary,
+): { readonly found: readonly string[]; readonly absent: string | undefined } {
+  const matches = (release?.valueFiles ?? []).map((pattern) => {
+    const [, parent = '', glob] = /^((?:[^*?[/]*\/)*)(.*[*?[].*)$/.exec(pattern) ?? []
+    const start = join(boundary.directory, parent)
+    const paths =
+      glob === undefined
+        ? [join(boundary.directory, pattern)]
+        : (boundary.inspect(start).outerLink === undefined ? listBelow(start) : [])
+            .filter((path) => matchesGlob(glob, path.replaceAll('\\', '/')))
+            .map((path) => join(start, path))
+    // Helm splits the argument of --values at commas.
+    const isUnsafe = paths.some((path) => boundary.nameOf(path).includes(',') || !boundary.contains(path))
+    const files = isUnsafe ? [] : paths.filter(isFile)
+    return { pattern, files, isAbsent: isUnsafe || (files.length === 0 && release?.ignoresMissingFiles !== true) }
+  })
+  return { found: matches.flatMap(({ files }) => files), absent: matches.find(({ isAbsent }) => isAbsent)?.pattern }
+}
+
+export function listBelow(directory: string): readonly string[] {
+  try {
+    return readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()
+  } catch {
+    return []
+  }
+}
+
+function isFile(path: string): boolean {
+  try {
+    return statSync(path).isFile()
+  } catch {
+    return false
+  }
+}
+
+/** Helm reads only one set of values from standard input, so the others go into files. */
+function renderWithValues(
+  file: string,
+  namespace: string | undefined,
+  release: HelmReleaseOptions,
+): Promise<ParsedText> {
+  const options = { namespace, release, inputs: [file.endsWith('.tgz') ? file : dirname(file)] }
+  const texts = release.baseValues ?? []
+  if (texts.length === 0) return renderDirectory(file, options)
+  return withScratchDirectory(async (scratch) => {
+    const pathOf = (index: number): string => join(scratch, `values-${index}.yaml`)
+    for (const [index, text] of texts.entries()) await writeFile(pathOf(index), text)
+    const valueFiles = [...release.valueFiles, ...texts.map((_text, index) => pathOf(index))]
+    return renderDirectory(file, { ...options, release: { ...release, valueFiles } })
+  })
+}

@@ -1,0 +1,117 @@
+/** Reads `.portolan.yaml`, the settings of `check` for one repository. */
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { Failure } from '#base/failure'
+import { isRecord } from '#base/json'
+import { escapeControlCharacters } from '#base/text'
+import { parseYaml } from '#manifests/text/parse-yaml'
+import type { RawRecord } from '#manifests/text/raw-object'
+import { splitYaml } from '#manifests/text/split-yaml'
+import { createBoundary } from './boundary'
+import { readSmallFile } from './read-kustomizations'
+import { normalize } from './targets'
+
+export const settingsFileName = '.portolan.yaml'
+
+/** One rendering of a chart. `chart` and `files` are relative to the repository. Without `chart`, it applies to every chart. */
+export type ValueSet = {
+  readonly chart?: string | undefined
+  readonly files: readonly string[]
+  /** The contents of further value files. */
+  readonly texts?: readonly string[]
+  readonly title?: string
+  readonly namespace?: string | undefined
+  readonly release?: string | undefined
+}
+
+export type Settings = {
+  readonly paths: readonly string[]
+  readonly exclude: readonly string[]
+  readonly values: readonly ValueSet[]
+  readonly apiVersions: readonly string[]
+  readonly allowedHosts: readonly string[] | undefined
+  readonly downloadTimeoutSeconds: number
+  /** In the form of `--ignore`. */
+  readonly ignore: readonly string[]
+  /** Whether a path that names nothing is an error. A change can remove a path that the settings of its base name. */
+  readonly isStrict?: boolean
+}
+
+export const defaultSettings: Settings = {
+  paths: [],
+  exclude: [],
+  values: [],
+  apiVersions: [],
+  allowedHosts: undefined,
+  downloadTimeoutSeconds: 60,
+  ignore: [],
+}
+
+export async function readSettings(directory: string): Promise<Settings> {
+  const file = join(directory, settingsFileName)
+  if (!existsSync(file)) return defaultSettings
+  const reject = (problem: string): never => {
+    throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
+  }
+  const text = createBoundary(directory).contains(file) ? await readSmallFile(file) : undefined
+  const [parsed = { value: {} }] = splitYaml(text ?? reject('it must be a readable file in the repository')).map(
+    parseYaml,
+  )
+  return parseSettings(
+    'value' in parsed ? (parsed.value ?? {}) : reject(`line ${parsed.line}: ${parsed.reason}`),
+    reject,
+  )
+}
+
+function parseSettings(document: unknown, reject: (problem: string) => never): Settings {
+  const mapOf = (value: unknown, path: string, keys: readonly string[]): RawRecord => {
+    if (!isRecord(value)) return reject(`${path} must be a map with the keys ${keys.join(', ')}`)
+    const unknown = Object.keys(value).find((key) => !keys.includes(key))
+    return unknown === undefined ? value : reject(`${path} has the unknown key ${unknown}; use ${keys.join(', ')}`)
+  }
+  const textOf = (value: unknown, path: string): string =>
+    typeof value === 'string' && value.trim() !== '' ? value : reject(`${path} must be a string that is not empty`)
+  const optional = (value: unknown, path: string): string | undefined =>
+    value === undefined ? value : textOf(value, path)
+  const listOf = <T>(value: unknown, path: string, parse: (item: unknown, path: string) => T): readonly T[] =>
+    Array.isArray(value)
+      ? value.map((item, index) => parse(item, `${path}[${index}]`))
+      : value === undefined
+        ? []
+        : reject(`${path} must be a list`)
+  const pathOf = (value: unknown, path: string): string => normalize(textOf(value, path))
+  const own = mapOf(document, 'the file', Object.keys(defaultSettings))
+  const { downloadTimeoutSeconds: seconds = defaultSettings.downloadTimeoutSeconds } = own
+  const hosts = listOf(own.allowedHosts, 'allowedHosts', (item, path) =>
+    /^(?:(?:\*\.)?[a-z\d][a-z\d.-]*|\[[a-f\d:]+\])(?::\d+)?$/i.test(textOf(item, path))
+      ? String(item)
+      : reject(`${path} must be HOST, HOST:PORT or *.DOMAIN, without a scheme or a path`),
+  )
+  return {
+    paths: listOf(own.paths, 'paths', pathOf),
+    exclude: listOf(own.exclude, 'exclude', pathOf),
+    apiVersions: listOf(own.apiVersions, 'apiVersions', textOf),
+    allowedHosts: own.allowedHosts === undefined ? undefined : hosts,
+    downloadTimeoutSeconds:
+      typeof seconds === 'number' && seconds >= 1 && seconds <= 3600
+        ? Math.round(seconds)
+        : reject('downloadTimeoutSeconds must be a number from 1 to 3600'),
+    values: listOf(own.values, 'values', (item, path) => {
+      const { chart, files, namespace, release } = mapOf(item, path, ['chart', 'files', 'namespace', 'release'])
+      const paths = listOf(files, `${path}.files`, pathOf)
+      return {
+        chart: pathOf(chart, `${path}.chart`),
+        files: paths,
+        title: paths.join(', ') || 'its default values',
+        namespace: optional(namespace, `${path}.namespace`),
+        release: optional(release, `${path}.release`),
+      }
+    }),
+    ignore: listOf(own.ignore, 'ignore', (item, path) => {
+      const { code, object, reason } = mapOf(item, path, ['code', 'object', 'reason'])
+      if (reason === undefined) reject(`${path} needs a reason, which explains why the finding is acceptable`)
+      textOf(reason, `${path}.reason`)
+      return [textOf(code, `${path}.code`), optional(object, `${path}.object`) ?? []].flat().join('=')
+    }),
+  }
+}

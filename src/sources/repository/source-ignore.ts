@@ -1,0 +1,29 @@
+/** Applies the `.sourceignore` files with which Flux leaves files out of a source. They have the syntax of `.gitignore`. */
+import { readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Boundary } from './boundary'
+import { isAtOrBelow } from './glob'
+
+/** The result takes a path that is relative to the repository. */
+export function createSourceIgnore(boundary: Boundary): (name: string) => boolean {
+  const known = new Map<string, readonly string[]>()
+  const linesIn = (directory: string): readonly string[] => {
+    const file = join(boundary.directory, directory, '.sourceignore')
+    const read = (): string =>
+      statSync(file, { throwIfNoEntry: false })?.isFile() && boundary.contains(file) ? readFileSync(file, 'utf8') : ''
+    const lines = known.get(directory) ?? read().match(/^[^#\s].*/gm) ?? []
+    known.set(directory, lines)
+    return lines
+  }
+  return (name) => {
+    const parts = name.split('/')
+    const matching = parts.flatMap((_part, depth) =>
+      linesIn(parts.slice(0, depth).join('/')).filter((line) => {
+        const pattern = line.trim().replace(/^!/, '')
+        const anchored = /\/./.test(pattern) ? pattern.replace(/^\//, '') : `**/${pattern}`
+        return isAtOrBelow([anchored], parts.slice(depth).join('/'))
+      }),
+    )
+    return matching.at(-1)?.startsWith('!') === false
+  }
+}

@@ -1,0 +1,333 @@
+import { execFileSync } from 'node:child_process'
+import { readdirSync, symlinkSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { cacheDirectory } from '#sources/render-cache'
+import { runWords } from '../run-words'
+import { describeLab } from './describe-lab'
+import {
+  app,
+  chart,
+  check,
+  checkPath,
+  type Files,
+  object,
+  problems,
+  unvisitedServer,
+  useRenderTools,
+  writeTree,
+} from './repository-fixtures'
+
+const codes = async (files: Files): Promise<readonly string[]> => problems(await check(files)).map(({ code }) => code)
+const typo = ['explain.no-endpoints']
+const release = (fields: string, spec = 'chart: ./chart, sourceRef: {kind: GitRepository}'): string =>
+  object('helm.toolkit.fluxcd.io/v2', 'HelmRelease', 'front', `{chart: {spec: {${spec}}}, ${fields}}`)
+const remoteRelease = (fields: string): string =>
+  release(fields, 'chart: chart, version: 1.0.0, sourceRef: {kind: HelmRepository}')
+const application = (source: string): string =>
+  object('argoproj.io/v1alpha1', 'Application', 'front', `{destination: {namespace: shop}, source: {${source}}}`)
+const flux = (fields: string): string =>
+  object('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', 'web', `{path: app, ${fields}}`)
+const route = (port: number): string =>
+  object('networking.k8s.io/v1', 'Ingress', 'web', `{defaultBackend: {service: {name: web, port: {number: ${port}}}}}`)
+const withDependency = {
+  'chart/Chart.yaml': `${chart['chart/Chart.yaml']}dependencies: [{name: db, version: 2.x, repository: "https://charts.invalid", condition: db.enabled}]`,
+}
+
+describeLab('check renders what a repository deploys', () => {
+  useRenderTools()
+
+  test.each<[string, Files, readonly string[]]>([
+    ['the ci values of a chart', { ...chart, 'chart/ci/typo-values.yaml': 'app: wbe' }, typo],
+    [
+      'values in .portolan.yaml',
+      { ...chart, '.portolan.yaml': 'values: [{chart: chart, files: [chart/typo.yaml]}]' },
+      typo,
+    ],
+    [
+      'a Helmfile release',
+      { ...chart, 'helmfile.yaml': 'releases: [{name: web, chart: ./chart, values: [{app: web}, chart/typo.yaml]}]' },
+      typo,
+    ],
+    [
+      'a local chart in helmCharts',
+      {
+        ...chart,
+        'app/kustomization.yaml': 'helmGlobals: {chartHome: ..}\nhelmCharts: [{name: chart, valuesInline: {app: wbe}}]',
+      },
+      typo,
+    ],
+    [
+      'a post-renderer',
+      {
+        ...chart,
+        'a.yaml': release(
+          'postRenderers: [{kustomize: {patches: [{target: {kind: Service}, patch: "- {op: replace, path: /spec/selector/app, value: wbe}"}]}}]',
+        ),
+      },
+      typo,
+    ],
+    [
+      'API versions',
+      {
+        ...chart,
+        'chart/templates/app.yaml': app(
+          'web',
+          '{{ if .Capabilities.APIVersions.Has `example.com/v1` }}wbe{{ else }}web{{ end }}',
+        ),
+        'a.yaml': application('path: chart, helm: {apiVersions: [example.com/v1]}'),
+      },
+      typo,
+    ],
+    [
+      'optional and globbed value files',
+      {
+        ...chart,
+        'a.yaml': application(
+          'path: chart, helm: {valueFiles: ["ty*.yaml", absent.yaml], ignoreMissingValueFiles: true}',
+        ),
+      },
+      typo,
+    ],
+    [
+      'valuesFiles in place of values.yaml',
+      {
+        ...chart,
+        'chart/values.yaml': 'app: wbe',
+        'chart/prod.yaml': 'other: 1',
+        'chart/templates/app.yaml': app('web', '{{ .Values.app | default `web` }}'),
+        'a.yaml': release('', 'chart: ./chart, sourceRef: {kind: GitRepository}, valuesFiles: [chart/prod.yaml]'),
+      },
+      [],
+    ],
+    [
+      'directory.exclude',
+      {
+        'app/a.yaml': app('web', 'web'),
+        'app/old.yaml': route(81),
+        'a.yaml': application('path: app, directory: {exclude: "{old,x}.*"}'),
+      },
+      [],
+    ],
+    [
+      '.sourceignore',
+      { 'app/a.yaml': app('web', 'web'), 'app/old.yaml': route(81), '.sourceignore': 'old.*', 'a.yaml': flux('') },
+      [],
+    ],
+    [
+      'a root kustomization beside other manifests',
+      {
+        'kustomization.yaml': 'resources: [a.yaml]',
+        'a.yaml': app('a', 'web'),
+        'b/b.yaml': app('b', 'wbe'),
+        'c/c.yaml': route(80).replace('name: web', 'name: b'),
+      },
+      typo,
+    ],
+    [
+      'exclude in .portolan.yaml',
+      { 'a.yaml': app('a', 'web'), 'old/b.yaml': app('a', 'wbe'), '.portolan.yaml': 'exclude: [old]' },
+      [],
+    ],
+    [
+      'paths in .portolan.yaml',
+      { 'new/a.yaml': app('a', 'web'), 'old/b.yaml': app('a', 'wbe'), '.portolan.yaml': 'paths: [new]' },
+      [],
+    ],
+  ])('check applies %s', async (_title, files, expected) => {
+    const result = await check(files)
+    expect(result.units?.skipped).toEqual([])
+    expect(result.checked.services).toBeGreaterThan(0)
+    expect(problems(result).map(({ code }) => code)).toEqual(expected)
+  })
+
+  test('an Application renames and moves the objects of a kustomization', async () => {
+    const result = await check({
+      'app/kustomization.yaml': 'resources: [a.yaml]',
+      'app/a.yaml': app('web', 'wbe'),
+      'a.yaml': application('path: app, kustomize: {namespace: live, namePrefix: eu-}'),
+    })
+    expect(problems(result)).toMatchObject([
+      { object: { namespace: 'live', name: 'eu-web' }, origin: { file: expect.stringContaining('app/a.yaml') } },
+    ])
+  })
+
+  test('--values applies a file, and a finding has the line of the template', async () => {
+    const tree = writeTree(chart)
+    const result = await checkPath(join(tree, 'chart'), '--values', join(tree, 'chart/typo.yaml'))
+    expect(problems(result)).toMatchObject([{ origin: { file: join(tree, 'chart/templates/app.yaml'), line: 8 } }])
+  })
+
+  test.each([
+    [true, ['part of chart']],
+    [false, []],
+  ])('a chart is rendered around a missing dependency whose condition is %s', async (enabled, skipped) => {
+    const result = await check({
+      ...chart,
+      ...withDependency,
+      'chart/values.yaml': `{app: wbe, db: {enabled: ${enabled}}}`,
+    })
+    expect(problems(result)).toMatchObject([{ severity: 'error', object: { name: 'chart' } }])
+    expect(result.units?.skipped.map(({ name }) => name)).toEqual(skipped)
+  })
+
+  test.each([
+    ['password', typo],
+    ['app', []],
+  ])('a value %s from a Secret gets a placeholder', async (path, expected) => {
+    const files = {
+      ...chart,
+      'a.yaml': release(`values: {app: wbe}, valuesFrom: [{kind: Secret, name: s, targetPath: ${path}}]`),
+    }
+    const result = await check(files)
+    expect(problems(result).map(({ code }) => code)).toEqual(expected)
+    expect(result.assumptions).toContainEqual(expect.stringContaining('from Secret s'))
+  })
+
+  test('the default of a variable is not used if a Secret can set it', async () => {
+    const files = { 'app/a.yaml': app('web', 'web').replace('port: 80', `port: "\${PORT:=81}"`) + route(80) }
+    expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substitute: {}}') })).toEqual(['route.port-missing'])
+    expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substituteFrom: [{kind: Secret, name: s}]}') })).toEqual(
+      [],
+    )
+  })
+
+  test.each([
+    ['a.yaml', release('newField: true'), 'spec.newField'],
+    ['a.yaml', application('path: chart, plugin: {}'), 'spec.source.plugin'],
+    ['a.yaml', application('path: chart, helm: {fileParameters: [{name: a, path: b}]}'), 'helm.fileParameters'],
+    ['helmfile.yaml', 'releases:\n- name: web\n  chart: ./chart\n  namespace: {{ .Values.ns }}', 'uses templates'],
+  ])('a setting that is not applied leaves the release unchecked: %s %s', async (file, text, reason) => {
+    expect(await check({ ...chart, [file]: text })).toMatchObject({
+      status: 'unknown',
+      checked: { services: 0 },
+      units: { skipped: [{ reason: expect.stringContaining(reason) }] },
+    })
+  })
+
+  test('the Services of one template with one fault are one finding', async () => {
+    const services = `{{ range list "a" "b" "c" }}\n${object('v1', 'Service', 'svc-{{ . }}', '{selector: {app: web}, ports: [{port: 80, targetPort: htp}]}')}{{ end }}`
+    const found = problems(await check({ ...chart, 'chart/templates/more.yaml': services }))
+    expect(found).toHaveLength(1)
+    expect(new Set(found[0]?.related.map((one) => one.object?.name))).toEqual(new Set(['svc-a', 'svc-b', 'svc-c']))
+  })
+
+  test('a rendering is cached by content, so another checkout reuses it and an edit does not', async () => {
+    const files = { ...chart, 'chart/values.yaml': 'app: web\ncached: true' }
+    const entries = (): number => readdirSync(cacheDirectory('renders')).length
+    await check(files)
+    const before = entries()
+    expect(await codes(files)).toEqual([])
+    expect(entries()).toBe(before)
+    expect(await codes({ ...files, 'chart/values.yaml': 'app: wbe\ncached: true' })).toEqual(typo)
+  })
+
+  const own = {
+    'web.yaml': app('web', 'web'),
+    'more/kustomization.yaml': 'resources: [../web.yaml]\nnamespace: more',
+    'b.yaml': app('b', 'web'),
+  }
+  const template = (port: number): string =>
+    object('v1', 'Service', 'vars', `{selector: {app: "\${APP}"}, ports: [{port: ${port}}]}`)
+
+  test.each([
+    ['edits a release', remoteRelease('values: {port: 1}'), remoteRelease('values: {port: 2}'), 'unknown'],
+    ['removes a release', remoteRelease('values: {port: 1}'), '', 'unknown'],
+    ['edits an object with a variable', template(80), template(81), 'unknown'],
+    [
+      'only moves a release',
+      remoteRelease('values: {port: 1}'),
+      `# moved\n${remoteRelease('values: {port: 1}')}`,
+      'ok',
+    ],
+  ])('a change that %s that cannot be checked has the right status', async (_title, before, after, status) => {
+    const result = await check({ ...own, 'r.yaml': after }, { ...own, 'r.yaml': before })
+    expect(result).toMatchObject({ status, units: { newlySkipped: status === 'ok' ? 0 : 1 } })
+  })
+
+  test('the first line states the coverage, and the summary states what --download would add', async () => {
+    const source = object('source.toolkit.fluxcd.io/v1', 'HelmRepository', 'public', '{url: "https://charts.invalid"}')
+    const text = source + release('', 'chart: chart, sourceRef: {kind: HelmRepository, name: public}')
+    const { out } = await runWords(['check', writeTree({ ...chart, 'r.yaml': text })])
+    expect(out.replaceAll(/\s+/g, ' ')).toMatch(
+      /^OK .*; saw 1 workload, and rendered 1 of 2 Helm releases .*Add --download .* from charts.invalid/,
+    )
+  })
+
+  test('suppressions come from the base of a change', async () => {
+    const settings = {
+      '.portolan.yaml': 'ignore: [{code: explain.no-endpoints, object: default/web, reason: retired}]',
+    }
+    const [good, bad] = [{ 'a.yaml': app('web', 'web') }, { 'a.yaml': app('web', 'wbe') }]
+    expect((await check({ ...bad, ...settings }, good)).status).toBe('failed')
+    expect(problems(await check(bad, { ...good, ...settings })).map(({ code }) => code)).not.toContain(typo[0])
+  })
+
+  test.each([
+    ['ignore: [{code: explain.no-endpoints}]', 'ignore[0] needs a reason'],
+    ['allowHosts: []', 'unknown key allowHosts'],
+    ['allowedHosts: ["https://ghcr.io"]', 'without a scheme'],
+    ['values: [{chart: absent}]', 'not a chart'],
+    ['paths: [', 'line'],
+  ])('the settings %s are rejected', async (text, message) => {
+    const { code, err } = await runWords(['check', writeTree({ '.portolan.yaml': text })])
+    expect([code, err.replaceAll(/\s+/g, ' ')]).toEqual([2, expect.stringContaining(message)])
+  })
+
+  test.each<[string, Files, string]>([
+    ['a file of a chart', chart, 'chart/name'],
+    ['a manifest', {}, 'linked.yaml'],
+    ['a resource of a kustomization', { 'app/kustomization.yaml': 'resources: [a.yaml]' }, 'app/a.yaml'],
+    [
+      'a value file',
+      { ...chart, 'a.yaml': application('path: chart, helm: {valueFiles: [../linked.txt]}') },
+      'linked.txt',
+    ],
+  ])('a link from %s to a file outside the repository is not read', async (_title, files, link) => {
+    const tree = writeTree(files)
+    symlinkSync(join(writeTree({ 'outer.yaml': app('private', 'wbe') }), 'outer.yaml'), join(tree, link))
+    const result = await checkPath(tree)
+    expect(result).toMatchObject({ status: 'unknown', checked: { services: 0 }, units: { skipped: [{}] } })
+    expect(JSON.stringify(result)).not.toContain('private')
+  })
+
+  test('a chart in the root directory cannot read .git', async () => {
+    const files = {
+      'Chart.yaml': chart['chart/Chart.yaml'],
+      '.git/config': 'private',
+      'templates/app.yaml': app('a{{ .Files.Get `.git/config` }}', 'wbe'),
+    }
+    expect(problems(await check(files))).toMatchObject([{ object: { name: 'a' } }])
+  })
+
+  test.each<[string, Files]>([
+    ['a key in another case', { 'app/kustomization.yaml': 'Resources: ["URL/a.yaml"]' }],
+    ['a nested key in another case', { 'app/kustomization.yaml': 'patches: [{PATH: "URL/a.yaml"}]' }],
+    ['a root kustomization', { '.git/HEAD': '', 'kustomization.yaml': 'resources: ["URL/a.yaml"]' }],
+    [
+      'a directory of transformers',
+      {
+        'app/kustomization.yaml': 'transformers: [more]',
+        'app/more/kustomization.yaml': 'resources: [a.yaml]',
+        'app/more/a.yaml': '{apiVersion: builtin, kind: PatchTransformer, metadata: {name: a}, path: "URL/a.yaml"}',
+      },
+    ],
+  ])('a URL in %s is not requested', async (_title, files) => {
+    const url = await unvisitedServer()
+    const result = await check(
+      Object.fromEntries(Object.entries(files).map(([name, text]) => [name, text.replace('URL', url)])),
+    )
+    expect(result.units?.skipped).toMatchObject([{ reason: expect.stringContaining(url) }])
+  })
+
+  test('a directory below the root of a Git repository can use a base beside it', async () => {
+    const tree = writeTree({
+      'base/kustomization.yaml': 'resources: [a.yaml]',
+      'overlays/prod/kustomization.yaml': 'resources: [../../base]',
+    })
+    writeFileSync(join(tree, 'base/a.yaml'), app('web', 'web'))
+    execFileSync('git', ['init', '--quiet'], { cwd: tree })
+    for (const path of ['overlays', 'overlays/prod'])
+      expect(await checkPath(join(tree, path))).toMatchObject({ status: 'ok', checked: { services: 1 } })
+  })
+})
