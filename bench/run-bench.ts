@@ -18,6 +18,7 @@ import { benchMaps } from './bench-maps'
 import { benchMetrics } from './bench-metrics'
 import { benchNodes } from './bench-nodes'
 import { benchPolicies } from './bench-policies'
+import { benchRoutes } from './bench-routes'
 import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
@@ -193,6 +194,7 @@ const benches = {
   rules: benchRules,
   check: () => benchCheck(Math.min(rounds, 3), directory),
   dependencies: () => benchDependencies(rounds, directory),
+  routes: () => benchRoutes(rounds, directory),
   nodes: () => benchNodes(Math.min(rounds, 3), directory),
   trace: benchTrace,
   flows: () => benchFlows({ rounds, file: (name) => join(directory, name), run: runTask, say }),

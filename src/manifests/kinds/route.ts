@@ -98,7 +98,10 @@ export function parseGatewayRoute(root: Fields, meta: Meta): Route {
     const [backends = [], helpers = []] = [weighted, others].map((some) =>
       some.filter(isService).flatMap((one) => serviceBackend(one, meta)),
     )
-    const redirect = mapsAt(rule, 'filters').find(({ values }) => values.type === 'RequestRedirect')
+    // The filter of one of several backends acts only on its share.
+    const redirect = (weighted.length === 1 ? filters : mapsAt(rule, 'filters')).find(
+      ({ values }) => values.type === 'RequestRedirect',
+    )
     const extension = [
       ...weighted.filter((one) => !isService(one)),
       ...filters.filter(({ values }) => values.type === 'ExtensionRef').map((one) => mapAt(one, 'extensionRef')),
