@@ -4,7 +4,8 @@ import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
 
 /** The status is 0 if there was no response. */
 export type PostResult = { readonly body: unknown } | { readonly status: number; readonly error: string }
-export type PostJson = (path: string, body: object, signal: AbortSignal) => Promise<PostResult>
+/** A body that is a string is JSON already. */
+export type PostJson = (path: string, body: object | string, signal: AbortSignal) => Promise<PostResult>
 
 const timeoutMs = 35_000
 const idleMs = 5000
@@ -26,7 +27,7 @@ export function createBrokerPoster(url: string, token: () => string | undefined)
       const response = await new Promise<IncomingMessage>((resolve, reject) => {
         const sent = request(`${url}${path}`, { method: 'POST', agent, headers, signal, timeout: timeoutMs }, resolve)
         sent.on('error', reject).on('timeout', () => sent.destroy(new Error(`no response in ${timeoutMs / 1000} s`)))
-        sent.end(JSON.stringify(body))
+        sent.end(typeof body === 'string' ? body : JSON.stringify(body))
       })
       const [status, parsed] = [response.statusCode ?? 0, await readJson(response)]
       if (status === 200) return { body: parsed }

@@ -37,7 +37,15 @@ type Options = {
  * A spooled report stores the clock offset from its creation, because the node's clock can be corrected before the report
  * is sent.
  */
-type Spooled = { readonly report: NodeReport; readonly clockOffset?: number | undefined }
+type Spooled = {
+  readonly report: NodeReport
+  readonly clockOffset?: number | undefined
+  /** The report as JSON, if it was just written to the spool. */
+  readonly json?: string
+}
+
+/** Adds a report that is JSON already to an object, so that a report is serialized only once. */
+const withReport = (json: string, fields: object): string => `{"report":${json},${JSON.stringify(fields).slice(1)}`
 
 const maxBackoffMs = 4000
 const stopTimeoutMs = 3000
@@ -67,10 +75,13 @@ export function startReportSender({ node, stream, post, spool, clock, health, st
     const body: AgentReport = {
       clockOffset: earlier ?? offset ?? 0,
       state: state(),
-      ...(spooled && { report: spooled.report }),
     }
     const sentAt = clock.now()
-    const response = await post(path, body, signal)
+    const response = await post(
+      path,
+      spooled ? withReport(spooled.json ?? JSON.stringify(spooled.report), body) : body,
+      signal,
+    )
     isReachable = !('error' in response) || response.status === 503
     rejection = 'error' in response && misconfiguredStatuses.includes(response.status) ? response.error : undefined
     if ('error' in response) return response
@@ -132,9 +143,10 @@ export function startReportSender({ node, stream, post, spool, clock, health, st
   queueMicrotask(wake)
   return {
     enqueue(report) {
-      const spooled = { report, clockOffset: offset }
-      const isQueued = spool.push(JSON.stringify(spooled), report.flows.length)
-      if (isQueued && spool.length() === 1) head = spooled
+      const json = JSON.stringify(report)
+      const spooled = offset === undefined ? `{"report":${json}}` : withReport(json, { clockOffset: offset })
+      const isQueued = spool.push(spooled, report.flows.length)
+      if (isQueued && spool.length() === 1) head = { report, clockOffset: offset, json }
       wake()
       return isQueued
     },

@@ -107,6 +107,8 @@ export function createConnectionReporter(
     if (connection.tcp === undefined || node.isBypassed()) return undefined
     const signals: FlowSignals = {}
     counter.count(connection, direction, now, signals)
+    // A closed connection stays in the table for its late packets, and the garbage collector copies whatever it holds.
+    if (isClosed(connection)) connection.tcp = undefined
     return signals
   }
 
