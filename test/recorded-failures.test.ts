@@ -221,6 +221,20 @@ test.each<[string, RegExp, Scene]>([
     { failures: [failure, fromSecond], items: [...withoutOther, second, denyAll] },
   ],
   [
+    'a policy whose chain on the node drops the packets',
+    /explain\.policy-denies-all/,
+    {
+      failures: [failure],
+      items: [...withoutOther, denyAll],
+      nodes: (good) => ({
+        b: withRule(
+          edit(good, (text) => text.replace(/^:FORWARD .*$/m, '$&\n:cali-tw-api - [0:0]')),
+          '-A FORWARD -d 10.244.2.5/32 -j cali-tw-api\n-A cali-tw-api -j DROP',
+        ),
+      }),
+    },
+  ],
+  [
     'a policy that denies two clients',
     /flow\.failing/,
     { failures: [failure, fromSecond], items: [...objects, second, denyWeb] },

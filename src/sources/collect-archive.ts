@@ -110,8 +110,14 @@ export function parseArchiveIndex(text: string, path: string): Index {
     hasTexts(index.objectGaps, 'reason', 'message', 'hint') &&
     hasTexts(index.failures ?? [], 'source', 'destination', 'protocol', 'lastSeen') &&
     (index.failures ?? []).every(
-      ({ port, count, protocol }) =>
-        Number.isInteger(port) && Number.isFinite(count) && /^(TCP|UDP|SCTP)$/.test(protocol),
+      ({ port, count, protocol, health }) =>
+        (health === undefined ||
+          (isRecord(health?.failures) &&
+            hasTexts(health.backends, 'address') &&
+            Array.isArray(health.outlier?.names ?? []))) &&
+        Number.isInteger(port) &&
+        Number.isFinite(count) &&
+        /^(TCP|UDP|SCTP)$/.test(protocol),
     )
   if (isValid) return index as Index
   throw new Failure('input.unreadable', `the index of ${path} is damaged; run portolan collect again`)

@@ -26,7 +26,7 @@ test('the first page shows all five incidents, current failures first', async ()
   const { page } = await open(demo.url)
   const incidents = textOf(page.getByRole('region', { name: 'Incidents' }))
   await incidents.toMatch(
-    /Failing now.*Failing now.*New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
+    /Intermittent.*\d+ of \d+ refused.*Failing now.*New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
   )
   await incidents.toContain('Denied by policy orders/postgres')
 })

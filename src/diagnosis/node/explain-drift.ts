@@ -17,7 +17,12 @@ import { describeEndpoint } from '#policy/evaluate/describe-policy'
 import { classOf } from '#policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#policy/evaluate/select-rules'
 import { nodeStateOf } from './node-state'
-import { ruleTexts } from './snapshot-rules'
+import { policyChainPattern, ruleTexts } from './snapshot-rules'
+
+/** Without a recognized agent, a drop in a plugin's policy chain is still explained by a policy that denies the packet. */
+export function unknownAgentView({ nodes }: Context): PolicyAgentView | undefined {
+  return nodes && { isPolicyChain: (chain) => policyChainPattern.test(chain), explain: () => undefined }
+}
 
 /** Undefined unless node state is known and one agent with recognizable rules enforces the policies. */
 export function policyAgentView(context: Context, report: (finding: NodeFinding) => void): PolicyAgentView | undefined {

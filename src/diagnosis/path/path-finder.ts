@@ -23,7 +23,7 @@ import { findKubeProxyPath } from '#kube-proxy/path/find-path'
 import { createPathContext, type PathContext } from '#kube-proxy/path/path-context'
 import type { NodeSource } from '#model/node'
 import type { PacketPath, PathQuery } from '#model/path'
-import { policyAgentView } from '../node/explain-drift'
+import { policyAgentView, unknownAgentView } from '../node/explain-drift'
 import { nodeStateSettings, otherNodeAddresses } from '../node/route-on-nodes'
 import type { StateDumpFile } from './kube-proxy-state'
 import { parseKubeProxyState } from './kube-proxy-state'
@@ -107,7 +107,7 @@ export function kubeProxyPathFinder(
       if (source?.doubt !== undefined) doubts.push(source)
       return source
     },
-    policyAgent: policyAgentView(context, (finding) => drifts.push(finding)),
+    policyAgent: policyAgentView(context, (finding) => drifts.push(finding)) ?? unknownAgentView(context),
     policies: preparedPoliciesOf(context).base,
     ...tables,
     seed: 1,
