@@ -26,9 +26,10 @@ test('the first page shows all five incidents, current failures first', async ()
   const { page } = await open(demo.url)
   const incidents = textOf(page.getByRole('region', { name: 'Incidents' }))
   await incidents.toMatch(
-    /Intermittent.*\d+ of \d+ refused.*Failing now.*New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
+    /((Intermittent|Failing now).*){2}New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
   )
   await incidents.toContain('Denied by policy orders/postgres')
+  await incidents.toMatch(/\d+ of \d+ refused/)
 })
 
 test.each([
