@@ -322,3 +322,27 @@ test('each rule finds the same without the optional kinds that it does not decla
     }
   }
 })
+
+test('UDP ports that a container declares without a protocol, and the pod of a Helm test, are only notes', () => {
+  const labels = { app: 'tracer' }
+  const own = (name: string, ports: Fields[], annotations = {}) => ({
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, labels, annotations },
+    spec: { containers: [{ name, ports }] },
+  })
+  const ports = [
+    { name: 'a', port: 80, targetPort: 'http' },
+    { name: 'b', port: 6831, protocol: 'UDP' },
+  ]
+  const items = [
+    own('tracer', [{ name: 'http', containerPort: 80 }, { containerPort: 6831 }]),
+    own('test', [], { 'helm.sh/hook': 'test' }),
+    { apiVersion: 'v1', kind: 'Service', metadata: { name: 'tracer' }, spec: { selector: labels, ports } },
+  ]
+  const { findings } = analyze({
+    manifests: [{ name: 'a.json', text: JSON.stringify({ apiVersion: 'v1', kind: 'List', items }) }],
+  }).check()
+  expect(findings.filter(({ severity }) => severity !== 'info')).toEqual([])
+  expect(JSON.stringify(findings)).toMatch(/(?=.*target-port-undeclared)(?=.*target-port-in-some-pods)/)
+})

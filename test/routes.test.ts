@@ -35,6 +35,10 @@ const route = (name: string, match: object, backend: string, hostnames = ['shop.
       rules: [{ matches: [match], backendRefs: [{ name: backend, port: 80 }] }],
     },
   })
+const onListener = (sectionName: string, backend: string) => {
+  const own = route(sectionName, {}, backend)
+  return { ...own, spec: { ...own.spec, parentRefs: [{ name: 'absent', sectionName }] } }
+}
 const prefix = (value: string) => ({ path: { type: 'PathPrefix', value } })
 const nginx = 'nginx.ingress.kubernetes.io'
 const both = ['Prefix / one', 'Prefix /a two']
@@ -87,6 +91,12 @@ test.each([
     '/a.B/C',
     'one',
   ],
+  [
+    'a listener name shows the protocol of an absent Gateway',
+    [onListener('http', 'one'), onListener('a-https', 'two')],
+    '/',
+    'one',
+  ],
   ['no rule matches', [gateway, route('a', prefix('/a'), 'one')], '/b', 'HTTP 404'],
 ])('%s', (_, objects, path, expected) => {
   const { sentence, httpStatus, route } = withBase([...services, ...objects]).explainUrl({
@@ -122,6 +132,7 @@ test.each([
       route('b', prefix('/a'), 'two', ['b.test']),
     ],
   ],
+  ['', [onListener('public', 'one'), onListener('private', 'two')]],
   ['route.conflict', [ingress('a', 'nginx', ['Prefix / one']), ingress('b', 'nginx', ['Prefix / two'])]],
   ['route.shadowed', [ingress('a', 'alb', ['ImplementationSpecific /* one', 'ImplementationSpecific /a* two'])]],
 ])('check finds "%s"', (code, objects) => {

@@ -6,7 +6,7 @@ import type { Cluster } from '#model/cluster'
 import { keyOf, refOf } from '#model/meta'
 import { type PlatformObjectOf, platformObjectsOf } from '#model/platform-object'
 import type { Pod } from '#model/pod'
-import type { GatewayListener, Route, RouteRule } from '#model/route'
+import type { GatewayListener, Route, RouteParent, RouteRule } from '#model/route'
 import { type Attachment, attachRoute } from './attach-route'
 import { type ControllerRow, controllerNamed } from './controllers'
 
@@ -110,7 +110,7 @@ function ingressEntries(cluster: Cluster): readonly EntryPoint[] {
   })
 }
 
-/** A Gateway that routes name and the input lacks is assumed to accept them, on HTTP and HTTPS. */
+/** A Gateway that routes name and the input lacks is assumed to accept them. */
 function gatewayEntries(cluster: Cluster): readonly EntryPoint[] {
   const gateways = new Map(platformObjectsOf(cluster, 'gateway').map((one) => [keyOf(one.meta), one]))
   const classes = platformObjectsOf(cluster, 'class').filter(({ meta }) => meta.kind === 'GatewayClass')
@@ -125,7 +125,7 @@ function gatewayEntries(cluster: Cluster): readonly EntryPoint[] {
     )
     const attached = (byGateway.get(key) ?? []).map(({ route, parent }) => ({
       route,
-      ...(gateway ? attachRoute(cluster, route, parent, gateway) : { listeners: [anyListener] }),
+      ...(gateway ? attachRoute(cluster, route, parent, gateway) : { listeners: [assumedListener(parent)] }),
     }))
     const candidates = attached.flatMap(({ route, listeners, doubt }: { route: Route } & Attachment) =>
       listeners.flatMap((listener) =>
@@ -151,7 +151,12 @@ function gatewayEntries(cluster: Cluster): readonly EntryPoint[] {
   })
 }
 
-const anyListener: GatewayListener = { hostnames: [], isSameNamespaceOnly: false }
+/** Only a name such as `https` or `web` shows the protocol. */
+function assumedListener({ listener: name, port }: RouteParent): GatewayListener {
+  const words = `${name} ${port}`
+  const protocol = /https|secure|tls|443/.test(words) ? 'HTTPS' : /\b(?:http|web|80)\b/.test(words) ? 'HTTP' : undefined
+  return { name, port, protocol, hostnames: [], isSameNamespaceOnly: false }
+}
 
 /** The rules for a host, by how specific their host is: the exact name, each wildcard from the longest, and any host. */
 export function candidatesForHost(entry: EntryPoint, host: string): readonly (readonly Candidate[])[] {

@@ -67,7 +67,13 @@ export function matchAtEntry(entry: EntryPoint, given: HttpRequest, skips?: Skip
   const others = rest
     .map(({ one }) => one)
     .filter((one) => printBackends(one.rule.backends) !== printBackends(winner.rule.backends))
-  const rival = others.find((one) => compareRanks(one, winner) === 0)
+  const elsewhere =
+    entry.gateway === undefined
+      ? others.find(
+          ({ listener }) => listener?.name !== winner.listener?.name || listener?.port !== winner.listener?.port,
+        )
+      : undefined
+  const rival = elsewhere ? undefined : others.find((one) => compareRanks(one, winner) === 0)
   const regex =
     order === 'traefik'
       ? undefined
@@ -81,6 +87,8 @@ export function matchAtEntry(entry: EntryPoint, given: HttpRequest, skips?: Skip
     first.doubt ??
     winner.doubt ??
     annotated ??
+    (elsewhere &&
+      `${describeRule(winner)} and ${describeRule(elsewhere)} use different listeners of ${entry.name}, which is not in the input`) ??
     (rival && `${describeRule(winner)} and ${describeRule(rival)} have the same precedence`) ??
     (regex &&
       `the precedence between ${describeRule(winner)} and ${describeRule(regex)} depends on the implementation, because one is a regular expression`) ??

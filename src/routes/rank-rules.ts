@@ -132,6 +132,8 @@ function rankGatewayRules(
   return levels.flat().flatMap((one): readonly Ranked[] => {
     const { listener, rule, route, host: own } = one
     if (entry.gateway !== undefined && (listener === undefined || !owners.includes(listener))) return []
+    const protocol = request.isTls ? 'HTTPS' : 'HTTP'
+    if (entry.gateway === undefined && (listener?.protocol ?? protocol) !== protocol) return []
     const { type, value, method, headers = [], query = [] } = rule
     // A route's wildcard is narrowed to the listener's name.
     const host =

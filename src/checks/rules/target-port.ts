@@ -24,6 +24,9 @@ export function targetPortProof({ context, base }: Scope, service: Service, path
       (one) => one.containerPort === port.targetPort && one.protocol !== port.protocol,
     )
     const hasTwin = service.ports.some((one) => one !== port && one.targetPort === port.targetPort)
+    // TCP is the default protocol of a container port, so authors leave it out for the UDP ports of a server with several.
+    const isDefaulted = port.protocol !== 'TCP' && service.ports.length > 1
+    if (isDefaulted && base?.cluster.services.has(keyOf(service.meta)) !== true) return 'possible'
     return otherProtocol && !hasTwin ? 'certain' : 'likely'
   }
   const workloads = (podSetsByNamespace(cluster).get(service.meta.namespace) ?? []).filter(({ template }) =>

@@ -179,7 +179,7 @@ function entrySteps(context: Context, match: ResolvedRequest, request: HttpReque
     )
   }
   const { name, protocol, port } = winner?.listener ?? {}
-  if (name !== undefined)
+  if (name !== undefined && entry?.gateway !== undefined)
     steps.push({ stage: 'listener', status: 'ok', text: `${name} of ${entry?.name}, ${protocol} on port ${port}` })
   if (winner !== undefined) {
     const text = skipped

@@ -28,6 +28,7 @@ const annotations = new Set([
   'ambient.istio.io/redirection',
   'control-plane.alpha.kubernetes.io/leader',
   'endpoints.kubernetes.io/last-change-trigger-time',
+  'helm.sh/hook',
   'ingressclass.kubernetes.io/is-default-class',
   'istio.io/dry-run',
   'k8s.v1.cni.cncf.io/networks',

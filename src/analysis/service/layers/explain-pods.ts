@@ -114,8 +114,13 @@ function namedPort({ service, input }: ServiceView, live: readonly Pod[], at: nu
   const found = live.filter((pod) => !lacking.includes(pod))
   const message = `targetPort ${wanted} resolves in ${joinWithLimit(namePods(found))} but not in ${names}, which get no traffic on port ${port.port}`
   const finding = explainFinding('explain.target-port-in-some-pods', { about, path, message, evidence, hint, causeId })
-  // A Job that shares the labels of a server is not meant to get its traffic.
-  if (lacking.every((pod) => /^(?:Cron)?Job$/.test(ownerOf(input.cluster, pod).kind)))
+  // A Job or a Helm hook that shares the labels of a server is not meant to get its traffic.
+  if (
+    lacking.every(
+      (pod) =>
+        /^(?:Cron)?Job$/.test(ownerOf(input.cluster, pod).kind) || pod.meta.annotations['helm.sh/hook'] !== undefined,
+    )
+  )
     return [{ ...finding, severity: 'info' }]
   // A pod that is not ready gets no traffic anyway.
   return [
