@@ -24,6 +24,8 @@ export type FlowCondition =
       readonly side: FlowSide
       readonly namespace?: string
       readonly kind?: string
+      /** The first part of `A/NAME`, which is a namespace or the kind of a custom workload. */
+      readonly namespaceOrKind?: string
       readonly name: string
     }
   | { readonly field: 'ip'; readonly side: FlowSide; readonly address: string }

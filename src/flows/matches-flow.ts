@@ -63,8 +63,12 @@ function fitsEnd(condition: EndCondition, end: End): boolean {
       return isNamespace(condition.namespace, end) && (end.podName?.startsWith(condition.namePrefix) ?? false)
     case 'namespace':
       return end.namespace === condition.namespace
-    case 'workload':
-      return isNamespace(condition.namespace, end) && isWorkload(condition, end.workload)
+    case 'workload': {
+      const { namespace, namespaceOrKind: either } = condition
+      const fitsEither =
+        isNamespace(either, end) || (either !== undefined && isWorkload({ ...condition, kind: either }, end.workload))
+      return fitsEither && isNamespace(namespace, end) && isWorkload(condition, end.workload)
+    }
     case 'labels':
       return end.labels !== null && matchesAllExpressions(condition.requirements, end.labels)
     case 'ip':

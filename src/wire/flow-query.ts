@@ -9,6 +9,7 @@ import { parsePrefix } from '#base/prefix'
 import { canonicalAddress } from '#flows/address'
 import type { FlowCondition, FlowFilter, FlowSide } from '#flows/filter'
 import { type Instant, isInstant, microsPerSecond, parseInstant } from '#flows/instant'
+import { kindOfAlias } from '#model/kind-aliases'
 import { parseLabelRequirements } from './label-requirements'
 import type { FieldError } from './problem'
 
@@ -27,7 +28,7 @@ const endWords: Readonly<Record<string, FilterWord>> = {
     read: (namespace, side) => ({ field: 'namespace', side, namespace }),
   },
   label: { meaning: 'a label selector such as app=web or tier in (a,b)', read: readLabels },
-  workload: { meaning: 'NAMESPACE/KIND/NAME, KIND/NAME or NAME, such as deployment/web', read: readWorkload },
+  workload: { meaning: 'NAMESPACE/NAME, NAMESPACE/KIND/NAME, KIND/NAME or NAME', read: readWorkload },
   ip: { meaning: 'an IP address or a CIDR such as 10.0.0.0/8', read: readAddress },
 }
 
@@ -149,7 +150,11 @@ function readLabels(text: string, side: FlowSide): FlowCondition | string {
 function readWorkload(text: string, side: FlowSide): FlowCondition | string {
   const parts = text.split('/')
   if (parts.length > 3 || parts.includes('')) return 'must be NAMESPACE/KIND/NAME, KIND/NAME or NAME'
-  const [name = '', kind, namespace] = parts.toReversed()
+  const [name = '', word, namespace] = parts.toReversed()
+  const known = kindOfAlias(word ?? '')?.toLowerCase()
+  if (word !== undefined && known === undefined && namespace === undefined)
+    return { field: 'workload', side, namespaceOrKind: word, name }
+  const kind = known ?? word
   return {
     field: 'workload',
     side,

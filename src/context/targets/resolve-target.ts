@@ -6,6 +6,7 @@ import { canonicalIp, explainBadIp, type Family, type Ip, parseIp, printIp } fro
 import { compareText, joinWithLimit } from '#base/text'
 import { isEntity } from '#cilium/identities/entities'
 import type { Cluster } from '#model/cluster'
+import { kindOfAlias } from '#model/kind-aliases'
 import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
 import type { Pod } from '#model/pod'
@@ -18,7 +19,6 @@ import { familiesOf, isTerminated } from '#policy/evaluate/endpoint-facts'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 import { type PolicyEngine, policyEngines } from '../environment/policy-engines'
 import { badRequest, QueryError } from '../query-error'
-import { kindOfAlias } from './kind-aliases'
 import { internetAddresses, isInternet } from './target-syntax'
 
 /** `family` is set when the endpoint was given as an address. */
@@ -156,7 +156,7 @@ function otherMeaning({ nodes }: Cluster, name: string): string {
   const node = [...nodes.keys()].find((one) => one.toLowerCase() === name.toLowerCase())
   if (node !== undefined) return `; for a node, write node/${node}`
   const isDns = name.includes('.') || name === 'localhost'
-  return isDns ? '; DNS names are not resolved: use the IP address' : ''
+  return isDns ? '; portolan path takes a DNS name as its TARGET' : ''
 }
 
 function nameOf({ meta }: Pod): string {
@@ -172,17 +172,22 @@ function podEnd(setting: TargetOptions, key: string): PolicyTarget {
       ({ meta }) => meta.namespace === namespace && meta.name === name,
     )
     const isService = cluster.services.has(key)
-    const isOther = second !== undefined || (isService && isTarget)
-    if (workload !== undefined && !isOther) return workloadEnd(setting, { namespace, kind: workload.kind, name })
+    // A workload and its Service usually share a name, and clients call the Service.
+    if (isService && isTarget) {
+      const note =
+        workload && `${key} is the Service; for its pods, write ${namespace}/${workload.kind.toLowerCase()}/${name}`
+      return { ...serviceEnd(setting, key), ...(note && { note }) }
+    }
+    if (workload !== undefined && second === undefined)
+      return workloadEnd(setting, { namespace, kind: workload.kind, name })
     if (workload !== undefined) {
       const words = [workload, second].flatMap((one) => (one === undefined ? [] : [one.kind.toLowerCase()]))
-      const ways = [...words, ...(isService ? ['svc'] : [])].map((word) => `${namespace}/${word}/${name}`)
+      const ways = words.map((word) => `${namespace}/${word}/${name}`)
       throw badRequest(
         `${flag} ${key} is not a pod, and is ambiguous; write ${joinWithLimit(ways).replace(' and ', ' or ')}`,
       )
     }
-    if (isService && isTarget) return serviceEnd(setting, key)
-    if (isService) throw badRequest(`${flag} ${key} is a Service, not a pod; write ${namespace}/svc/${name}`)
+    if (isService) throw badRequest(`${flag} ${key} is a Service, which cannot be a source; specify one of its pods`)
     const near = [...cluster.pods.keys()].filter((other) => other.startsWith(`${namespace}/`))
     const others = [
       ...[...cluster.workloads.values()].map(({ meta }) => keyOf(meta)),

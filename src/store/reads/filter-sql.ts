@@ -150,8 +150,10 @@ function endSql(
       return `${end.namespace} = ${on.parameter(condition.namespace)}`
     case 'workload': {
       const name = `${end.workloadName} = ${on.parameter(condition.name)}`
-      const kind =
-        condition.kind === undefined ? '' : `lower(${end.workloadKind}) = ${on.parameter(condition.kind.toLowerCase())}`
+      const isKind = (word: string): string => `lower(${end.workloadKind}) = ${on.parameter(word.toLowerCase())}`
+      const { namespaceOrKind: either } = condition
+      const own = condition.kind === undefined ? '' : isKind(condition.kind)
+      const kind = either === undefined ? own : `(${namespaceSql(on, either, end)} or ${isKind(either)})`
       return both(namespaceSql(on, condition.namespace, end), `${end.workloadKind} is not null`, name, kind)
     }
     case 'labels':

@@ -1,5 +1,5 @@
 /** Accepts kinds as kubectl does: in any case, singular or plural, or by short name. */
-import type { WorkloadKind } from '#model/workload'
+import type { WorkloadKind } from './workload'
 
 const kindWords: Readonly<Record<string, WorkloadKind | 'Service' | 'Pod'>> = {
   po: 'Pod',
