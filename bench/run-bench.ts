@@ -18,6 +18,7 @@ import { benchMaps } from './bench-maps'
 import { benchMetrics } from './bench-metrics'
 import { benchNodes } from './bench-nodes'
 import { benchPolicies } from './bench-policies'
+import { benchRepository } from './bench-repository'
 import { benchRoutes } from './bench-routes'
 import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
@@ -193,6 +194,7 @@ async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
 const benches = {
   rules: benchRules,
   check: () => benchCheck(Math.min(rounds, 3), directory),
+  repository: () => benchRepository(directory),
   dependencies: () => benchDependencies(rounds, directory),
   routes: () => benchRoutes(rounds, directory),
   nodes: () => benchNodes(Math.min(rounds, 3), directory),

@@ -24,10 +24,16 @@ export function* checkUnits(
   const contexts = tree.units.map(({ context }) => context)
   const oldContexts = (base?.units ?? []).map(({ context }) => context)
   for (const unit of tree.units) {
-    const { name, context } = unit
+    const { name, context, values } = unit
     yield `checking ${name}`
     if (base === undefined) {
-      const scope = { context, namespace: request.namespace, completeness: request.completeness, units: contexts }
+      const scope = {
+        context,
+        namespace: request.namespace,
+        completeness: request.completeness,
+        units: contexts,
+        isSample: values?.isSample,
+      }
       results.push(summarizeCheck(scope, yield* runRules(scope), request))
       continue
     }
@@ -58,9 +64,16 @@ export function* checkUnits(
     (one) => hasExamined(one) && one.findings.some((own) => isGap(own) && own.severity !== 'info'),
   )
   const findings = mergeFindings(
-    [...results, ...removals].flatMap((result) =>
-      result.findings.map((one): FindingWithRelated => (isGap(one) ? { ...one, severity: 'info' } : one)),
-    ),
+    [...results, ...removals].flatMap((result, index) => {
+      const title = tree.units[index]?.values?.title
+      return result.findings.map(
+        (one): FindingWithRelated => ({
+          ...one,
+          ...(isGap(one) && { severity: 'info' }),
+          ...(title !== undefined && { evidence: [`the chart is rendered with ${title}`, ...one.evidence] }),
+        }),
+      )
+    }),
   )
   const sum = (count: (result: CheckResult) => number): number => results.reduce((all, one) => all + count(one), 0)
   const count = (severity: FindingWithRelated['severity']): number =>

@@ -26,7 +26,7 @@ export function grade(scope: Scope, fault: Fault): Problem {
     ...rest
   } = fault
   const isNewMismatch = isMismatch === true && proof === 'likely' && isInBase(scope, fault.object)
-  const severity = severities[isNewMismatch ? 'certain' : proof]
+  const severity = severities[isNewMismatch ? 'certain' : scope.isSample && proof === 'likely' ? 'possible' : proof]
   return {
     fault,
     finding: {

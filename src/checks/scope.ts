@@ -17,6 +17,8 @@ export type Scope = {
   readonly units: readonly Context[]
   /** What the user states about the input. */
   readonly completeness?: 'complete' | 'partial' | undefined
+  /** The objects come from values that only test a chart, and that need not be consistent. */
+  readonly isSample?: boolean | undefined
   /** The cluster before a change. */
   readonly base?: Context | undefined
   /** Services that the change moves to another unit. */

@@ -141,6 +141,20 @@ describeLab('check renders what a repository deploys', () => {
     expect(problems(result).map(({ code }) => code)).toEqual(expected)
   })
 
+  test('a finding names the ci values that cause it, and a warning from them is a note', async () => {
+    const template = app('web', 'web')
+      .replace('{name: web}]', '{name: web, ports: [{containerPort: 80}]}]')
+      .replace('port: 80}', 'port: 80, targetPort: {{ .Values.port | default 80 }} }')
+    const tree = writeTree({ ...chart, 'chart/templates/app.yaml': template, 'chart/ci/port-values.yaml': 'port: 81' })
+    const finding = async (...flags: readonly string[]): Promise<unknown> =>
+      (await checkPath(tree, ...flags)).findings.find(({ code }) => code === 'explain.target-port-undeclared')
+    expect(await finding()).toMatchObject({
+      severity: 'info',
+      evidence: expect.arrayContaining(['the chart is rendered with ci/port-values.yaml']),
+    })
+    expect(await finding('--values', join(tree, 'chart/ci/port-values.yaml'))).toMatchObject({ severity: 'warning' })
+  })
+
   test('an Application renames and moves the objects of a kustomization', async () => {
     const result = await check({
       'app/kustomization.yaml': 'resources: [a.yaml]',

@@ -5,8 +5,14 @@ import type { Fault } from '../fault'
 import { deletionOf } from '../rules/removed-services'
 import { indexObjects } from '../suppression'
 
-/** `sources` is the number of directories and releases that the unit combines. The default is 1. */
-export type UnitContext = { readonly name: string; readonly context: Context; readonly sources?: number | undefined }
+export type UnitContext = {
+  readonly name: string
+  readonly context: Context
+  /** The number of directories and releases that the unit combines. The default is 1. */
+  readonly sources?: number | undefined
+  /** Set for a chart with other values than its defaults. `isSample` marks values that only test the chart. */
+  readonly values?: { readonly title: string; readonly isSample: boolean } | undefined
+}
 
 /** Maps each new unit to the old unit of the same name. A renamed unit gets the old one that shares the most objects. */
 export function pairUnits(

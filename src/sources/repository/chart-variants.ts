@@ -17,7 +17,7 @@ export async function renderVariants(
   renderer: Renderer,
 ): Promise<readonly Part[]> {
   const { boundary } = renderer.layout
-  const render = async (sets: readonly ValueSet[]): Promise<readonly Part[]> => {
+  const render = async (sets: readonly ValueSet[], isSample: boolean): Promise<readonly Part[]> => {
     const parts: Part[] = []
     for (const {
       files,
@@ -31,12 +31,17 @@ export async function renderVariants(
         namespace,
         release: { name: release, valueFiles: files, baseValues: texts, values: '', parameters: [] },
       })
-      parts.push('text' in part ? { ...part, releases: [plain.name] } : part)
+      // The chart and its dependencies count once, however many sets of values it has.
+      const omitted = ('text' in part && part.omitted?.map((one) => ({ ...one, name: `part of ${plain.name}` }))) || []
+      const values = { title, isSample }
+      parts.push(
+        'text' in part ? { ...part, releases: [plain.name], omitted, values } : { ...part, releases: isSample ? 0 : 1 },
+      )
     }
     return parts
   }
   const named = settings.values.filter(({ chart }) => (chart ?? plain.name) === plain.name)
-  if (named.length > 0) return render(named)
+  if (named.length > 0) return render(named, false)
   // chart-testing installs a chart once with each of these files.
   const directory = join(dirname(file), 'ci')
   const names = boundary.inspect(directory).outerLink === undefined ? listBelow(directory) : []
@@ -44,6 +49,7 @@ export async function renderVariants(
     names
       .filter((name) => /^[^\\/]*values\.ya?ml$/.test(name))
       .map((name) => ({ files: [boundary.nameOf(join(directory, name))], title: `ci/${name}` })),
+    true,
   )
   const isRendered = (part: Part): boolean => 'text' in part
   // A chart with required values has no default rendering. One that always fails is listed once.

@@ -1,6 +1,7 @@
 /** Finds the deployable units of a directory tree: leaf kustomizations, charts and plain manifests. */
 import { statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
+import type { UnitContext } from '#checks/change/pair-units'
 import type { SkippedInput } from '#checks/repository-coverage'
 import type { ParsedText } from '#manifests/parse-text'
 import { listDirectory, manifestFileName } from '../list-directory'
@@ -31,6 +32,7 @@ export type Unit = {
   /** The objects and files that are templates. A finding reports each. */
   readonly templates?: readonly SkippedUnit[]
   readonly assumptions?: readonly string[]
+  readonly values?: UnitContext['values']
 }
 
 export type SkippedUnit = SkippedInput

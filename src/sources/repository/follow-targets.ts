@@ -63,21 +63,13 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
     }
   }
   const units: Unit[] = []
-  const skipped = new Map<string, SkippedUnit>()
-
-  // Several clusters can deploy one release with different values.
-  const skip = (part: SkippedUnit): void => {
-    const { digest } = skipped.get(part.name) ?? {}
-    skipped.set(
-      part.name,
-      digest === undefined
-        ? part
-        : { ...part, digest: [...new Set([...digest.split(' '), part.digest])].sort().join(' ') },
-    )
-  }
+  const skipped: SkippedUnit[] = []
 
   const follow = async (entry: Part): Promise<void> => {
-    if ('reason' in entry) return skip(entry)
+    if ('reason' in entry) {
+      skipped.push(entry)
+      return
+    }
     const deployed: Deployment[] = [{ cluster: '', unit: entry, source: '' }]
     const seen = new Set<string>()
     const followed = new Set<string>()
@@ -100,7 +92,8 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
         const resolved = await resolve(parts, target, own)
         if (resolved.length > 0 && resolved.every((part) => 'text' in part)) followed.add(target.owner)
         for (const part of resolved) {
-          if ('reason' in part) skip(part.name === target.owner ? withDigest(parts, part, target, { own, by }) : part)
+          if ('reason' in part)
+            skipped.push(part.name === target.owner ? withDigest(parts, part, target, { own, by }) : part)
           else if (part !== entry)
             deployed.push({ cluster: target.cluster, unit: deployUnit(part, target), source: key, by: target })
         }
@@ -121,7 +114,12 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
         (object) => object.kind === 'Application' || !followed.has(ownerName(object)),
       )
       units.push(
-        { ...main, text: { ...main.text, value }, sources: new Set(examined.map(({ source }) => source)).size },
+        {
+          ...main,
+          values: entry.values,
+          text: { ...main.text, value },
+          sources: new Set(examined.map(({ source }) => source)).size,
+        },
         ...apart,
       )
     }
@@ -132,7 +130,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
   for (const entry of parts.rendered.filter(isEntry)) for (const one of await parts.variantsOf(entry)) await follow(one)
   // Also follow parts that only deploy each other, which no top-level object reaches.
   for (const part of targeted) if (!reached.has(part) && parts.isSelected(part.name)) await follow(part)
-  return { units: withUniqueNames(units), skipped: [...skipped.values()] }
+  return { units: withUniqueNames(units), skipped }
 }
 
 /** Hashes what a target would deploy. The patches of its parent count, because they are not applied to a remote release. */

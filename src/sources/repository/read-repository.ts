@@ -3,6 +3,7 @@ import { statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { basename, dirname, join, posix } from 'node:path'
 import { Failure } from '#base/failure'
+import { groupBy } from '#base/group-by'
 import { kindTable } from '#manifests/kind-table'
 import { platformKinds } from '#manifests/platform-kinds'
 import { referenceKinds } from '#manifests/reference-kinds'
@@ -102,8 +103,15 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
   })
   const links = layout.outerLinks.map((link) => ({ name: nameOf(link), reason: describe(link) }))
   const omitted = units.flatMap((unit) => unit.omitted ?? [])
-  const distinct = new Map([...omitted, ...links].map((one) => [JSON.stringify(one), one]))
-  return { units: units.map(withoutTemplates), skipped: [...skipped, ...distinct.values()] }
+  return { units: units.map(withoutTemplates), skipped: mergeSkipped([...skipped, ...omitted, ...links]) }
+}
+
+/** Several clusters or sets of values can leave out the same part, each with its own definition. */
+function mergeSkipped(skipped: readonly SkippedUnit[]): readonly SkippedUnit[] {
+  return [...groupBy(skipped, ({ name }) => name).values()].map((same) => ({
+    ...same.reduce((most, one) => ((one.releases ?? 0) > (most.releases ?? 0) ? one : most)),
+    digest: [...new Set(same.map(({ digest }) => digest))].sort().join(' '),
+  }))
 }
 
 /** A cluster serves the APIs that the repository uses. Many charts create a monitor or a route only if it does. */

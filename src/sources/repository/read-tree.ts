@@ -107,9 +107,14 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
 }
 
 function toTree({ units, skipped }: Repository, query: QueryOptions): RepositoryTree {
-  const contexts = joinAddOns(units).map(({ name, text, sources }): UnitContext => {
+  const contexts = joinAddOns(units).map(({ name, text, sources, values }): UnitContext => {
     const { value: cluster, findings } = buildCluster(text.value, { gaps: text.gaps ?? [] })
-    return { name, sources, context: createContext({ cluster, findings: [...text.findings, ...findings] }, query) }
+    return {
+      name,
+      sources,
+      values,
+      context: createContext({ cluster, findings: [...text.findings, ...findings] }, query),
+    }
   })
   return {
     units: contexts,
