@@ -396,3 +396,35 @@ test('a renamed workload lists no connections if there are no policies', async (
   const result = await check({ 'a.yaml': web + other.replaceAll('blog', 'news') }, { 'a.yaml': web + other })
   expect(result.change?.connections).toEqual([])
 })
+
+const named = web.replace('{name: web}]', '{name: web, ports: [{name: http, containerPort: 80}]}]')
+const twoPorts = (fields: string): string =>
+  object(
+    'v1',
+    'Service',
+    'web',
+    `{${fields} selector: {app: web}, ports: [{name: a, port: 80, targetPort: http}, {name: b, port: 81, targetPort: rpc}]}`,
+  )
+const other = object('v1', 'Service', 'gate', '{selector: {app: gate}, ports: [{port: 80}]}')
+const template =
+  'apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: gate}\nspec:\n  replicas: {{replicas}}\n  {{more}}\n'
+
+test.each<[string, Files, readonly string[]]>([
+  ['an unused port name of a headless Service', { 'a.yaml': named + twoPorts('clusterIP: None,') }, []],
+  ['an unused port name of a ClusterIP Service', { 'a.yaml': named + twoPorts('') }, ['explain.target-port-in-no-pod']],
+  ['a name with a placeholder', { 'a.yaml': web.replace('name: web,', 'name: "web-{{id}}",') }, []],
+  ['a Service without pods', { 'a.yaml': web + other }, ['explain.no-endpoints']],
+  ['a Service whose pods can be in a template', { 'a.yaml': web + other, 'b.yaml': template }, []],
+  [
+    'a repeated key with the same value',
+    { 'a.yaml': service().replace('type: NodePort,', 'selector: {app: web}, type: NodePort,') },
+    [],
+  ],
+  [
+    'a repeated key with another value',
+    { 'a.yaml': service().replace('type: NodePort,', 'selector: {app: db}, type: NodePort,') },
+    ['manifest.duplicate-key'],
+  ],
+])('check demands proof for %s', async (_title, files, expected) => {
+  expect(codes(await check(files))).toEqual(expected)
+})

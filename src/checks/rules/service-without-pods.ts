@@ -1,6 +1,7 @@
 /** Decides whether a Service that selects no pod is a mistake, or is idle for a known reason. */
 import { inputSlicesOfService, podsByNamespace, selectedPods } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
+import type { Context } from '#context/context'
 import { operatorGaps } from '#context/coverage/object-gaps'
 import { podSetsByNamespace } from '#dependencies/pod-sets'
 import type { Cluster } from '#model/cluster'
@@ -118,7 +119,7 @@ function whyNoPods(scope: Scope, service: Service): string | undefined {
 }
 
 /** The proof in a partial input. Undefined if the input shows the pods that the Service is meant for. */
-export function noPodsProof(cluster: Cluster, { meta, selector }: Service): Proof | undefined {
+export function noPodsProof({ cluster, findings }: Context, { meta, selector }: Service): Proof | undefined {
   if (selector === undefined) return undefined
   const isTypo = podsByNamespace(cluster)
     .get(meta.namespace)
@@ -132,6 +133,8 @@ export function noPodsProof(cluster: Cluster, { meta, selector }: Service): Proo
   )
     return undefined
   if ([...cluster.pods.values()].some((pod) => labelsMatchSelector(selector, pod.meta.labels))) return 'likely'
+  // The pods can be in a template that was not read.
+  if (findings.some(({ code }) => code === 'source.unresolved-variable')) return 'possible'
   return usesLabelKey(cluster, meta.namespace, selector) && meta.namespace !== 'kube-system' ? 'likely' : 'possible'
 }
 

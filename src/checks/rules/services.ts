@@ -12,7 +12,7 @@ import { diagnoseService } from '#diagnosis/service/explain'
 import { dnsFindings } from '#dns/findings'
 import type { Cluster } from '#model/cluster'
 import { isFromManifest } from '#model/pod'
-import type { Service, ServicePort } from '#model/service'
+import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
 import { traceFindings } from '#netfilter/trace/findings'
 import { endpointSliceFindings } from '#services/endpointslices/findings'
@@ -21,7 +21,7 @@ import { type Fault, faultOf } from '../fault'
 import { mayBeInjected } from '../injected-ports'
 import { isFailing, lostBackends, nameClients, usesOf } from '../pod-causes'
 import type { Rule } from '../rule'
-import { allowForAbsentPods, completenessIn, isInScope, type Scope } from '../scope'
+import { allowForAbsentPods, completenessIn, isInBase, isInScope, type Scope } from '../scope'
 import { weighAbsentService } from '../weigh-reference'
 import { namespacesWithUnseenClients } from './policies'
 import { idleServiceFault, noPodsProof, serviceWithoutPodsCodes, typoDespiteGap } from './service-without-pods'
@@ -122,10 +122,11 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
           client.kind === 'workload' && isFailing(client.workload) ? lostBackends(cluster, client.workload) : [],
         ),
       }
-      return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(cluster, service))
+      return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(context, service))
     }
     case 'explain.target-port-in-no-pod':
-      return mayBeInjected(cluster, pods, portOf(service, fault)?.targetPort)
+      return mayBeInjected(cluster, pods, portOf(service, fault)?.targetPort) ||
+        isSpareHeadlessPort(scope, service, fault)
         ? note
         : { ...fault, affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)) }
     case 'explain.target-port-undeclared':
@@ -154,6 +155,20 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
     default:
       return fault
   }
+}
+
+/** The clients of a headless Service connect to the pods directly, so its DNS records work while another port resolves. */
+function isSpareHeadlessPort(scope: Scope, service: Service, fault: Fault): boolean {
+  const { context } = scope
+  const pods = selectedPods(context.cluster, service)
+  const names = pods.flatMap(({ containers }) => containers.flatMap(({ ports }) => ports.map(({ name }) => name)))
+  return (
+    isHeadless(service) &&
+    pods.every(isFromManifest) &&
+    !isInBase(scope, fault.object) &&
+    service.ports.some(({ targetPort }) => names.some((name) => name === targetPort)) &&
+    usesOf(context, service.meta, portOf(service, fault)?.port).length === 0
+  )
 }
 
 function portOf({ ports }: Service, { path }: Fault): ServicePort | undefined {

@@ -89,13 +89,31 @@ function loadWithDuplicates({ text, line }: YamlDocument, first: unknown): YamlV
     // js-yaml stops at the first duplicate, so that one is renamed to find the next.
     renamed = head + tail.replace(key, `${key}~${duplicates.length}`)
     try {
-      load(renamed, { schema, ...limits })
-      return { value: load(text, { schema, ...limits, json: true }), duplicates }
+      const both = load(renamed, { schema, ...limits })
+      const lossy = duplicates.filter((one, index) => !repeatsValue(both, one.key, `${one.key}~${index + 1}`))
+      return { value: load(text, { schema, ...limits, json: true }), duplicates: lossy }
     } catch (next) {
       error = next
     }
   }
   return undefined
+}
+
+/** Whether a map has the same value under both keys, so that the duplicate loses nothing. */
+function repeatsValue(value: unknown, key: string, renamed: string, seen = new Set<unknown>()): boolean {
+  if (typeof value !== 'object' || value === null || seen.has(value)) return false
+  seen.add(value)
+  const entries = new Map(Object.entries(value))
+  if (entries.has(renamed)) return isEqual(entries.get(key), entries.get(renamed))
+  return [...entries.values()].some((one) => repeatsValue(one, key, renamed, seen))
+}
+
+/** Aliases can make a value exponentially large, so a deep one is assumed to differ. */
+function isEqual(a: unknown, b: unknown, depth = 3): boolean {
+  if (a === b) return true
+  if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null || depth === 0) return false
+  const [own, other] = [Object.entries(a), new Map(Object.entries(b))]
+  return own.length === other.size && own.every(([key, one]) => isEqual(one, other.get(key), depth - 1))
 }
 
 /** A quoted value that spans lines, from the line of its key to the closing quote. */

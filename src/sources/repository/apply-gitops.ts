@@ -77,7 +77,7 @@ function isTemplate({ kind, value }: RawObject): boolean {
       valueAtPath(container, 'ports'),
     ),
   ]
-  return JSON.stringify(evaluated).includes('${')
+  return /\$\{|\{\{/.test(JSON.stringify(evaluated))
 }
 
 /** A skipped workload can still supply pods, and a skipped Service a backend. An unknown API group makes Portolan read it as a pod creator. */

@@ -74,13 +74,16 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     )
     const origin = target?.chart?.origin
     const value = origin === undefined ? text.value : text.value.map((object) => ({ ...object, origin }))
-    if (enabled.length === 0) return { ...unit, text: withoutNotes({ ...text, value }) }
+    const findings = origin === undefined ? text.findings : text.findings.map((one) => ({ ...one, origin }))
+    const gaps = (text.gaps ?? []).map((one) => (origin === undefined ? one : { ...one, origin }))
+    const own = withoutNotes({ ...text, value, findings, gaps })
+    if (enabled.length === 0) return { ...unit, text: own }
     if (markers.length === value.length) return skip(skipForMissing(name, 'it depends on', enabled))
     // A change to the chart's own templates is checked, so only the files with values and versions count.
     const settings = ['Chart.yaml', 'requirements.yaml', 'values.yaml'].map((one) => join(chart, one))
     const digest = digestOf(target?.release, ...[...settings, ...valueFiles].map((path) => digestFiles(path, [path])))
     const omitted = [{ ...skipForMissing(`part of ${name}`, 'it depends on', enabled), digest }]
-    return { ...unit, text: withoutNotes({ ...text, value }), omitted }
+    return { ...unit, text: own, omitted }
   } catch (error) {
     if (error instanceof EmptyRenderFailure) return { ...unit, text: { value: [], findings: [] } }
     if (!(error instanceof Failure)) throw error
