@@ -259,6 +259,19 @@ describeLab('check renders what a repository deploys', () => {
     expect(result).toMatchObject({ status, units: { newlySkipped: status === 'ok' ? 0 : 1 } })
   })
 
+  test('a chart in the root directory has the same release name in both checkouts', async () => {
+    const files = { 'Chart.yaml': chart['chart/Chart.yaml'], 'templates/app.yaml': app('{{ .Release.Name }}', 'web') }
+    expect(problems(await check(files, files))).toEqual([])
+  })
+
+  test.each([
+    ['version: 1.0.0', 'version: 1.0.1', 'ok'],
+    ['version: 2.x', 'version: 3.x', 'unknown'],
+  ])('a change from %s to %s in a chart with a missing dependency is %s', async (from, to, status) => {
+    const changed = { 'chart/Chart.yaml': withDependency['chart/Chart.yaml'].replace(from, to) }
+    expect((await check({ ...chart, ...changed }, { ...chart, ...withDependency })).status).toBe(status)
+  })
+
   test('the first line states the coverage, and the summary states what --download would add', async () => {
     const source = object('source.toolkit.fluxcd.io/v1', 'HelmRepository', 'public', '{url: "https://charts.invalid"}')
     const text = source + release('', 'chart: chart, sourceRef: {kind: HelmRepository, name: public}')

@@ -1,10 +1,10 @@
 /** Renders a chart that no release deploys with the values that the user names, or else with those of its `ci` directory. */
-import { basename, dirname, join, relative, resolve } from 'node:path'
+import { basename, dirname, join, relative } from 'node:path'
 import { Failure } from '#base/failure'
 import { isWithin } from './boundary'
 import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
 import { readSmallFile } from './read-kustomizations'
-import { listBelow, type Renderer, renderChart } from './render-chart'
+import { defaultReleaseName, listBelow, type Renderer, renderChart } from './render-chart'
 import type { Settings, ValueSet } from './settings'
 
 type Part = Unit | SkippedUnit
@@ -24,7 +24,7 @@ export async function renderVariants(
       texts = [],
       title = files.join(', '),
       namespace,
-      release = basename(resolve(dirname(file))),
+      release = defaultReleaseName(dirname(file), renderer),
     } of sets) {
       const part = await renderChart(file, renderer, {
         owner: `${plain.name === '.' ? 'the chart' : plain.name} with ${title}`,

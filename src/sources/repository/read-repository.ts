@@ -27,6 +27,7 @@ type Reader = ManifestReader &
   RemoteOptions & {
     /** If set, a chart that no release deploys is also rendered with its other values. */
     readonly settings?: Settings
+    readonly rootName?: string
   }
 
 type Part = Unit | SkippedUnit

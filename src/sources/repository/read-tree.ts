@@ -100,7 +100,14 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
     const layout = await findUnits(root, settings.exclude)
     const given = await readValueFlags(options.values ?? [], layout, path)
     const own = { ...settings, values: given.length > 0 ? given : settings.values, isStrict: base === undefined }
-    const reader = { options: options.reading, progress, charts: options.charts, download, settings: own }
+    const reader = {
+      options: options.reading,
+      progress,
+      charts: options.charts,
+      download,
+      settings: own,
+      rootName: basename(resolve(path)),
+    }
     return toTree(await readRepository(layout, reader), options.query)
   }
   return { ...(base !== undefined && { base: await read(base) }), tree: await read(path), ignore }

@@ -24,6 +24,8 @@ export type Renderer = ManifestReader & {
   readonly sources: Map<string, Promise<ParsedText>>
   /** The number of remote bases that lead to this repository. */
   readonly depth: number
+  /** The release name of a chart in the root directory. */
+  readonly rootName?: string | undefined
 }
 
 export type Release = Pick<GitOpsTarget, 'owner' | 'namespace' | 'release' | 'chart' | 'assumptions'>
@@ -58,7 +60,7 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
   })
   if (absent !== undefined)
     return skip({ name, reason: `its value file ${absent} is not in the repository`, releases: 1 })
-  const given = target?.release ?? { name: basename(resolve(chart)), values: '', parameters: [] }
+  const given = target?.release ?? { name: defaultReleaseName(chart, renderer), values: '', parameters: [] }
   const apiVersions = [...(target?.release?.apiVersions ?? []), ...renderer.apiVersions]
   const namespace = target?.namespace ?? renderer.options.namespace
   const render = (root: string): Promise<ParsedText> =>
@@ -79,9 +81,9 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     const own = withoutNotes({ ...text, value, findings, gaps })
     if (enabled.length === 0) return { ...unit, text: own }
     if (markers.length === value.length) return skip(skipForMissing(name, 'it depends on', enabled))
-    // A change to the chart's own templates is checked, so only the files with values and versions count.
-    const settings = ['Chart.yaml', 'requirements.yaml', 'values.yaml'].map((one) => join(chart, one))
-    const digest = digestOf(target?.release, ...[...settings, ...valueFiles].map((path) => digestFiles(path, [path])))
+    // A change to the chart's own templates is checked, so only the dependencies and the values count.
+    const values = [join(chart, 'values.yaml'), ...valueFiles].map((path) => digestFiles(path, [path]))
+    const digest = digestOf(target?.release, enabled, values)
     const omitted = [{ ...skipForMissing(`part of ${name}`, 'it depends on', enabled), digest }]
     return { ...unit, text: own, omitted }
   } catch (error) {
@@ -92,6 +94,11 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     const skipped = skipForMissing(name, 'it depends on', missing)
     return skip({ ...skipped, reason: `${skipped.reason}; without that, ${reason}`, releases: 1 })
   }
+}
+
+/** The two checkouts of a change are in directories with different names, and must get the same release name. */
+export function defaultReleaseName(chart: string, { layout, rootName }: Renderer): string {
+  return (layout.boundary.nameOf(chart) === '.' ? rootName : undefined) ?? basename(resolve(chart))
 }
 
 export function withoutNotes(text: ParsedText): ParsedText {
