@@ -2,7 +2,7 @@
 import { type Instant, microsPerSecond } from './instant'
 
 /** The connection did not open. `dropped` means that the reporter gave no reason. */
-const handshakeFailures = ['denied', 'refused', 'unanswered', 'dropped'] as const
+export const handshakeFailures = ['denied', 'refused', 'unanswered', 'dropped'] as const
 export const failureKinds = [
   ...handshakeFailures,
   'closed',

@@ -1,6 +1,6 @@
 /** The signals of a flow, and the health of a dependency. */
 import Type from 'typebox'
-import { failureKinds, healthStates } from '#flows/assess-health'
+import { type FailureKind, failureKinds, handshakeFailures, healthStates } from '#flows/assess-health'
 import { type DependencyHealth, outlierKinds, podPhases } from '#flows/dependency-health'
 import { type FlowSignals, signalNames, signalTable } from '#flows/flow-signals'
 import { enumSchema } from './schema-parts'
@@ -15,6 +15,15 @@ export const SignalsRecord = Type.Unsafe<FlowSignals>({
   ),
   description: 'How the connections went after the handshake. Absent if the sender does not measure this',
 })
+
+/** Clients validate `cause` against its four values, so a failure after the handshake has a field of its own. */
+export const CauseRecord = enumSchema(handshakeFailures, 'dropped: the cause is unknown, or is in failure')
+export const FailureRecord = Type.Optional(enumSchema(failureKinds, 'Set for a failure after the handshake'))
+
+export function causeFields(kind: FailureKind): { cause: (typeof handshakeFailures)[number]; failure?: FailureKind } {
+  const cause = handshakeFailures.find((one) => one === kind)
+  return cause === undefined ? { cause: 'dropped', failure: kind } : { cause }
+}
 
 const Backend = Type.Object({
   address: Type.String(),

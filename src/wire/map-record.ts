@@ -1,6 +1,6 @@
 /** Responses behind the web UI's frame, map and histogram. */
 import Type, { type Static } from 'typebox'
-import { failureKinds } from '#flows/assess-health'
+import { CauseRecord, FailureRecord } from './health-record'
 import { enumSchema, nullableText } from './schema-parts'
 
 export const ServerRecord = Type.Object({
@@ -40,7 +40,8 @@ const MapEdge = Type.Object({
   serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
   firstSeen: Type.Optional(Type.String()),
   lastSeen: Type.Optional(Type.String()),
-  cause: Type.Optional(enumSchema(failureKinds, 'The cause of the latest failure')),
+  cause: Type.Optional(CauseRecord),
+  failure: FailureRecord,
   policies: Type.Optional(
     Type.Array(Type.String(), { description: 'The current policies that deny a failed connection' }),
   ),

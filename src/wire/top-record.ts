@@ -1,8 +1,7 @@
 /** The response of `/api/v1/top`. */
 import Type, { type Static, type TSchema } from 'typebox'
-import { failureKinds } from '#flows/assess-health'
-import { HealthRecord, HealthStateRecord } from './health-record'
-import { enumSchema, nullableText } from './schema-parts'
+import { CauseRecord, FailureRecord, HealthRecord, HealthStateRecord } from './health-record'
+import { nullableText } from './schema-parts'
 
 const End = Type.Object({
   id: Type.String({ description: 'The ID of the map node' }),
@@ -22,7 +21,8 @@ const Connection = Type.Object({
 
 const Failing = Type.Object({
   ...Connection.properties,
-  cause: enumSchema(failureKinds, 'dropped: the cause is unknown'),
+  cause: CauseRecord,
+  failure: FailureRecord,
   policies: Type.Array(Type.String(), {
     description: 'The recorded rule, or the current policies that deny the connection',
   }),

@@ -242,6 +242,7 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
     const isCurrent = state !== 'recovered'
     const top = await broker().read<TopRecord>(`/api/v1/top?port=${port}`)
     expect(top.failing.items).toMatchObject([{ state, isCurrent }])
+    expect(['denied', 'refused', 'unanswered', 'dropped']).toContain(top.failing.items[0]?.cause)
     const { edges } = await broker().read<NetworkMap>(`/api/v1/map?port=${port}`)
     expect(edges.filter(({ dropped }) => dropped > 0)).toMatchObject([{ isFailing: isCurrent }])
     expect(await failuresOn(port)).toMatchObject([{ isRecovered: !isCurrent, health: { state } }])

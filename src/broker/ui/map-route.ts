@@ -1,6 +1,6 @@
 /** The network map in its three modes. */
 
-import Type from 'typebox'
+import Type, { type Static } from 'typebox'
 import { Failure } from '#base/failure'
 import { pluralize } from '#base/text'
 import { type DirectoryIndex, emptyDirectory, indexDirectory } from '#flows/directory'
@@ -12,6 +12,7 @@ import { observedMap } from '#query/map/observed-map'
 import type { TrafficTotal } from '#query/map/traffic-total'
 import type { TrafficFilter } from '#store/reads/traffic-store'
 import type { QueryParameters } from '#wire/flow-query'
+import { causeFields } from '#wire/health-record'
 import { MapRecord } from '#wire/map-record'
 import { Problem } from '#wire/problem'
 import { enumSchema } from '#wire/schema-parts'
@@ -43,7 +44,7 @@ export function addMapRoute(app: App, backend: UiBackend): void {
     const [unsupported] = mode === 'observed' ? [] : Object.keys(others)
     if (unsupported !== undefined)
       throw new Failure('usage.bad-argument', `The ${unsupported} filter works only with mode=observed.`)
-    if (mode === 'allowed') return allowedMap(requireObjects(backend).context, [namespace].flat())
+    if (mode === 'allowed') return mapRecord(allowedMap(requireObjects(backend).context, [namespace].flat()))
     const filter = readTrafficFilter({ ...others, namespace, since, until }, requireBroker(backend), reply)
     if (filter === undefined) return reply
     const namespaces = [namespace].flat()
@@ -58,8 +59,12 @@ export function addMapRoute(app: App, backend: UiBackend): void {
     ])
     const map = mode === 'observed' ? observed : allowedMap(requireObjects(backend).context, namespaces, observed)
     const note = `Outside this time range: ${pluralize(older, 'older edge')} of running workloads.`
-    return older === 0 ? map : { ...map, notes: [...map.notes, note] }
+    return mapRecord(older === 0 ? map : { ...map, notes: [...map.notes, note] })
   })
+}
+
+function mapRecord(map: NetworkMap): Static<typeof MapRecord> {
+  return { ...map, edges: map.edges.map(({ cause, ...edge }) => ({ ...edge, ...(cause && causeFields(cause)) })) }
 }
 
 export async function readObservedMap(

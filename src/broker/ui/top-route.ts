@@ -5,6 +5,7 @@ import { createContext } from '#context/context'
 import { handshakeOnlyNote } from '#flows/health-text'
 import { clampTimesToRange, queryTop } from '#query/map/top-connections'
 import type { QueryParameters } from '#wire/flow-query'
+import { causeFields } from '#wire/health-record'
 import { enumSchema } from '#wire/schema-parts'
 import { TopRecord } from '#wire/top-record'
 import type { App } from '../app'
@@ -59,6 +60,7 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const notes = handshakeOnlyNote(partial, visible === undefined).map(
       (text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
     )
-    return { ...top, notes: [...top.notes, ...notes], captureGaps }
+    const items = top.failing.items.map((one) => ({ ...one, ...causeFields(one.cause) }))
+    return { ...top, failing: { ...top.failing, items }, notes: [...top.notes, ...notes], captureGaps }
   })
 }

@@ -116,7 +116,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       ['CAUSE', 'COUNT', 'RATE', 'STARTED', 'LAST'],
       failing.items.map((one) => [
         ...ends(one),
-        one.cause,
+        one.failure ?? one.cause,
         String(one.connections),
         printRate(one.perHour),
         ago(one.firstSeen),

@@ -3,7 +3,7 @@ import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import type { MapEdge, MapNode, NetworkMap } from '#query/map/network-map'
 import { printCause, printMapNode } from '#query/map/traffic-text'
-import { api, bodyOf } from '../api/client'
+import { readMap } from '../api/read-map'
 import { LinkDetails } from '../map/link-details'
 import { printAgo, printBytes, printTime } from '../parts/format'
 import { EmptyState, Notice, QueryResultView } from '../parts/states'
@@ -37,7 +37,7 @@ export function ConnectionList({ isLive }: { readonly isLive: boolean }): ReactN
   const query = { ...filters, ...range, mode: 'observed' } as const
   const map = useQuery({
     queryKey: ['map', query],
-    queryFn: ({ signal }): Promise<NetworkMap> => bodyOf(api.GET('/api/v1/map', { params: { query }, signal })),
+    queryFn: ({ signal }) => readMap(query, signal),
     refetchInterval: ({ state }) =>
       (isLive || state.error !== null) && ((state.data?.edges.length ?? 0) < 500 ? 3000 : 20_000),
   })

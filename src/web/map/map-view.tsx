@@ -4,7 +4,7 @@ import { type ReactNode, useMemo, useState } from 'react'
 import type { NetworkMap } from '#query/map/network-map'
 import type { SearchMatch } from '#query/map/search-map'
 import { type GraphOptions, visibleGraph } from '#query/map/visible-graph'
-import { api, bodyOf } from '../api/client'
+import { readMap } from '../api/read-map'
 import { useServer } from '../api/use-server'
 import { AddressHistory } from '../flows/address-history'
 import { Checkbox, LiveButton, SegmentedControl } from '../parts/controls'
@@ -36,7 +36,7 @@ export function MapView(): ReactNode {
   const query = { ...(mode === 'observed' ? filters : { namespace: filters.namespace ?? [] }), ...range, mode }
   const map = useQuery({
     queryKey: ['map', query],
-    queryFn: ({ signal }): Promise<NetworkMap> => bodyOf(api.GET('/api/v1/map', { params: { query }, signal })),
+    queryFn: ({ signal }) => readMap(query, signal),
     refetchInterval: ({ state }) =>
       isLive && (mode === 'observed' && (state.data?.edges.length ?? 0) < 500 ? 3000 : 20_000),
   })

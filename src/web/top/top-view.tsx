@@ -53,9 +53,9 @@ function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | '
       text:
         one.health && one.policies.length === 0
           ? printShare(one.health)
-          : `${printCause(one.cause, one.policies)}, ${one.perHour === null ? plural(one.connections, 'time') : printRate(one.perHour)}`,
+          : `${printCause(one.failure ?? one.cause, one.policies)}, ${one.perHour === null ? plural(one.connections, 'time') : printRate(one.perHour)}`,
       ...(one.policies.length > 0 && {
-        summary: `${printCause(one.cause)} ${one.policies.map((name) => name.split(' ').at(-1)).join(', ')}`,
+        summary: `${printCause(one.failure ?? one.cause)} ${one.policies.map((name) => name.split(' ').at(-1)).join(', ')}`,
       }),
       time: one.isCurrent ? `began ${ago(one.firstSeen)}` : ago(one.lastSeen),
     })),
