@@ -428,3 +428,30 @@ test.each<[string, Files, readonly string[]]>([
 ])('check demands proof for %s', async (_title, files, expected) => {
   expect(codes(await check(files))).toEqual(expected)
 })
+
+const blocks = (...cidrs: readonly string[]): string =>
+  policy(
+    `{podSelector: {}, ingress: [{from: [{podSelector: {}}, ${cidrs.map((cidr) => `{ipBlock: {cidr: ${cidr}}}`)}]}]}`,
+  )
+const ownPods = '{to: [{podSelector: {}}]}'
+const dns =
+  '{to: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: kube-system}}, podSelector: {matchLabels: {k8s-app: kube-dns}}}], ports: [{port: 53, protocol: UDP}, {port: 53}]}'
+
+test.each([
+  ['delete 10.2.0.0/16', blocks('10.0.0.0/8', '10.2.0.0/16'), blocks('10.0.0.0/8')],
+  ['allow egress to the pods in namespace kube-system', egress(ownPods), egress(ownPods, dns)],
+  [
+    'omit it to match every peer',
+    cilium('{endpointSelector: {}, ingress: [{fromEndpoints: [], toPorts: [{ports: [{port: "80"}]}]}]}'),
+    cilium('{endpointSelector: {}, ingress: [{toPorts: [{ports: [{port: "80"}]}]}]}'),
+  ],
+  ['write policyTypes: [Egress]', policy('{podSelector: {}, egress: [{}]}'), egress('{}')],
+])('the fix "%s" closes no connection', async (hint, before, after) => {
+  const files = (text: string): Files => ({ 'a.yaml': web + web.replaceAll('web', 'blog') + service() + text })
+  const hints = async (text: string): Promise<string> =>
+    (await check(files(text))).findings.map((one) => one.hint).join('\n')
+  expect(await hints(before)).toContain(hint)
+  expect(await hints(after)).not.toContain(hint)
+  const { change } = await check(files(after), files(before))
+  expect(change?.connections.filter((one) => one.before !== undefined)).toEqual([])
+})

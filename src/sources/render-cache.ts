@@ -5,6 +5,9 @@ import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { homedir } from 'node:os'
 import { delimiter, dirname, join, relative } from 'node:path'
 
+/** These directories are never part of a chart. `.git` can hold the token of a CI job. */
+export const unrelatedNames: readonly string[] = ['.git', 'node_modules']
+
 const maxAgeMilliseconds = 14 * 24 * 3600 * 1000
 
 export function cacheDirectory(kind: 'renders' | 'downloads'): string {
@@ -25,7 +28,8 @@ export function digestFiles(root: string, paths: readonly string[]): string {
       if (stats.isFile()) hash.update(`${stats.size}\0`).update(readFileSync(path))
       const real = stats.isDirectory() ? realpathSync(path) : undefined
       if (real === undefined || parents.includes(real)) return
-      for (const name of readdirSync(path).sort()) if (name !== '.git') add(join(path, name), [...parents, real])
+      for (const name of readdirSync(path).sort())
+        if (!unrelatedNames.includes(name)) add(join(path, name), [...parents, real])
     } catch {
       hash.update('unreadable')
     }

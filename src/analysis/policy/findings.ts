@@ -98,7 +98,7 @@ export const lintFindings = {
   'policy.empty-peers': {
     severity: 'warning',
     meaning: 'A Cilium peer list is empty, so it matches no peer.',
-    fix: 'Omit the list to match every peer, or list the peers.',
+    fix: 'List the peers. In an allow rule, you can omit the list to match every peer.',
   },
   'policy.all-blocked': {
     severity: 'info',

@@ -1,6 +1,7 @@
 /** Decides which paths belong to a repository. Its files can come from a stranger, so nothing else is read. */
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
+import { unrelatedNames } from '../render-cache'
 
 export type Boundary = {
   readonly directory: string
@@ -8,14 +9,13 @@ export type Boundary = {
   readonly contains: (path: string) => boolean
   /** Searches a directory that Helm would read in full. `hasUnrelated` is set if it has one of `unrelatedNames`. */
   readonly inspect: (path: string) => { readonly outerLink?: string; readonly hasUnrelated?: boolean }
+  /** Whether a file, or a directory with all its links, is in the repository. */
+  readonly containsAll: (path: string) => boolean
   /** Returns the path relative to the repository, with forward slashes. */
   readonly nameOf: (path: string) => string
   /** Returns the reason why a path outside the repository is not read. */
   readonly describe: (path: string) => string
 }
-
-/** These directories are never part of a chart. `.git` can hold the token of a CI job. */
-export const unrelatedNames: readonly string[] = ['.git', 'node_modules']
 
 /** If `directory` is below the root of a Git repository, a relative path can lead to the rest of that repository. A link cannot. */
 export function createBoundary(directory: string): Boundary {
@@ -27,9 +27,10 @@ export function createBoundary(directory: string): Boundary {
     return isWithin(limit, real) && !relative(limit, real).toLowerCase().split(sep).includes('.git')
   }
   const nameOf = (path: string): string => relative(directory, path).replaceAll(sep, '/') || '.'
-  return {
+  const boundary: Boundary = {
     directory,
     contains,
+    containsAll: (path) => boundary.inspect(path).outerLink === undefined,
     nameOf,
     describe: (path) => `${nameOf(path)} leads outside the repository, and is not read`,
     inspect: (path) => {
@@ -47,6 +48,7 @@ export function createBoundary(directory: string): Boundary {
       return { hasUnrelated }
     },
   }
+  return boundary
 }
 
 export function findGitRoot(directory: string): string | undefined {

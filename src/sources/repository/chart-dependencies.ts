@@ -7,8 +7,9 @@ import type { Origin } from '#base/finding'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import type { ParsedText } from '#manifests/parse-text'
+import { unrelatedNames } from '../render-cache'
 import { RenderFailure } from '../render-directory'
-import { type Boundary, unrelatedNames } from './boundary'
+import type { Boundary } from './boundary'
 import { chartMarker, type MissingInput } from './missing-inputs'
 import { readDocuments } from './read-kustomizations'
 import type { RemoteInputs } from './remote-inputs'
@@ -39,7 +40,7 @@ export async function findDependencies(
     const local = repository.startsWith('file://') ? resolve(chart, repository.slice('file://'.length)) : undefined
     const isUsable =
       local !== undefined &&
-      finder.boundary.inspect(local).outerLink === undefined &&
+      finder.boundary.containsAll(local) &&
       existsSync(join(local, 'Chart.yaml')) &&
       !chain.includes(await realpath(local))
     if (isUsable) {

@@ -44,7 +44,7 @@ export async function renderVariants(
   if (named.length > 0) return render(named, false)
   // chart-testing installs a chart once with each of these files.
   const directory = join(dirname(file), 'ci')
-  const names = boundary.inspect(directory).outerLink === undefined ? listBelow(directory) : []
+  const names = boundary.containsAll(directory) ? listBelow(directory) : []
   const tested = await render(
     names
       .filter((name) => /^[^\\/]*values\.ya?ml$/.test(name))

@@ -88,7 +88,7 @@ async function targetOf(
       release,
       digestFiles(
         directory,
-        files.filter((path) => boundary.inspect(path).outerLink === undefined),
+        files.filter((path) => boundary.containsAll(path)),
       ),
     ],
     release: {

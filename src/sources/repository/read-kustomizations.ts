@@ -270,9 +270,12 @@ function dataEntriesOf(spec: RawRecord): readonly string[] {
 
 /** Returns the paths in a patch, a generator or the configuration of a built-in plugin. */
 function pathsIn(entry: unknown): readonly string[] {
-  if (typeof entry === 'string') return entry.includes('\n') ? [] : [withoutKey(entry)]
+  if (typeof entry === 'string') return entry.includes('\n') ? [] : [entry]
   if (!isRecord(entry)) return []
-  return pathKeys.flatMap((key) => entry[key]).flatMap(pathsIn)
+  return pathKeys.flatMap((key) => {
+    const paths = [entry[key]].flat().flatMap(pathsIn)
+    return key === 'files' ? paths.map(withoutKey) : paths
+  })
 }
 
 /** The file of a generator can have the form `KEY=PATH`. */

@@ -92,9 +92,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     digestOf: (paths) =>
       digestFiles(
         directory,
-        paths
-          .map((path) => join(directory, path))
-          .filter((path) => layout.boundary.inspect(path).outerLink === undefined),
+        paths.map((path) => join(directory, path)).filter((path) => layout.boundary.containsAll(path)),
       ),
     renderRelease,
     variantsOf: async (part) => {

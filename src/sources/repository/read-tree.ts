@@ -31,7 +31,7 @@ export async function isRepository(path: string): Promise<boolean> {
   const top = roots.find(({ file }) => resolve(dirname(file)) === resolve(path))
   if (top === undefined) return roots.length + helmfiles.length + outerLinks.length > 0
   if (basename(top.file) === 'Chart.yaml') {
-    if (boundary.inspect(path).outerLink !== undefined || existsSync(join(path, 'ci'))) return true
+    if (!boundary.containsAll(path) || existsSync(join(path, 'ci'))) return true
     const remote = await createRemoteInputs({}, progressFromOptions({}))
     return (await findDependencies(path, { boundary, remote })).additions.length > 0
   }

@@ -119,7 +119,7 @@ function findValueFiles(
     const paths =
       glob === undefined
         ? [join(boundary.directory, pattern)]
-        : (boundary.inspect(start).outerLink === undefined ? listBelow(start) : [])
+        : (boundary.containsAll(start) ? listBelow(start) : [])
             .filter((path) => matchesGlob(glob, path.replaceAll('\\', '/')))
             .map((path) => join(start, path))
     // Helm splits the argument of --values at commas.

@@ -25,9 +25,9 @@ export async function renderKustomization(
   renderer: Renderer,
 ): Promise<Unit | SkippedUnit> {
   const { layout } = renderer
-  const { directory, nameOf, contains } = layout.boundary
+  const { directory, nameOf, containsAll } = layout.boundary
   const name = nameOf(dirname(file))
-  const inputs = [file, ...layout.includesOf(file), ...layout.dataFilesOf(file)].filter(contains)
+  const inputs = [file, ...layout.includesOf(file), ...layout.dataFilesOf(file)].filter(containsAll)
   const skip = (skipped: SkippedUnit): SkippedUnit => ({
     ...skipped,
     digest: digestOf(skipped.digest, digestFiles(directory, inputs)),
@@ -49,7 +49,7 @@ export async function renderKustomization(
 
 async function renderInParts(file: string, contents: LocalContents, renderer: Renderer): Promise<Unit | SkippedUnit> {
   const { layout } = renderer
-  const { directory, nameOf, contains } = layout.boundary
+  const { directory, nameOf, containsAll } = layout.boundary
   const name = nameOf(dirname(file))
   const supplied: (readonly [RemovedEntry, Unit])[] = []
   const missing: (readonly [RemovedEntry, MissingInput])[] = []
@@ -77,7 +77,10 @@ async function renderInParts(file: string, contents: LocalContents, renderer: Re
     [...contents.kustomizations.values()].map(
       ({ resources: _resources, images: _images, ...rest }) => missing.length > 0 && rest,
     ),
-    digestFiles(directory, [...valueFiles, ...(missing.length > 0 ? layout.dataFilesOf(file) : [])].filter(contains)),
+    digestFiles(
+      directory,
+      [...valueFiles, ...(missing.length > 0 ? layout.dataFilesOf(file) : [])].filter(containsAll),
+    ),
   )
   const { objects, failure } = result
   if (objects === undefined) {

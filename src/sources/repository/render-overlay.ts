@@ -50,6 +50,7 @@ async function renderOverlay(
   const componentFiles = components
     .flatMap((path) => rootAt(path)?.file ?? [])
     .flatMap((file) => [file, ...layout.includesOf(file), ...layout.dataFilesOf(file)])
+    .filter(layout.boundary.containsAll)
   const keyOf = ({ kind, value }: RawObject): string => `${kind} ${valueAtPath(value, 'metadata', 'name')}`
   const renamed = ({ kind, value }: RawObject): string =>
     `${kind} ${fields.namePrefix ?? ''}${valueAtPath(value, 'metadata', 'name')}${fields.nameSuffix ?? ''}`

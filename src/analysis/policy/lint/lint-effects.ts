@@ -103,7 +103,9 @@ function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumRul
     lintFinding('policy.empty-peers', source, {
       message: `${section.startsWith('ingress') ? 'from' : 'to'}${peerFields[name]} is an empty list, and so matches nothing`,
       path,
-      hint: 'omit it to match every peer, or add peers',
+      hint: section.endsWith('Deny')
+        ? 'list the peers to deny; without the list, the rule can deny every peer'
+        : 'omit it to match every peer, or add peers',
     }),
   )
 }

@@ -57,7 +57,7 @@ function lintDirection(policy: NetworkPolicy, direction: Direction): readonly Fi
       lintFinding('policy.rules-without-type', sourceOf(policy), {
         message: `policyTypes does not name ${type}, so the ${direction} rules have no effect`,
         path: `spec.${direction}`,
-        hint: `add ${type} to policyTypes, or delete the rules`,
+        hint: `add ${type} to policyTypes, which denies what no rule allows, or delete the rules`,
       }),
     ]
   }

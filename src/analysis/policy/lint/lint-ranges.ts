@@ -65,7 +65,11 @@ function lintRule(meta: Meta, ranges: readonly Range[]): readonly Finding[] {
     if (outer !== undefined) {
       const message = `${printPrefix(inner.cidr)} is contained in ${printPrefix(outer.cidr)} of the same rule, and adds nothing`
       return [
-        lintFinding('policy.overlapping-ranges', source, { message, path: inner.path, hint: 'delete one of them' }),
+        lintFinding('policy.overlapping-ranges', source, {
+          message,
+          path: inner.path,
+          hint: `delete ${printPrefix(inner.cidr)}`,
+        }),
       ]
     }
     const ineffective = inner.except.flatMap((hole) => {
