@@ -55,6 +55,19 @@ test.each([
     '/ABC',
     'two',
   ],
+  ['ssl-redirect is modeled', [ingress('a', 'nginx', both, { [`${nginx}/ssl-redirect`]: 'true' })], '/', 'one'],
+  [
+    'a forced redirect needs no TLS section',
+    [ingress('a', 'nginx', both, { [`${nginx}/force-ssl-redirect`]: 'true' })],
+    '/',
+    'HTTP 308',
+  ],
+  [
+    'nested repetition is not run',
+    [gateway, route('a', { path: { type: 'RegularExpression', value: '/(([a-z]+)-?)+$' } }, 'one')],
+    `/${'a'.repeat(50)}.`,
+    'unknown',
+  ],
   [
     'a snippet is not modeled',
     [ingress('a', 'nginx', both, { [`${nginx}/server-snippet`]: 'return 403;' })],
@@ -111,6 +124,7 @@ test.each([
 test.each([
   ['ftp://shop.test/', /scheme ftp/],
   ['http://shop.test:99999/', /not of the form/],
+  ['http://backend.shop.svc/', /run portolan explain shop\/backend/],
   ['http://', /not of the form/],
 ])('%s is rejected with the reason', (url, reason) => {
   expect(() => withBase([]).explainUrl({ url })).toThrow(reason)

@@ -23,10 +23,20 @@ export function groupProblems(problems: readonly Problem[]): readonly FindingWit
       if (!parents.has(id) && !chainOf(parents, causeIdOf(finding)).includes(id)) parents.set(id, causeIdOf(finding))
     }
   }
-  const placed = distinct.map(({ finding, fault: { explainedBy, seenIn, impact } }) => {
+  const placed = distinct.map(({ finding, fault: { cause, explainedBy, explains = [], seenIn, impact } }) => {
     const chain = chainOf(parents, causeIdOf(explainedBy ?? finding))
     const [severity, distance] = [severityRank[finding.severity], distances.indexOf(seenIn)]
-    return { finding, root: chain.at(-1), depth: chain.length, severity, distance, impact: impacts.indexOf(impact) }
+    const isOrigin = chain.length === 1 && explains.length > 0 && finding.severity !== 'info'
+    return {
+      finding,
+      root: chain.at(-1),
+      depth: chain.length,
+      isOrigin,
+      isSymptom: cause?.kind === 'no-backends',
+      severity,
+      distance,
+      impact: impacts.indexOf(impact),
+    }
   })
   const byKey = (a: Finding, b: Finding): number => compareText(findingKey(a), findingKey(b))
   placed.sort(
@@ -38,11 +48,18 @@ export function groupProblems(problems: readonly Problem[]): readonly FindingWit
       byKey(a.finding, b.finding),
   )
   return [...groupBy(placed, ({ root }) => root).values()]
-    .map(([first, ...rest]) => ({
-      ...first,
-      rest,
-      impact: rest.reduce((low, one) => Math.min(low, one.impact), first.impact),
-    }))
+    .map((group) => {
+      const [worst] = group
+      // The probable cause of a Service without backends leads that certain consequence, and takes its severity.
+      const first = (worst.depth > 1 && worst.isSymptom ? group.find(({ isOrigin }) => isOrigin) : undefined) ?? worst
+      return {
+        ...first,
+        finding: { ...first.finding, severity: worst.finding.severity },
+        severity: worst.severity,
+        rest: group.filter((one) => one !== first),
+        impact: group.reduce((low, one) => Math.min(low, one.impact), first.impact),
+      }
+    })
     .sort(
       (a, b) =>
         a.severity - b.severity || a.impact - b.impact || a.distance - b.distance || byKey(a.finding, b.finding),

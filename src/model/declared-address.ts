@@ -106,7 +106,8 @@ const proxyDirective = /\b(?:(?:proxy|grpc|fastcgi|uwsgi)_pass|reverse_proxy|Pro
 /** The commands with which a script waits for a server. */
 const waitCommand =
   /\b(?:nc|ncat)(?: +-\w+(?: +\d+)?)+ +([a-z][-a-z\d.]*) +(\d{2,5})\b|\b(?:nslookup|getent hosts|(?:pg_isready|redis-cli|mysqladmin(?: ping)?) +-h) +([a-z][-a-z\d.]*)(?: +-[pP] +(\d{2,5}))?(?=$|[\s;])/g
-const hostKey = /(?:^|[\s{,]|-D)["']?([\w.-]*?)host(?:name)?["']? *[:=] *["']?([a-z][-a-z\d.]*)["']?(?=$|[\s,;}])/gi
+const hostKey =
+  /(?:^|[\s{,]|-D)["']?([\w.-]*?)(?:host(?:name)?|addr(?:ess)?)["']? *[:=] *["']?([a-z][-a-z\d.]*)["']?(?=$|[\s,;}])/gi
 
 /** Finds addresses in a configuration file or a script. `place` names the text in each setting. */
 export function addressesInText(place: string, text: string): readonly DeclaredAddress[] {
@@ -122,7 +123,7 @@ export function addressesInText(place: string, text: string): readonly DeclaredA
       }
     }
     for (const [, ncHost, ncPort, host = ncHost ?? '', port = ncPort] of line.matchAll(waitCommand)) add(host, port)
-    for (const { 1: stem = '', 2: host = '' } of /host/i.test(line) ? line.matchAll(hostKey) : []) {
+    for (const { 1: stem = '', 2: host = '' } of /host|addr/i.test(line) ? line.matchAll(hostKey) : []) {
       // A bare word is a host only if a port with the same prefix is beside it.
       const portKey = new RegExp(
         `(?:^|[\\s{,"']|-D)${stem.replaceAll('.', '\\.')}port["']? *[:=] *["']?(\\d{2,5})\\b`,

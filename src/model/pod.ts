@@ -64,6 +64,8 @@ export type Pod = {
   readonly waitingReason?: string
   /** The error of a failed image pull. */
   readonly pullError?: string
+  /** Why the scheduler finds no node. */
+  readonly schedulingError?: string
   /** The pods of one owner share this object. */
   readonly settings?: PodSettings
 }

@@ -30,7 +30,7 @@ export const controllers: readonly ControllerRow[] = [
     order: 'nginx',
     isShared: true,
     unmodeled:
-      /^nginx\.ingress\.kubernetes\.io\/(?:\w+-snippet|\w+-redirect|app-root|ssl-passthrough|canary-by-(?:cookie|header-pattern))$/,
+      /^nginx\.ingress\.kubernetes\.io\/(?:\w+-snippet|(?:permanent|temporal|from-to-www)-redirect|app-root|ssl-passthrough|canary-by-(?:cookie|header-pattern))$/,
     protocolAnnotation: `${nginxPrefix}backend-protocol`,
     statuses: usual,
   },

@@ -63,7 +63,7 @@ function matchesValue({ value, isRegex }: ValueMatch, given: string): boolean | 
 /** Undefined for syntax that JavaScript lacks, and for a pattern that can take exponential time. */
 function testPattern(pattern: string, text: string, flags = ''): boolean | undefined {
   const hasFlag = pattern.includes('(?i)')
-  if (/\[\[:|\\[AzQ]|[+*}|][^()]*\)[+*{]/.test(pattern) || (pattern.match(/\.[*+]/g)?.length ?? 0) > 4) return undefined
+  if (/\[\[:|\\[AzQ]|[+*}|].*\)[+*{]/.test(pattern) || (pattern.match(/\.[*+]/g)?.length ?? 0) > 4) return undefined
   try {
     return new RegExp(pattern.replaceAll('(?i)', '').replaceAll('(?P<', '(?<'), hasFlag ? 'i' : flags).test(text)
   } catch {

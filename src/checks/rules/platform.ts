@@ -1,4 +1,5 @@
 /** Reports faults of the network's own components. Only Ingresses, Gateways and pod sandboxes belong to a namespace. */
+import { servicesSelecting } from '#analysis/service/cluster-index'
 import { platformFindings } from '#context/platform/findings'
 import {
   crashingDnsFindings,
@@ -37,6 +38,17 @@ export const platformRule: Rule = {
         isInScope(scope, object?.namespace ?? ''),
       ),
     ].map((finding): Fault => {
+      const pod =
+        finding.code === 'platform.pod-sandbox-failed'
+          ? cluster.pods.get(`${finding.object?.namespace}/${finding.object?.name}`)
+          : undefined
+      if (pod !== undefined) {
+        const services = servicesSelecting(cluster, {
+          meta: pod.meta,
+          template: { labels: pod.meta.labels, spec: pod },
+        })
+        return { ...faultOf(finding), explains: services.map(({ meta }) => ({ kind: 'no-backends', service: meta })) }
+      }
       const breaksPods = finding.severity === 'error' && podNetworkCodes.includes(finding.code)
       return { ...faultOf(finding), ...(breaksPods && { impact: 'pod-network' }) }
     })

@@ -1,4 +1,5 @@
 /** Reports the failed connections that Kubernetes records itself: unavailable APIServices and failed webhook calls. */
+import { servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import type { Context } from '#context/context'
 import { causesOutsideCluster } from '#context/platform/detect-platform'
@@ -67,7 +68,7 @@ function* failedWebhookCalls(context: Context): Iterable<Fault<keyof typeof code
   )
   for (const [
     key,
-    { meta, lacksPods, creationError = lacksPods ? messages.get(key) : undefined },
+    { meta, template, lacksPods, creationError = lacksPods ? messages.get(key) : undefined },
   ] of cluster.workloads) {
     const [, webhook] = /failed calling webhook "([^"]+)"/.exec(creationError ?? '') ?? []
     if (creationError === undefined || webhook === undefined) continue
@@ -85,6 +86,10 @@ function* failedWebhookCalls(context: Context): Iterable<Fault<keyof typeof code
       hint: adviceFor(context, creationError),
       proof: 'certain',
       affects: [printRef(refOf(workload))],
+      explains: servicesSelecting(cluster, { meta, template }).map((one) => ({
+        kind: 'no-backends',
+        service: one.meta,
+      })),
       cause: (call && causeOfCall(context, call)) ?? { kind: 'other', id: `webhook ${webhook}` },
       seenIn: 'traffic',
     }

@@ -1,9 +1,10 @@
 /** Reports a workload that is scaled to zero while a client needs its Service. */
 import { selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
 import { isScaledToZero, podSetsOf } from '#dependencies/pod-sets'
+import { resolutionsTo } from '#dependencies/resolve-dependency'
 import { keyOf } from '#model/meta'
 import { placeOf } from '../fault'
-import { nameClients, usesOf } from '../pod-causes'
+import { nameClients } from '../pod-causes'
 import { defineRule } from '../rule'
 
 export const scaledToZeroRule = defineRule({
@@ -22,14 +23,16 @@ export const scaledToZeroRule = defineRule({
       const { meta } = workload
       if (!isScaledToZero(workload) || meta.kind === 'ReplicaSet') continue
       for (const service of servicesSelecting(cluster, workload)) {
-        const uses = usesOf(context, service.meta).filter(({ dependency: { client } }) =>
+        const uses = resolutionsTo(context, service.meta).filter(({ dependency: { client, doubt = 'in-text' } }) =>
           client.kind === 'workload'
-            ? client.workload.pods.length > 0
+            ? client.workload.pods.length > 0 && doubt === 'in-text'
             : client.kind === 'proxy' || client.kind === 'api-server',
         )
         if (uses.length === 0 || selectedPods(cluster, service).some(({ phase }) => phase !== 'Succeeded')) continue
-        // An environment that is switched off keeps its routes.
-        const isNeeded = uses.some(({ dependency: { client } }) => client.kind !== 'proxy')
+        // An environment that is switched off keeps its routes, and a configuration file can name a server that is not used.
+        const isNeeded = uses.some(
+          ({ dependency: { client, doubt } }) => client.kind !== 'proxy' && doubt === undefined,
+        )
         yield {
           code: 'check.scaled-to-zero',
           ...placeOf(meta, 'spec.replicas'),

@@ -136,8 +136,10 @@ function statefulSetOf(cluster: Cluster, namespace: string, pod: string): PodSet
 
 /** A private nameserver in `dnsConfig` can be the cluster's, or forward to it. */
 function resolverFault({ client, doubt, target }: Dependency): DependencyFault | undefined {
-  if (client.kind !== 'workload' || doubt !== undefined || typeof target !== 'string') return undefined
+  if (client.kind !== 'workload' || typeof target !== 'string') return undefined
   const { dnsPolicy, hostNetwork, dnsConfig } = client.workload.template.spec
+  // An address in a configuration file counts only against the explicit choice of other nameservers.
+  if (doubt !== undefined && (doubt !== 'in-text' || dnsPolicy !== 'None')) return undefined
   const { nameservers = [] } = dnsConfig ?? {}
   const { source } = buildPodResolvConf(
     { namespace: '', dnsPolicy, hostNetwork },

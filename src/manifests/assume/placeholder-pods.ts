@@ -16,15 +16,18 @@ const maxPods = 150_000
 
 /**
  * Creates placeholder pods for workloads that have none in the input. Must run after nodes are known, because of
- * DaemonSets. In live input, a workload with a status gets none.
+ * DaemonSets. A workload with a status gets none in live input, or if it lacks pods in an export that lists the pods of its namespace.
  */
 export function addPlaceholderPods(draft: ClusterDraft, isLive = false): void {
   if (draft.workloads.size === 0) return
   const withPods = findWorkloadsWithPods(draft)
+  const listed = new Set([...draft.pods.values()].flatMap(({ meta }) => (meta.uid === undefined ? [] : meta.namespace)))
   const implied: string[] = []
   let count = 0
   for (const [key, workload] of [...draft.workloads].sort(([a], [b]) => compareText(a, b))) {
-    if (withPods.has(key) || (isLive && workload.hasStatus)) continue
+    const { lacksPods, creationError } = workload.facts
+    const isListed = isLive || ((lacksPods ?? creationError) !== undefined && listed.has(workload.meta.namespace))
+    if (withPods.has(key) || (isListed && workload.hasStatus)) continue
     const nodes = workload.count === 'each-node' ? nodesFor(workload, draft) : []
     const wanted = workload.count === 'each-node' ? nodes.length : workload.count
     if (wanted === 0 || !canImply(draft, workload, { wanted, total: count + wanted })) continue

@@ -83,6 +83,9 @@ export function parsePod(root: Fields, meta: Meta): Writable<Pod> {
   if (waiting !== undefined) pod.waitingReason = String(waiting.reason)
   if (/ImagePull/.test(pod.waitingReason ?? '') && typeof waiting?.message === 'string')
     pod.pullError = statusReasonOf({ ...status, values: { message: waiting.message } })
+  const conditions = pod.nodeName === undefined ? [status.values.conditions].flat().filter(isRecord) : []
+  const message = conditions.find(({ reason }) => reason === 'Unschedulable')?.message
+  if (typeof message === 'string') pod.schedulingError = statusReasonOf({ ...status, values: { message } })
   return pod
 }
 

@@ -15,10 +15,11 @@ import { diagnosisFinding } from '#diagnosis/findings'
 import { proxyServiceOf } from '#diagnosis/path/resolve-host'
 import { gapMayHideKinds } from '#model/gap'
 import { keyOf, type Meta, refOf } from '#model/meta'
-import { namePods } from '#model/pod'
+import { isFromManifest, namePods } from '#model/pod'
 import { nginxPrefix } from '#routes/controllers'
 import { type HttpRequest, parseRequest, printRequest, type RequestOptions } from '#routes/http-request'
 import { describeRule } from '#routes/match-request'
+import { listenersFor } from '#routes/rank-rules'
 import { rolloutNotes } from './explain-causes'
 
 export type UrlRequest = RequestOptions & { readonly url: string }
@@ -66,6 +67,11 @@ export function queryExplainUrl(context: Context, given: UrlRequest): Report<Url
   const request = parseUrlRequest(given)
   const match = resolveRequest(context, request)
   const { winner, resolutions, nearest } = match
+  const [name, namespace = context.namespace, suffix = 'svc'] = request.host.split('.')
+  if (suffix === 'svc' && (winner?.host ?? '') === '' && context.cluster.services.has(`${namespace}/${name}`))
+    throw badRequest(
+      `${request.host} is a Service, which no route handles; run portolan explain ${namespace}/${name}, or portolan path with a client pod and this URL`,
+    )
   const route = (winner ?? match.skipped ?? nearest?.candidate)?.route
   const scope = { context, units: [], namespace: resolutions.length === 0 ? route?.meta.namespace : undefined }
   const problems = match.entry === undefined ? [] : groupProblems(runWithProgress(runRules(scope)))
@@ -124,9 +130,15 @@ export function queryExplainUrl(context: Context, given: UrlRequest): Report<Url
 }
 
 function redirectToTls({ entry, winner }: ResolvedRequest, { isTls }: HttpRequest): number | undefined {
-  if (isTls || entry?.controller.order !== 'nginx' || !winner?.route.ingress?.tlsHosts.includes(winner.host))
-    return undefined
-  return winner.route.meta.annotations[`${nginxPrefix}ssl-redirect`] === 'false' ? undefined : 308
+  if (isTls || entry?.controller.order !== 'nginx' || winner === undefined) return undefined
+  const {
+    meta: { annotations },
+    ingress,
+  } = winner.route
+  if (annotations[`${nginxPrefix}force-ssl-redirect`] === 'true') return 308
+  return ingress?.tlsHosts.includes(winner.host) && annotations[`${nginxPrefix}ssl-redirect`] !== 'false'
+    ? 308
+    : undefined
 }
 
 function isAbout(...metas: readonly (Meta | undefined)[]): (finding: { readonly object?: ObjectRef }) => boolean {
@@ -250,7 +262,7 @@ function entrySteps(context: Context, match: ResolvedRequest, request: HttpReque
       stage: 'route',
       status: 'failed',
       text: ['no rule matches', ...evidence].join('; '),
-      httpStatus: entry && 404,
+      httpStatus: entry?.gateway !== undefined && listenersFor(entry, request).length === 0 ? undefined : entry && 404,
       findings,
     },
   ]
@@ -344,7 +356,9 @@ function backendSteps({ entry, winner }: ResolvedRequest, resolution: Resolution
     const ready =
       service?.selector === undefined
         ? 'the Service has its own endpoints'
-        : `${backends.filter(({ isReady }) => isReady).length} of ${pluralize(backends.length, 'pod')} ready`
+        : backends.every(isFromManifest)
+          ? `the manifests define ${pluralize(backends.length, 'pod')}, assumed to be ready`
+          : `${backends.filter(({ isReady }) => isReady).length} of ${pluralize(backends.length, 'pod')} ready`
     return [...steps, { stage: 'pods', status: 'ok', text: ready }]
   }
   // An undeclared port is only a hint, because a program can listen on it.

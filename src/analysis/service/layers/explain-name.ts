@@ -66,6 +66,7 @@ function nameWithoutAnswer({ service, slices }: ServiceView, { name, answers }: 
     about: service.meta,
     message: `${name} does not resolve (${rcode}, which resolvers cache): ${first?.reply.because ?? 'nothing answers'}`,
     ...(isUnready && { path: 'spec.publishNotReadyAddresses' }),
+    ...(first?.reply.by === 'template' && { causeId: 'a template of the Corefile' }),
     evidence: isUnready
       ? all.slice(0, 10).map((endpoint) => `${describeEndpoint(endpoint)}: ${conditionsText(endpoint)}`)
       : answers.map(({ type, reply }) => `${name} ${type}: ${reply.rcode} (plugin ${reply.by})`),

@@ -30,7 +30,7 @@ export function explainNoEndpoints(view: ServiceView, plan: ServicePortPlan): No
   if (addressed.length === 0) {
     return {
       because: `no selected pod has an address yet`,
-      evidence: pods.slice(0, 10).map((pod) => `pod ${pod.meta.name}: phase ${pod.phase}`),
+      evidence: pods.slice(0, 10).map((pod) => `pod ${pod.meta.name}: ${pod.schedulingError ?? `phase ${pod.phase}`}`),
       hint: 'find out why the pods do not start (kubectl describe pod)',
     }
   }
