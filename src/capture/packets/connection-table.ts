@@ -92,7 +92,8 @@ export function createConnectionTable({ lost }: CaptureHealth): ConnectionTable 
       if ((flags & bothWays) === bothWays && connection.reported?.failure === 'denied') connection.denial = undefined
       if (opens > 1 || (opens > 0 && isReused && activity.isFirstFromPod !== known.isFirstFromPod))
         connection.tcp = undefined
-      if (connection.tcp !== undefined) addProgress(connection.tcp, activity, Math.max(0, Math.round(time - connection.startedAt)))
+      if (connection.tcp !== undefined)
+        addProgress(connection.tcp, activity, Math.max(0, Math.round(time - connection.startedAt)))
       connection.interfaceIndex = activity.interfaceIndex
       connection.flags |= flags
       connection.packets += activity.packets

@@ -83,12 +83,11 @@ export function* checkChange(
   const effects = [...closed, ...(replay === undefined ? [] : trafficFindings(after, replay))]
   const added = next.filter((one) => isNew(one) || isGap(one.finding))
   // An error of the route itself already says why its URLs are lost.
-  const broken = new Set(added.flatMap(({ finding: { severity, object } }) => (severity === 'error' && object ? printRef(object) : [])))
+  const broken = new Set(
+    added.flatMap(({ finding: { severity, object } }) => (severity === 'error' && object ? printRef(object) : [])),
+  )
   const lost = faults.filter(({ object }) => object === undefined || !broken.has(printRef(object)))
-  const found = [
-    ...added,
-    ...[...effects.map(faultOf), ...lost].map((one) => grade(scope, one)),
-  ]
+  const found = [...added, ...[...effects.map(faultOf), ...lost].map((one) => grade(scope, one))]
   const matters = ({ finding }: Problem): boolean => finding.severity !== 'info' && !isGap(finding)
   return {
     ...summarizeCheck(scope, found, { ...request, namespace: undefined }),

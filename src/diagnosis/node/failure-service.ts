@@ -13,7 +13,10 @@ import { keyOf } from '#model/meta'
 import { nodeIps } from '#model/node'
 import { type Service, serviceAddresses } from '#model/service'
 
-type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & { readonly failure?: string; readonly name?: string }
+type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & {
+  readonly failure?: string
+  readonly name?: string
+}
 
 /** The Service whose address or node port the client connected to. */
 export function addressedService({ cluster }: Context, connection: Connection): Service | undefined {
