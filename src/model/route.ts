@@ -41,8 +41,9 @@ export type GatewayListener = {
 /** A header or a query parameter. In an archive, `value` is the `hashOfValue` of the original. */
 export type ValueMatch = { readonly name: string; readonly value: string; readonly isRegex: boolean }
 
+/** 16 bits tell the values of a route apart, and are too few to confirm a guess of a secret. */
 export function hashOfValue(value: string): string {
-  return value.startsWith('sha256:') ? value : `sha256:${sha256Hex(value, 64)}`
+  return value.startsWith('sha256:') ? value : `sha256:${sha256Hex(value, 4)}`
 }
 
 /** One path of an Ingress, or one match of a rule of an HTTPRoute or a GRPCRoute. `path` is its field, and `value` its URL path. */
