@@ -50,6 +50,7 @@ const commands = Object.entries(groups).flatMap(([group, members]) =>
 
 /** Loads only the command that `argv` names. Help, completion and an unknown name load all commands. */
 export async function loadCommands(argv: readonly string[]): Promise<readonly AddCommand[]> {
+  if (argv.length === 1 && (argv[0] === '--version' || argv[0] === '-V')) return []
   const word = argv.find((one) => !one.startsWith('-'))
   const called = commands.filter(({ name }) => name === word && name !== 'completion')
   return Promise.all(

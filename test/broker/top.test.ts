@@ -94,6 +94,20 @@ describeBroker(options, (broker) => {
     expect(names(result.gone)).toEqual(['web>cache 6379/TCP'])
   })
 
+  test('top and flows take a workload in the form that top prints', async () => {
+    const { out } = await run('shop/cache', '--since=3h', '-o', 'json')
+    expect(names(JSON.parse(out).largest).sort()).toEqual(['db>cache 60000/TCP', 'web>cache 6379/TCP'])
+    const flows = await runWords([
+      'flows',
+      'shop/cache',
+      '--broker',
+      broker().url,
+      '--token-file',
+      join(directory, 'token'),
+    ])
+    expect([flows.out.includes('6379'), flows.out.includes('5432')]).toEqual([true, false])
+  })
+
   test('the largest connections in the time range are ranked by bytes or by connection count', async () => {
     expect((await top('since=-1h&limit=1')).largest).toMatchObject({ total: 5, items: [{ bytes: 120_000 }] })
     expect(names((await top('since=-1h&limit=1&by=connections')).largest)).toEqual(['web>db 81/TCP'])

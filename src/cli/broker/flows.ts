@@ -26,7 +26,10 @@ export type FlowsFlags = BrokerFlags & {
 const filters = filterNames().filter(({ name }) => !name.startsWith('not.'))
 
 export function addFlows(program: Command, { io, end }: CommandContext): void {
-  const command = program.command('flows').description('List recorded flows')
+  const command = program
+    .command('flows')
+    .description('List recorded flows')
+    .argument('[WORKLOAD]', 'The same as --workload')
   for (const { name, meaning } of filters) {
     command.option(`${letters[name] ?? ''}--${flagOf(name)} <value>`, `${meaning}; may repeat`, gather)
   }
@@ -38,8 +41,9 @@ export function addFlows(program: Command, { io, end }: CommandContext): void {
     .option('-f, --follow', 'Stream new flows until interrupted')
   addBrokerOptions(command)
     .addOption(outputOption(['wide'], 'Output format; json prints one flow per line'))
-    .action(async (flags: FlowsFlags) => {
-      end(await runFlows(io, flags))
+    .action(async (target: string | undefined, flags: FlowsFlags) => {
+      const workload = [flags.workload ?? [], target ?? []].flat()
+      end(await runFlows(io, { ...flags, workload }))
     })
 }
 

@@ -26,6 +26,7 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('top')
     .description('Show failing, new, stopped and largest connections')
+    .argument('[WORKLOAD]', 'Only connections with this workload at one end, as NS/NAME or NS/KIND/NAME')
     .addOption(new Option('--failing', 'Show only failing connections').conflicts(['new', 'gone']))
     .addOption(new Option('--new', 'Show only new connections').conflicts('gone'))
     .option('--gone', 'Show only connections that stopped')
@@ -36,8 +37,8 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
     .option('--limit <count>', 'Rows per list', '10')
   addBrokerOptions(command)
     .addOption(outputOption())
-    .action(async (flags: TopFlags) => {
-      const query = new URLSearchParams()
+    .action(async (workload: string | undefined, flags: TopFlags) => {
+      const query = new URLSearchParams(workload === undefined ? {} : { workload })
       for (const name of ['since', 'until', 'by', 'namespace', 'limit'] as const) {
         const value = flags[name]
         if (value === undefined) continue
