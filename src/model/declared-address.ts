@@ -111,6 +111,7 @@ const hostKey =
 
 /** Finds addresses in a configuration file or a script. `place` names the text in each setting. */
 export function addressesInText(place: string, text: string): readonly DeclaredAddress[] {
+  if (!/[:=]|\.svc/.test(text) && text.search(waitCommand) < 0) return []
   // The name of an nginx upstream is not a host.
   const upstreams = [...text.matchAll(/\bupstream\s+([\w.-]+)/g)].map(([, name]) => name)
   const found = new Map<string, DeclaredAddress>()

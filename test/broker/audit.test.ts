@@ -211,7 +211,7 @@ describeBroker({ now: '2026-09-10T12:00:00' }, (given) => {
     )
     expect((await refused(policiesPath, 'kind: [')).status).toBe(422)
     const twoSelectors =
-      'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: a}\nspec: {podSelector: {}, podSelector: {}}'
+      'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: a}\nspec: {podSelector: {}, podSelector: {matchLabels: {app: a}}}'
     expect((await refused(policiesPath, twoSelectors)).errors[0]?.message).toMatch(/podSelector appears twice/)
     expect((await refused(policiesPath, { kind: 'Pod', apiVersion: 'v1' })).errors[0]?.field).toBe('Pod kind')
     expect(await refused(policiesPath, `${webFromFrontend}---\n${webFromFrontend}`)).toMatchObject({

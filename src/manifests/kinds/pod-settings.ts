@@ -17,6 +17,16 @@ import type { RawRecord } from '../text/raw-object'
 
 type Setting = readonly [name: string, value: string]
 
+let last: { readonly key: string; readonly settings: PodSettings | undefined } | undefined
+
+/** A list has similar pods side by side, and comparing their containers is several times faster than reading them. */
+export function parseSettingsOfPod(spec: RawRecord): PodSettings | undefined {
+  const key = JSON.stringify([spec.containers, spec.initContainers, spec.volumes, spec.hostAliases])
+  if (last?.key !== key) last = { key, settings: parsePodSettings(spec) }
+  // Callers take pods with one settings object for replicas.
+  return last.settings && { ...last.settings }
+}
+
 /** Extracts addresses, ports and ConfigMap references from the containers' variables and arguments. Undefined if there are none. */
 export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
   const own = recordsIn(spec.containers).map((container) => ({
