@@ -72,10 +72,11 @@ test('the policy generation guide has seven commands that need a broker', () => 
   expect(commands).toHaveLength(7)
 })
 
-test('an unattributed peer is explained in the generated policy', async () => {
+test('an unattributed peer gets no rule if a denied pod now has its IP', async () => {
   expect(await portolan('portolan who')).toMatch(/closest +pod shop\/client-/)
   const policy = await portolan('portolan generate')
-  expect(policy).toContain('# unattributed peer 10.244.2.31 at 2026-10-06T09:14:02')
+  expect(policy).toContain('adds no rule: ingress from shop/Deployment/client')
+  expect(policy).not.toContain('10.244.2.31/32')
   expect(policy).not.toContain('app: client')
   expect(await portolan('portolan policy audit')).toMatch(/: 5 flows, seen/)
 })
