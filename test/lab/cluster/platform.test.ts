@@ -51,7 +51,7 @@ describeLab('platform checks on a real API server', () => {
     expect([full.code, old.code], full.out).toEqual([0, 0])
     expect(full.out).toContain('with Flannel. NetworkPolicy is not enforced')
     expect(full.out).not.toContain('cannot')
-    expect(old.out).toMatch(/kube-flannel-cfg cannot be read.*Not checked: Event, .*which this user cannot list/)
+    expect(old.out).toMatch(/kube-flannel-cfg cannot be read.*Not checked: .*Event, .*which this user cannot read/)
     expect(old.err).toBe(full.err)
   })
 
