@@ -22,7 +22,7 @@ import { type Fields, hasField, hasStatus, mapAt } from './kinds/fields'
 import { parseNamespace } from './kinds/namespace'
 import { parseNode, parseNodeRules } from './kinds/node'
 import { parsePod } from './kinds/pod'
-import { parseSettingsOfPod } from './kinds/pod-settings'
+import { parsePodSettings } from './kinds/pod-settings'
 import { parseNetworkPolicy } from './kinds/policy/network-policy'
 import { parseTierPolicy } from './kinds/policy/tier-policy'
 import { parseGatewayRoute, parseIngress, parseReferenceGrant } from './kinds/route'
@@ -140,7 +140,7 @@ function addPod(root: Fields, meta: Meta, draft: ClusterDraft): void {
   const [{ kind, name } = meta] = meta.ownerReferences.filter((one) => one.kind !== 'Node')
   const owner = `${kind} ${meta.namespace}/${name}`
   if (!draft.settingsByOwner.has(owner) || kind === 'Pod')
-    draft.settingsByOwner.set(owner, parseSettingsOfPod(mapAt(root, 'spec').values))
+    draft.settingsByOwner.set(owner, parsePodSettings(mapAt(root, 'spec').values))
   const settings = draft.settingsByOwner.get(owner)
   if (settings !== undefined) pod.settings = settings
   const key = addToDraft(draft, draft.pods, pod)

@@ -17,16 +17,6 @@ import type { RawRecord } from '../text/raw-object'
 
 type Setting = readonly [name: string, value: string]
 
-let last: { readonly key: string; readonly settings: PodSettings | undefined } | undefined
-
-/** A list has similar pods side by side, and comparing their containers is several times faster than reading them. */
-export function parseSettingsOfPod(spec: RawRecord): PodSettings | undefined {
-  const key = JSON.stringify([spec.containers, spec.initContainers, spec.volumes, spec.hostAliases])
-  if (last?.key !== key) last = { key, settings: parsePodSettings(spec) }
-  // Callers take pods with one settings object for replicas.
-  return last.settings && { ...last.settings }
-}
-
 /** Extracts addresses, ports and ConfigMap references from the containers' variables and arguments. Undefined if there are none. */
 export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
   const own = recordsIn(spec.containers).map((container) => ({
@@ -41,20 +31,13 @@ export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
   }))
   const all = [...own, ...init]
   const variables = all.flatMap(({ container }) => recordsIn(container.env))
-  const settings = all.flatMap((one) => one.settings)
   const result = {
-    addresses: all.flatMap(({ settings, isOfInit }) =>
-      settings
-        .flatMap(([name, value]) => addressesIn(name, value))
-        .map((one) => (isOfInit ? { ...one, isOfInit } : one)),
-    ),
+    ...valuesOf(all),
     aliases: recordsIn(spec.hostAliases).flatMap(({ hostnames }) =>
       [hostnames].flat().filter((one) => typeof one === 'string'),
     ),
-    ports: settings.flatMap(([name, value]) => portsIn(name, value)),
     variables: variables.flatMap(({ name }) => (typeof name === 'string' ? name : [])),
     loopbackPorts: own.flatMap((one) => loopbackPortsOf(one.container, one.settings)),
-    numbers: [...new Set(settings.flatMap(([name, value]) => numbersIn(name, value)))],
     listeners: own.flatMap((one) => listenersOf(one.container, one.settings)),
     probes: all.flatMap(({ container }) => probesOf(container)),
     delayed: own.flatMap(({ container: { name, lifecycle } }) =>
@@ -81,6 +64,35 @@ export function parsePodSettings(spec: RawRecord): PodSettings | undefined {
   return Object.values(result).some((list) => list.length > 0) ? result : undefined
 }
 
+type Values = Pick<PodSettings, 'addresses' | 'ports' | 'numbers'>
+type Given = { readonly settings: readonly Setting[]; readonly isOfInit: boolean }
+let last: { readonly given: readonly Given[]; readonly values: Values } | undefined
+
+function isSame(a: Given, b: Given | undefined): boolean {
+  return (
+    a.isOfInit === b?.isOfInit &&
+    a.settings.length === b.settings.length &&
+    a.settings.every(([name, value], at) => name === b.settings[at]?.[0] && value === b.settings[at]?.[1])
+  )
+}
+
+/** A list has similar pods side by side. Only the settings are compared, because an archive keeps every field that is read. */
+function valuesOf(given: readonly Given[]): Values {
+  if (last?.given.length === given.length && given.every((one, at) => isSame(one, last?.given[at]))) return last.values
+  const settings = given.flatMap((one) => one.settings)
+  const values = {
+    addresses: given.flatMap(({ settings, isOfInit }) =>
+      settings
+        .flatMap(([name, value]) => addressesIn(name, value))
+        .map((one) => (isOfInit ? { ...one, isOfInit } : one)),
+    ),
+    ports: settings.flatMap(([name, value]) => portsIn(name, value)),
+    numbers: [...new Set(settings.flatMap(([name, value]) => numbersIn(name, value)))],
+  }
+  last = { given, values }
+  return values
+}
+
 /** The variables and arguments of a container with only their hosts and ports, which give the same settings. */
 export function reduceSettings(container: RawRecord): {
   readonly env: ReadonlyMap<string, string>
@@ -100,10 +112,11 @@ export function reduceSettings(container: RawRecord): {
 /** Of two variables with one name, the later one wins. The kubelet replaces `$(NAME)` with the value of that variable. */
 function settingsOf({ env, command, args }: RawRecord): readonly Setting[] {
   const values = new Map(variablesIn(recordsIn(env)))
-  return [...values, ...flagsIn([command, args].flat())].map(([name, value]) => [
-    name,
-    value.replaceAll(/\$\((\w+)\)/g, (whole, variable: string) => values.get(variable) ?? whole),
-  ])
+  const expand = (value: string): string =>
+    value.replaceAll(/\$\((\w+)\)/g, (whole, variable: string) => values.get(variable) ?? whole)
+  return [...values, ...flagsIn([command, args].flat())].map((one) =>
+    one[1].includes('$(') ? [one[0], expand(one[1])] : one,
+  )
 }
 
 function portsOf({ ports }: RawRecord): readonly (number | string)[] {
