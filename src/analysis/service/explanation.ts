@@ -32,6 +32,13 @@ export type ExplainFinding = Finding & {
   readonly isRootCause?: boolean
   /** For a finding about recorded connections: one line that says what the agents saw. */
   readonly observation?: string
+  /** For such a finding: the client pod or IP, the Service, DNS name or IP that it called, and the port. */
+  readonly connection?: {
+    readonly source: string
+    readonly target: string
+    readonly port: number
+    readonly protocol: string
+  }
 }
 
 export type LayerTable = { readonly columns: readonly string[]; readonly rows: readonly (readonly string[])[] }

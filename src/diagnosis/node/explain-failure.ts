@@ -68,7 +68,9 @@ export function explainFailure(context: Context, failure: RecordedFailure): Diag
     earlierRefusal(failure, kind) ??
     (leg === undefined || kind === 'unknown'
       ? observedCause(context, failure, report)
-      : predictedCause(context, failure, leg))
+      : // A policy also denies the old address of a pod, but the stale rule is the cause.
+        ((isDenied(leg) ? staleRuleCause(context, failure, report) : undefined) ??
+        predictedCause(context, failure, leg)))
   const reason = cause.message.includes(because[0].sentence) ? '' : `: ${because[0].sentence}`
   const predicted = `${kind}${leg === reply && leg !== undefined ? ' (reply)' : ''}${reason}`
   const disagrees = leg === undefined && ['lost-between-nodes', 'reply-lost', 'unknown'].includes(cause.cause)
@@ -128,7 +130,29 @@ function evidenceOf({ rule, object, origin }: Reason): string[] {
   ]
 }
 
-function predictedCause(context: Context, failure: RecordedFailure, { verdict, steps }: OneWayPath): Cause {
+const isDenied = ({ steps }: OneWayPath): boolean => steps.some(({ policy }) => policy?.decision === 'denied')
+
+function staleRuleCause(context: Context, failure: RecordedFailure, { walk }: PathReport): Cause | undefined {
+  const { backend = '', isRecovered } = failure
+  const service = addressedService(context, failure)
+  const from = walk.request.steps.find(({ at }) => at.node !== undefined)?.at.node
+  const isStillInRules =
+    service !== undefined &&
+    !endpointAddresses(context, service).includes(ipOfEndpoint(backend) ?? '') &&
+    (walk.request.targets.some(({ address }) => address === backend) ||
+      walk.request.steps.some(({ packet }) => packet.destination === backend)) &&
+    context.nodes?.changing?.services.has(keyOf(service.meta)) !== true
+  if (!isStillInRules || from === undefined || isRecovered) return undefined
+  return {
+    cause: 'node',
+    message: `the rules of node ${from} still send it to ${backend}, which is not an endpoint`,
+    hint: 'read the log of kube-proxy on that node, and restart it if it does not sync',
+    fault: { node: from, code: undefined },
+  }
+}
+
+function predictedCause(context: Context, failure: RecordedFailure, leg: OneWayPath): Cause {
+  const { verdict, steps } = leg
   const [reason] = verdict.because
   const service = addressedService(context, failure)
   if (service !== undefined && readyAddresses(context, service).length === 0) {
@@ -143,7 +167,7 @@ function predictedCause(context: Context, failure: RecordedFailure, { verdict, s
     ...verdict.because.slice(1, 3).map(({ sentence }) => sentence),
     ...verdict.because.flatMap(evidenceOf),
   ]
-  if (steps.some(({ policy }) => policy?.decision === 'denied'))
+  if (isDenied(leg))
     return { cause: 'policy', message: reason.sentence, evidence, hint: policyHint, policy: reason.object }
   if (service === undefined && reason.code === 'path.no-holder')
     return {
@@ -168,7 +192,8 @@ function predictedCause(context: Context, failure: RecordedFailure, { verdict, s
   }
 }
 
-function observedCause(context: Context, failure: RecordedFailure, { walk }: PathReport): Cause {
+function observedCause(context: Context, failure: RecordedFailure, report: PathReport): Cause {
+  const { walk } = report
   const { arrival, backend, destination, port } = failure
   const target = backend ?? printEndpoint(destination, port)
   const ip = ipOfEndpoint(target) ?? ''
@@ -185,18 +210,8 @@ function observedCause(context: Context, failure: RecordedFailure, { walk }: Pat
     }
   }
   const service = addressedService(context, failure)
-  const isStillInRules =
-    service !== undefined &&
-    !endpointAddresses(context, service).includes(ip) &&
-    walk.request.targets.some(({ address }) => address === backend) &&
-    context.nodes?.changing?.services.has(keyOf(service.meta)) !== true
-  if (isStillInRules && from !== undefined && !failure.isRecovered)
-    return {
-      cause: 'node',
-      message: `the rules of node ${from} still send it to ${target}, which is not an endpoint`,
-      hint: 'read the log of kube-proxy on that node, and restart it if it does not sync',
-      fault: { node: from, code: undefined },
-    }
+  const stale = staleRuleCause(context, failure, report)
+  if (stale !== undefined) return stale
   const isFormerEndpoint = service !== undefined && !readyAddresses(context, service).includes(ip)
   if (failure.isRecovered) return endedCause(failure)
   if (isFormerEndpoint && backend !== undefined)

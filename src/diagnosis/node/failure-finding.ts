@@ -57,6 +57,15 @@ export function failureFinding<Cause extends Candidate>(
       ...evidence,
     ],
     observation: `${failure.pod ?? failure.source} to ${target}: ${observed}`,
+    connection: {
+      source: failure.pod ?? failure.source,
+      target:
+        service === undefined || isLookup
+          ? (failure.name ?? failure.destination)
+          : `${service.meta.namespace}/svc/${service.meta.name}`,
+      port: failure.port,
+      protocol: failure.protocol,
+    },
     causeId: causeIdOf(context, { failure, diagnosis, services }),
   }
   const problems = others.filter(({ severity }) => severity !== 'info')
