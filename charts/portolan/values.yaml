@@ -88,6 +88,8 @@ broker:
   listenAddress: "[::]"
   # Let the web UI read Services, workloads and policies from the Kubernetes API.
   readCluster: true
+  # Also let it read the ConfigMaps that pods use, for the addresses in them.
+  readConfigMaps: true
   # Accept Kubernetes tokens: people see their own namespaces, and each agent can report only for its node.
   # Requires Kubernetes 1.30 or later. Use it with TLS. The static tokens keep working.
   kubernetesAuth: false

@@ -1,10 +1,13 @@
 /** The current objects of a long-running server, and the feed that follows files. */
+
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
+import { buildCluster } from '#manifests/build-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
-import { type ObjectSource, objectSourceAt, readCluster } from './read-from'
-import type { ReadOptions } from './read-text'
+import type { Gap } from '#model/gap'
+import { objectSourceAt, readSources } from './read-from'
+import { progressFromOptions, type ReadOptions } from './read-text'
 import { watchFiles } from './watch-files'
 
 export type ObjectSnapshot = {
@@ -12,6 +15,8 @@ export type ObjectSnapshot = {
   readonly findings: readonly Finding[]
   /** Policies and Services as written, for showing their YAML. */
   readonly manifests: readonly RawObject[]
+  /** What `cluster` was built from. */
+  readonly input: { readonly objects: readonly RawObject[]; readonly gaps: readonly Gap[]; readonly isLive: boolean }
 }
 
 export type ObjectFeed = {
@@ -51,15 +56,13 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
 }
 
 async function readSnapshot(paths: readonly string[], options: ReadOptions): Promise<ObjectSnapshot> {
-  const manifests: RawObject[] = []
-  const sources = paths.map(
-    (path): ObjectSource =>
-      async (progress) => {
-        const read = await objectSourceAt(path, options)(progress)
-        for (const object of read.value) if (isShownAsYaml(object)) manifests.push(object)
-        return read
-      },
-  )
-  const { value: cluster, findings } = await readCluster(sources, options)
-  return { cluster, findings, manifests }
+  const sources = paths.map((path) => objectSourceAt(path, options))
+  const { value: objects, findings, gaps = [] } = await readSources(sources, progressFromOptions(options))
+  const built = buildCluster(objects, { gaps })
+  return {
+    cluster: built.value,
+    findings: [...findings, ...built.findings],
+    manifests: objects.filter(isShownAsYaml),
+    input: { objects, gaps, isLive: false },
+  }
 }

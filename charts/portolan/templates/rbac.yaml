@@ -92,6 +92,10 @@ rules:
     resources: [configmaps]
     resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent]
     verbs: [list, watch]
+  {{- if .Values.broker.readConfigMaps }}
+  # The broker keeps only the hosts and ports in the ConfigMaps that pods use.
+  - {apiGroups: [""], resources: [configmaps], verbs: [get]}
+  {{- end }}
   # These kinds are for the checks of the network's own health.
   - apiGroups: [""]
     resources: [configmaps]

@@ -41,7 +41,12 @@ export function createUiBackend(parts: UiDependencies): UiBackend {
 }
 
 export function requireObjects(backend: UiBackend): CurrentObjects {
-  if (backend.objects !== undefined) return backend.current()
+  requireFeed(backend)
+  return backend.current()
+}
+
+export function requireFeed({ objects }: UiBackend): ObjectFeed {
+  if (objects !== undefined) return objects
   throw new Failure('usage.not-found', 'This broker has no cluster objects. Start it with --watch-cluster or --from.')
 }
 

@@ -1,4 +1,5 @@
 /** Registers the web UI's pages and API routes. */
+
 import { listTargets } from '#query/map/list-targets'
 import { ServerRecord, TargetList } from '#wire/map-record'
 import type { App } from '../app'
@@ -9,6 +10,7 @@ import { readCaptureGaps } from './capture-gaps'
 import { addChecksRoute } from './checks-route'
 import { addExplanationRoute } from './explanation-route'
 import { addMapRoute } from './map-route'
+import { addObjectsRoute } from './objects-route'
 import { addPageRoutes } from './page-routes'
 import { addPathRoute } from './path-route'
 import { addPoliciesRoute } from './policies-route'
@@ -57,6 +59,7 @@ export function addUiRoutes(app: App, parts: UiDependencies): void {
   addPoliciesRoute(app, backend)
   addBuilderRoutes(app, backend)
   if (broker === undefined) return
+  addObjectsRoute(app, backend)
   addTopRoute(app, backend, broker)
   addTrafficMetrics(app, backend, broker)
   addTimelineRoute(app, broker)

@@ -26,7 +26,7 @@ export async function addEvidence(io: Io, flags: Flags, given: Context): Promise
   const context = await addNodeState(io, flags, given, () => ({ failures: flags }))
   if (context.nodes === undefined || broker === undefined) return context
   // Read the objects again, so that a change made while the nodes were read is not reported as a fault.
-  const later = from === undefined ? await readQueryObjects(io, flags, { command: 'check' }) : undefined
+  const later = from === undefined ? await readQueryObjects(io, flags, { command: 'check', broker: flags }) : undefined
   const hasPolicies = preparedPoliciesOf(given).policyIndex.policies.length > 0
   const successes = hasPolicies
     ? await readSuccesses(io, { broker, ...(tokenFile !== undefined && { tokenFile }) }, namespace)

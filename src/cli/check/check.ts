@@ -163,7 +163,7 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
       flags.apply.map((path) => sourceWithoutTemplates(path, reading)),
       progress,
     ))
-  const objects = await readQueryObjects(io, flags, { command: 'check' })
+  const objects = await readQueryObjects(io, flags, { command: 'check', broker: flags.readsNodes ? flags : undefined })
   if (isTree && (await isSourceTree(root, objects))) return treesAt(root)
   const context = await buildQueryContext(io, flags, {
     objects,

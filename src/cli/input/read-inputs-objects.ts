@@ -16,6 +16,8 @@ export type ObjectFlags = ClusterOptions & { readonly from?: readonly string[] |
 
 export type ObjectSelection = {
   readonly command: ClusterCommand
+  /** Its objects are used if there is no kubeconfig, or if it is the demo. */
+  readonly broker?: { readonly broker?: string | undefined; readonly tokenFile?: string } | undefined
   /** Limits a live read to one namespace when no other matters. `usual` is the default namespace. */
   readonly onlyNamespace?: (usual: string) => string | undefined
   /**
@@ -54,6 +56,12 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
     return { cluster, findings, namespace: 'default' }
   }
   const chosen = await findCluster(flags)
+  const { broker, tokenFile } = wanted.broker ?? {}
+  if (broker !== undefined && !selectsLiveCluster(flags)) {
+    const { readBrokerObjects } = await import('./broker-objects')
+    const read = await readBrokerObjects({ broker, ...(tokenFile && { tokenFile }) }, chosen !== undefined)
+    if (read !== undefined) return { cluster: read.value, findings: read.findings, namespace: 'default' }
+  }
   if (chosen === undefined) throw noObjectsFailure()
   return readCluster(io, chosen, wanted)
 }

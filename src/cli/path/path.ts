@@ -175,7 +175,11 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   }
   if (options.probe && options.proto !== 'TCP')
     throw new Failure('usage.bad-argument', '--probe opens a TCP connection; remove --proto')
-  const objects = await readQueryObjects(io, options, { command: 'path', targets: words })
+  const objects = await readQueryObjects(io, options, {
+    command: 'path',
+    targets: words,
+    broker: options.probe ? undefined : options,
+  })
   const rules = await readNodeDumps(io, objects.cluster, { ...options, node: undefined })
   // --cilium alone selects the Cilium datapath.
   const datapath = options.datapath ?? (options.cilium === undefined ? undefined : 'cilium')

@@ -17,7 +17,7 @@ import { printCoverage, printReport } from '../print-report'
 type Flags = ContextFlags & NodeFlags & { readonly output: string }
 
 export async function runExplainUrl(io: Io, request: UrlRequest, flags: Flags): Promise<ExitCode> {
-  const context = await readContext(io, flags, { command: 'check' })
+  const context = await readContext(io, flags, { command: 'check', broker: flags })
   const report = await withTraffic(io, flags, context, queryExplainUrl(context, request))
   return printReport(io, report, flags.output, () =>
     print(report, { ...terminalStyle(io), isWide: flags.output === 'wide' }),

@@ -96,7 +96,7 @@ type QueryInput = { readonly name: string; readonly options: ExplainOptions; rea
 
 async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput): Promise<ExitCode> {
   withNamespacePrefix(name)
-  const objects = await readQueryObjects(io, options, { command: 'explain', targets: [name] })
+  const objects = await readQueryObjects(io, options, { command: 'explain', targets: [name], broker: options })
   const given = await buildQueryContext(io, options, {
     objects,
     rules: await readNodeDumps(io, objects.cluster, options),

@@ -12,7 +12,7 @@ export async function openFeed(io: Io, flags: ObjectFlags, { waits } = { waits: 
   const { feedFromCluster } = await import('#sources/cluster/feed')
   const client = await connectCluster({ ...flags, environment: process.env, say })
   if (client === undefined) throw noObjectsFailure()
-  const feed = feedFromCluster(client)
+  const feed = feedFromCluster(client, waits)
   const failure = waits ? await feed.started : undefined
   if (failure === undefined) return feed
   feed.close()

@@ -1,11 +1,13 @@
 /** Watches every kind that the analysis reads. A kind that cannot be listed becomes a coverage gap. */
+
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { clusterOrigin } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { buildCluster } from '#manifests/build-cluster'
+import { createClusterBuilder } from '#manifests/build-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Gap } from '#model/gap'
+import type { ConfigMapUse } from '#model/pod-settings'
 import { isShownAsYaml, type ObjectFeed, type ObjectSnapshot } from '../object-feed'
 import type { ClusterClient } from './client'
 import { type DiscoveredKind, type Discovery, discoverKinds } from './discovery'
@@ -13,7 +15,8 @@ import { type Informer, startInformer } from './informer'
 import { type ClusterKind, clusterKinds, optionalClusterKinds, printResource, unsupportedClusterKinds } from './kinds'
 import { ownContext } from './kubeconfig'
 import { unreadGap } from './read-cluster'
-import { ApiRequestError } from './request'
+import { followPodConfigMaps } from './read-pod-config-maps'
+import { type ApiClient, ApiRequestError } from './request'
 
 export type ClusterFeed = ObjectFeed & {
   /** Resolves after the first attempt to list every kind, with the failure if the cluster was unreachable. */
@@ -30,7 +33,8 @@ const discoveryIntervalMs = 30_000
  */
 const rebuildBackoff = 20
 
-export function feedFromCluster(client: ClusterClient): ClusterFeed {
+/** With `readsAtStart`, `started` also waits for the ConfigMaps that pods use. */
+export function feedFromCluster(client: ClusterClient, readsAtStart = false): ClusterFeed {
   const watched = new Map<string, Watched>()
   let discovery: Discovery | undefined
   let failure: Failure | undefined
@@ -39,6 +43,8 @@ export function feedFromCluster(client: ClusterClient): ClusterFeed {
   const changed = (): void => {
     isChanged = true
   }
+  const configMaps = followPodConfigMaps(apiOf(client), changed)
+  let usedConfigMaps: ReadonlyMap<string, readonly ConfigMapUse[]> = new Map()
 
   async function discover(): Promise<void> {
     try {
@@ -82,6 +88,28 @@ export function feedFromCluster(client: ClusterClient): ClusterFeed {
     )
   }
 
+  function build(): ObjectSnapshot {
+    const start = performance.now()
+    isChanged = false
+    const builder = createClusterBuilder({ isLive: true })
+    const listed = [...watched.values()].flatMap(({ informer }) => rawObjects(client, informer))
+    for (const object of listed) builder.add(object)
+    usedConfigMaps = builder.missingConfigMaps()
+    const used = configMaps.current()
+    for (const object of used.objects) builder.add(object)
+    const input = { objects: [...listed, ...used.objects], gaps: [...gaps(), ...used.gaps], isLive: true }
+    const { value: cluster, findings } = builder.build(input.gaps)
+    const snapshot = { cluster, findings, manifests: listed.filter(isShownAsYaml), input }
+    cached = { snapshot, keepUntil: start + rebuildBackoff * (performance.now() - start) }
+    return snapshot
+  }
+
+  function read(): ObjectSnapshot {
+    const snapshot = cached && (!isChanged || performance.now() < cached.keepUntil) ? cached.snapshot : build()
+    void configMaps.refresh(usedConfigMaps)
+    return snapshot
+  }
+
   const isListing = (): boolean =>
     [...watched.values()].some(({ informer }) => !informer.hasSynced() && informer.error() === undefined)
   const timer = setInterval(() => void discover(), discoveryIntervalMs)
@@ -89,18 +117,13 @@ export function feedFromCluster(client: ClusterClient): ClusterFeed {
     name: client.context === ownContext ? 'this cluster' : `cluster ${client.context}`,
     started: discover().then(async () => {
       while (isListing() && !client.signal.aborted) await sleep(50)
-      return failure
+      if (failure !== undefined || !readsAtStart) return failure
+      build()
+      await configMaps.refresh(usedConfigMaps)
+      cached = undefined
+      return undefined
     }),
-    read() {
-      const start = performance.now()
-      if (cached !== undefined && (!isChanged || start < cached.keepUntil)) return cached.snapshot
-      isChanged = false
-      const objects = [...watched.values()].flatMap(({ informer }) => rawObjects(client, informer))
-      const { value: cluster, findings } = buildCluster(objects, { isLive: true, gaps: gaps() })
-      const snapshot = { cluster, findings, manifests: objects.filter(isShownAsYaml) }
-      cached = { snapshot, keepUntil: start + rebuildBackoff * (performance.now() - start) }
-      return snapshot
-    },
+    read,
     warning() {
       if (failure !== undefined) return `Cluster objects may be missing or outdated: ${failure.message}`
       const broken = [...watched.values()].filter(
@@ -123,17 +146,20 @@ export function feedFromCluster(client: ClusterClient): ClusterFeed {
   }
 }
 
-function discoverServed(client: ClusterClient): Promise<Discovery> {
+/** Rethrows the underlying `ApiRequestError`, because the readers continue past a single request that fails with one. */
+function apiOf(client: ClusterClient): ApiClient {
   const get = async (path: string): Promise<RawObject['value']> => {
     try {
       return (await client.get(path)) ?? {}
     } catch (error) {
-      // Rethrow the underlying `ApiRequestError`, because discovery continues past a single API group that fails with one.
       throw error instanceof Failure && error.cause instanceof ApiRequestError ? error.cause : error
     }
   }
-  const api = { context: client.context, server: client.server, get, waiting: () => ({ questions: 0, pause: '' }) }
-  return discoverKinds(api, [
+  return { context: client.context, server: client.server, get, waiting: () => ({ questions: 0, pause: '' }) }
+}
+
+function discoverServed(client: ClusterClient): Promise<Discovery> {
+  return discoverKinds(apiOf(client), [
     ...clusterKinds.values(),
     ...unsupportedClusterKinds.values(),
     ...optionalClusterKinds.values(),

@@ -1,0 +1,44 @@
+/** Reads the cluster objects from a broker, for a command that has `--broker` and names no files or cluster. */
+import Type from 'typebox'
+import { Failure } from '#base/failure'
+import { clusterOrigin, type Parsed } from '#base/finding'
+import { isRecord } from '#base/json'
+import { buildCluster } from '#manifests/build-cluster'
+import type { RawObject } from '#manifests/text/raw-object'
+import type { Cluster } from '#model/cluster'
+import { ObjectsRecord } from '#wire/objects-record'
+import { type BrokerClient, type BrokerFlags, openBrokerClient } from '../broker/broker-client'
+
+const Server = Type.Object({ hasObjects: Type.Boolean(), isSample: Type.Boolean() })
+
+/** Returns undefined if the broker has no objects, or if the kubeconfig should supply them. It never describes the demo. */
+export async function readBrokerObjects(
+  flags: BrokerFlags,
+  hasKubeconfig: boolean,
+): Promise<Parsed<Cluster> | undefined> {
+  const client = openBrokerClient(flags)
+  const server = await unlessRefused(client.getJson('/api/v1/server', Server), hasKubeconfig)
+  if (server?.hasObjects !== true || (hasKubeconfig && !server.isSample)) return undefined
+  const record = await unlessRefused(client.getJson('/api/v1/objects', ObjectsRecord), false)
+  return record && buildCluster(rawObjects(client, record.items), record)
+}
+
+/** An older broker lacks the route. With a kubeconfig, the request for node state reports any other failure. */
+async function unlessRefused<Body>(response: Promise<Body>, ignoresAll: boolean): Promise<Body | undefined> {
+  try {
+    return await response
+  } catch (error) {
+    const isMissing = error instanceof Failure && error.cause instanceof Response && error.cause.status === 404
+    if (isMissing || (ignoresAll && error instanceof Failure)) return undefined
+    throw error
+  }
+}
+
+function rawObjects({ url }: BrokerClient, items: readonly RawObject['value'][]): readonly RawObject[] {
+  return items.map((value) => {
+    const { namespace, name } = isRecord(value.metadata) ? value.metadata : {}
+    const kind = String(value.kind)
+    const ref = { kind, name: String(name), ...(typeof namespace === 'string' && { namespace }) }
+    return { kind, apiVersion: String(value.apiVersion ?? ''), value, origin: clusterOrigin(new URL(url).host, ref) }
+  })
+}

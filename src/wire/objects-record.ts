@@ -1,0 +1,16 @@
+/** The cluster objects that a broker watches, for a client without access to the cluster. */
+import Type from 'typebox'
+import type { RawRecord } from '#manifests/text/raw-object'
+import type { Gap } from '#model/gap'
+
+const open = { additionalProperties: true }
+
+export const ObjectsRecord = Type.Object({
+  isLive: Type.Boolean({ description: 'False if the objects come from files' }),
+  items: Type.Array(Type.Unsafe<RawRecord>(Type.Object({ kind: Type.String() }, open)), {
+    description: 'Only the fields that Portolan reads, as in an archive of portolan collect',
+  }),
+  gaps: Type.Array(Type.Unsafe<Gap>(Type.Object({ message: Type.String(), hint: Type.String() }, open)), {
+    description: 'The kinds that could not be read',
+  }),
+})
