@@ -56,7 +56,13 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: web-6d5f8c7b94, controller: true }]
 spec:
   nodeName: node-a
-  containers: [{ name: web, image: web, ports: [{ containerPort: 8443 }] }]
+  containers:
+    - name: web
+      image: web
+      ports: [{ containerPort: 8443 }]
+      env:
+        - { name: CATALOG_URL, value: "http://catalog" }
+        - { name: CHECKOUT_URL, value: "http://checkout" }
 status: { phase: Running, podIP: 10.244.1.10, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
@@ -68,7 +74,13 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: web-6d5f8c7b94, controller: true }]
 spec:
   nodeName: node-b
-  containers: [{ name: web, image: web, ports: [{ containerPort: 8443 }] }]
+  containers:
+    - name: web
+      image: web
+      ports: [{ containerPort: 8443 }]
+      env:
+        - { name: CATALOG_URL, value: "http://catalog" }
+        - { name: CHECKOUT_URL, value: "http://checkout" }
 status: { phase: Running, podIP: 10.244.2.10, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
@@ -88,7 +100,14 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: checkout-84b6cd5f79, controller: true }]
 spec:
   nodeName: node-a
-  containers: [{ name: checkout, image: checkout, ports: [{ containerPort: 8080 }] }]
+  containers:
+    - name: checkout
+      image: checkout
+      ports: [{ containerPort: 8080 }]
+      env:
+        - { name: DATABASE_URL, value: "postgres://db:5432/shop" }
+        - { name: CACHE_ADDR, value: "cache:6379" }
+        - { name: GATEWAY_ADDR, value: "gateway.payments:9000" }
 status: { phase: Running, podIP: 10.244.1.11, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
@@ -100,7 +119,14 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: checkout-84b6cd5f79, controller: true }]
 spec:
   nodeName: node-b
-  containers: [{ name: checkout, image: checkout, ports: [{ containerPort: 8080 }] }]
+  containers:
+    - name: checkout
+      image: checkout
+      ports: [{ containerPort: 8080 }]
+      env:
+        - { name: DATABASE_URL, value: "postgres://db:5432/shop" }
+        - { name: CACHE_ADDR, value: "cache:6379" }
+        - { name: GATEWAY_ADDR, value: "gateway.payments:9000" }
 status: { phase: Running, podIP: 10.244.2.11, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
@@ -120,8 +146,32 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: catalog-5c9d7f6b48, controller: true }]
 spec:
   nodeName: node-a
-  containers: [{ name: catalog, image: catalog, ports: [{ containerPort: 8080 }] }]
+  containers:
+    - name: catalog
+      image: catalog
+      ports: [{ containerPort: 8080 }]
+      env:
+        - { name: DATABASE_URL, value: "postgres://db:5432/shop" }
+        - { name: CACHE_ADDR, value: "cache:6379" }
 status: { phase: Running, podIP: 10.244.1.12, conditions: [{ type: Ready, status: "True" }] }
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: catalog-5c9d7f6b48-w5n9t
+  namespace: shop
+  labels: { app: catalog, pod-template-hash: 5c9d7f6b48 }
+  ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: catalog-5c9d7f6b48, controller: true }]
+spec:
+  nodeName: node-b
+  containers:
+    - name: catalog
+      image: catalog
+      ports: [{ containerPort: 8080 }]
+      env:
+        - { name: DATABASE_URL, value: "postgres://db:5432/shop" }
+        - { name: CACHE_ADDR, value: "cache:6379" }
+status: { phase: Running, podIP: 10.244.2.12, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
 kind: Service
@@ -180,7 +230,12 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: gateway-7b8f9d5c66, controller: true }]
 spec:
   nodeName: node-b
-  containers: [{ name: gateway, image: gateway, ports: [{ containerPort: 9000 }] }]
+  containers:
+    - name: gateway
+      image: gateway
+      ports: [{ containerPort: 9000 }]
+      env:
+        - { name: BANK_URL, value: "https://api.bank.example" }
 status: { phase: Running, podIP: 10.244.2.13, conditions: [{ type: Ready, status: "True" }] }
 ---
 # The selector has a typo on purpose: the Health view reports it.
@@ -201,7 +256,12 @@ metadata:
   ownerReferences: [{ apiVersion: apps/v1, kind: ReplicaSet, name: report-7d9f5c8b64, controller: true }]
 spec:
   nodeName: node-a
-  containers: [{ name: report, image: report, ports: [{ containerPort: 3000 }] }]
+  containers:
+    - name: report
+      image: report
+      ports: [{ containerPort: 3000 }]
+      env:
+        - { name: DATABASE_URL, value: "postgres://db.shop:5432/shop" }
 status: { phase: Running, podIP: 10.244.1.31, conditions: [{ type: Ready, status: "True" }] }
 ---
 apiVersion: v1
@@ -236,4 +296,9 @@ spec:
           labels: { app: db-backup }
         spec:
           restartPolicy: Never
-          containers: [{ name: backup, image: backup }]
+          containers:
+            - name: backup
+              image: backup
+              env:
+                - { name: DATABASE_URL, value: "postgres://db:5432/shop" }
+                - { name: STORAGE_URL, value: "https://s3.cloud.example" }

@@ -33,7 +33,7 @@ spec:
   policyTypes: [Ingress, Egress]
   ingress:
     - from:
-        - ipBlock: { cidr: 0.0.0.0/0, except: [10.0.0.0/8] }
+        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: ingress-nginx } }
       ports: [{ protocol: TCP, port: 8443 }]
   egress:
     - to:
@@ -126,7 +126,7 @@ kind: NetworkPolicy
 metadata: { name: db-backup-access, namespace: shop }
 spec:
   podSelector: { matchLabels: { app: db-backup } }
-  policyTypes: [Ingress, Egress]
+  policyTypes: [Egress]
   egress:
     - to:
         - podSelector: { matchLabels: { app: db } }
@@ -165,6 +165,10 @@ metadata: { name: report-access, namespace: analytics }
 spec:
   podSelector: { matchLabels: { app: report } }
   policyTypes: [Ingress, Egress]
+  ingress:
+    - from:
+        - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: ingress-nginx } }
+      ports: [{ protocol: TCP, port: 3000 }]
   egress:
     - to:
         - namespaceSelector: { matchLabels: { kubernetes.io/metadata.name: shop } }

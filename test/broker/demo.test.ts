@@ -1,9 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { startDemoBroker } from '../../src/cli/demo/demo-broker'
 import { recordedDay } from '../../src/cli/demo/demo-day'
 import { edgeTable } from '../../src/cli/demo/demo-edges'
@@ -159,6 +159,37 @@ test('--tour prints the broker URL and runs until it is interrupted', async () =
   child.kill('SIGINT')
   expect((await ended).code).toBe(0)
   process.off('exit', stop)
+}, 120_000)
+
+test('check --broker names the five problems of the live demo once each, whatever the kubeconfig says', async () => {
+  buildProgram()
+  const { child, ended } = startDemo(['--listen', '127.0.0.1:0'])
+  onTestFinished(async () => void (child.kill('SIGINT') && (await ended)))
+  const url = await new Promise<string>((done) =>
+    child.stdout?.on('data', (chunk) => done(/http:\/\/[\d.:]+/.exec(String(chunk))?.[0] ?? '')),
+  )
+  const expected = [
+    ['explain.no-endpoints'],
+    ['explain.endpoint-missing-from-rules', 'payments/svc/gateway'],
+    ['check.dependency-blocked', 'shop/svc/db'],
+    ['flow.failing', 'shop/svc/checkout'],
+    ['flow.degraded', 'shop/svc/catalog'],
+  ]
+  const problemsOf = ({ findings }) =>
+    findings
+      .filter(({ severity }) => severity !== 'info')
+      .map((one) => [one.code, ...new Set([one, ...one.related].flatMap((each) => each.connection?.target ?? []))])
+  const kubeconfig = join(mkdtempSync(join(tmpdir(), 'portolan-demo-test-')), 'config')
+  const cluster = { name: 'c', cluster: { server: 'https://127.0.0.1:1' } }
+  const context = { name: 'c', context: { cluster: 'c' } }
+  writeFileSync(kubeconfig, JSON.stringify({ clusters: [cluster], contexts: [context], 'current-context': 'c' }))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  for (const path of [kubeconfig, '/dev/null']) {
+    vi.stubEnv('KUBECONFIG', path)
+    expect(problemsOf(JSON.parse((await runWords(['check', '--broker', url, '-o', 'json'])).out))).toEqual(expected)
+  }
+  rmSync(dirname(kubeconfig), { recursive: true })
+  expect((await runWords(['explain', 'https://shop.example.com/reports', '--broker', url])).out).toContain('HTTP 503')
 }, 120_000)
 
 test('an invalid port is rejected before any output', async () => {

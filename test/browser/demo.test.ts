@@ -30,7 +30,7 @@ test('the demo prints under ten lines and shows a map that updates live, without
   expect(demo.output().split('\n').length).toBeLessThan(10)
   const { page } = await open(demo.url)
   await page.getByText('Sample data').waitFor()
-  await edgesOf(page).toHaveLength(13)
+  await edgesOf(page).toHaveLength(14)
   const boxes = await page
     .locator('.pill rect, .card .face, .group text')
     .evaluateAll((all) => all.map((one) => one.getBoundingClientRect().toJSON()))
@@ -165,7 +165,7 @@ test('the map can be filtered by time range, focused workload and view mode, als
   const { page } = await open(demo.url)
   const bars = page.locator('.bars button')
   await bars.nth(2).dragTo(bars.nth(9))
-  await edgesOf(page).toHaveLength(10)
+  await edgesOf(page).toHaveLength(11)
   expect(await button(page, /^analytics\/report/).count()).toBe(0)
   await page.goBack()
 

@@ -45,7 +45,9 @@ test('without flows the map shows what policy allows, and follows changes to the
 test('dropped manifests are analyzed without an API request', async () => {
   const { page, requests } = await open(`${ui.url}/path`)
   await page.getByText('Follow a packet').waitFor()
-  const text = ['cluster', 'policies'].map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8')).join('---\n')
+  const text = ['cluster', 'ingress', 'policies']
+    .map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8'))
+    .join('---\n')
   const dataTransfer = await page.evaluateHandle(
     `{ const data = new DataTransfer(); data.items.add(new File([${JSON.stringify(text)}], 'mine.yaml')); data }`,
   )

@@ -1,15 +1,14 @@
 /** The default demo: a broker with a sample cluster and simulated traffic, for the web UI. */
+
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { systemClock } from '#broker/clock'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { feedFromFiles } from '#sources/object-feed'
 import { openStore } from '#store/open-store'
-import type { Store } from '#store/store'
-import type { AgentState } from '#wire/agent-report'
 import type { Io } from '../io'
 import { sampleDirectory } from '../sample-directory'
-import { version } from '../version'
+import { runDemoAgents } from './demo-agents'
 import { type DemoBrokerOptions, startDemoBrokerOn } from './demo-broker'
 import { largeCluster } from './large-cluster'
 import { replayLargeCluster } from './play-large'
@@ -17,10 +16,8 @@ import { replaySample } from './play-sample'
 
 type LiveOptions = DemoBrokerOptions & { readonly directory: string; readonly isLarge: boolean }
 
-const smallHints = `Select "db" to see its callers and build its policy.
-Select the red edge to see why it is dropped.`
-const largeHints = `The cluster has 200 workloads and five incidents. Select one above the map.
-Select a namespace to step into it.`
+const smallHints = 'The shop has five problems. Select one above the map to see its cause.'
+const largeHints = `The cluster has 200 workloads and five incidents. Select one above the map.`
 
 export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Promise<unknown>): Promise<void> {
   const cleanups: (() => unknown)[] = []
@@ -41,19 +38,14 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     const broker = await startDemoBrokerOn(io, { store, clock: systemClock, objects, isSample: true }, options)
     cleanups.push(broker.stop)
     const directory = directoryOfCluster(objects.read().cluster)
-    const reportAgents = async (): Promise<void> => {
-      for (const { name } of directory.nodes)
-        await reportAgent(store, name, directory.pods.filter(({ nodeName }) => nodeName === name).length)
-    }
-    const traffic = await (large
-      ? replayLargeCluster(store, directory, large, reportAgents)
-      : replaySample(store, directory, reportAgents))
-    cleanups.push(traffic.stop)
+    const traffic = await (large ? replayLargeCluster(store, directory, large) : replaySample(store, directory))
+    cleanups.push(traffic.stop, (await runDemoAgents(broker.url, objects.read().cluster)).stop)
     io.out(`Portolan is running with sample data. Open the network map:
 
   ${broker.url}/
 
 ${large ? largeHints : smallHints}
+For the problems in a terminal, run: portolan check --broker ${broker.url}
 For the command-line tour, run: portolan demo --tour
 Press Ctrl-C to stop.
 `)
@@ -61,28 +53,4 @@ Press Ctrl-C to stop.
   } finally {
     for (const cleanup of cleanups.reverse()) await cleanup()
   }
-}
-
-async function reportAgent(store: Store, node: string, pods: number): Promise<void> {
-  const state: AgentState = {
-    version,
-    source: 'bpf',
-    mode: 'enforce',
-    pods,
-    interfaces: pods,
-    queuedReports: 0,
-    lost: {},
-    problems: [],
-  }
-  const now = systemClock.now()
-  const report = {
-    stream: 'demo',
-    sequence: now,
-    through: now,
-    pendingAddresses: [],
-    pods: [],
-    hasAllPods: false,
-    flows: [],
-  }
-  await store.agents.report({ node, report, state, clockOffset: 0, now, limits: { futureSeconds: 0, pastSeconds: 0 } })
 }

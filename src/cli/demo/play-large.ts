@@ -11,12 +11,11 @@ import { type SamplePod, sampleFlowAt } from './sample-traffic'
 const hour = 3_600_000_000
 const tickSeconds = 10
 
-/** Plays the large cluster's traffic into the store. `everyTick` is called with each batch of live flows. */
+/** Plays the large cluster's traffic into the store. */
 export async function replayLargeCluster(
   store: Store,
   directory: Directory,
   { calls }: LargeCluster,
-  everyTick: () => Promise<void>,
 ): Promise<{ readonly stop: () => Promise<void> }> {
   const start = systemClock.now()
   // Skip the history if the database already has it from an earlier run.
@@ -33,7 +32,6 @@ export async function replayLargeCluster(
     }
     await store.passes.foldEdges(start)
   }
-  await everyTick()
   let tick = 0
   return runPeriodically(
     systemClock,
@@ -47,7 +45,6 @@ export async function replayLargeCluster(
         return hits > 0 && isActive(call, 0) ? flowsOf(call, now, hits) : []
       })
       await store.ingest({ rows, now })
-      await everyTick()
     },
   )
 }

@@ -1,6 +1,7 @@
 /** Fills a store with one day of sample traffic that ends now, and keeps adding to it. */
 import { runPeriodically, systemClock } from '#broker/clock'
 import type { Directory } from '#flows/directory'
+import type { IncomingFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
 import type { Store } from '#store/store'
 import { type SamplePod, sampleFlowAt, sampleFlowsOfPod } from './sample-traffic'
@@ -12,33 +13,38 @@ const tickSeconds = 2
 /** Backup pods use this IP first. An unreported pod has it next, and then analytics/report. */
 const recycledAddress = '10.244.1.31'
 const reportAgeHours = 5
+const incidentMinutes = 8
 
 type Player = { readonly store: Store; readonly directory: Directory }
 
-/** Plays the sample traffic into the store. `everyTick` is called with each batch of live flows. */
-export async function replaySample(
-  store: Store,
-  all: Directory,
-  everyTick: () => Promise<void>,
-): Promise<{ readonly stop: () => Promise<void> }> {
+/** Plays the sample traffic into the store. */
+export async function replaySample(store: Store, all: Directory): Promise<{ readonly stop: () => Promise<void> }> {
   const directory = { ...all, pods: all.pods.filter(({ addresses }) => addresses.length > 0) }
   const player = { store, directory }
   // Skip the history if the database already has it from an earlier run.
   if ((await store.serviceByName('payments', 'gateway')) === undefined) await playHistory(player, systemClock.now())
   let lastBackup = systemClock.now() - 45 * second
-  await everyTick()
+  await playOnset(player, systemClock.now())
   return runPeriodically(systemClock, { firstAfterMs: 0, thenEveryMs: tickSeconds * 1000 }, async () => {
     const now = systemClock.now()
-    const count = (perHour: number): number => Math.floor((perHour * tickSeconds) / 3600 + Math.random())
-    await store.ingest({
-      rows: directory.pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time: now, count })),
-      now,
-    })
-    await everyTick()
+    await store.ingest({ rows: flowsOfPeriod(directory, now, tickSeconds), now })
     if (now - lastBackup < minute) return
     lastBackup = now
     await runBackup(player, '10.244.1.30', now - 3 * second)
   })
+}
+
+function flowsOfPeriod(directory: Directory, time: Instant, seconds: number): IncomingFlow[] {
+  const count = (perHour: number): number => Math.floor((perHour * seconds) / 3600 + Math.random())
+  return directory.pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count, hasIncidents: true }))
+}
+
+/** Plays the first minutes of the incidents, so that they have a history when the demo opens. */
+async function playOnset({ store, directory }: Player, now: Instant): Promise<void> {
+  const seconds = 30
+  for (let time = now - incidentMinutes * minute; time <= now; time += seconds * second)
+    await store.ingest({ rows: flowsOfPeriod(directory, time, seconds), now: time })
+  await store.passes.foldEdges(now)
 }
 
 async function playHistory(player: Player, now: Instant): Promise<void> {
@@ -48,7 +54,7 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
   const running = directory.pods.filter(({ addresses }) => !addresses.includes(recycledAddress))
   for (const pod of running) await startPod(store, pod, start)
   for (let age = 24; age >= 0; age--) {
-    const time = now - age * hour - second
+    const time = now - age * hour - (incidentMinutes + 1) * minute
     if (age % 4 === 3)
       await runBackup(player, age > reportAgeHours ? recycledAddress : '10.244.1.30', time - 10 * minute)
     if (age === reportAgeHours) await recycleAddress(player, time)
@@ -58,7 +64,6 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
     const pods = age > reportAgeHours ? running : directory.pods
     await store.ingest({ rows: pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count })), now: time })
   }
-  await store.passes.foldEdges(now)
 }
 
 async function recycleAddress({ store, directory: { pods } }: Player, now: Instant): Promise<void> {

@@ -1,14 +1,16 @@
 /** The traffic pattern of the live demo, as the flows that agents would report. */
 import type { Directory, KnownPod } from '#flows/directory'
 import type { IncomingFlow } from '#flows/flow'
+import type { FlowSignals } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 
 export type SamplePod = Pick<KnownPod, 'namespace' | 'name' | 'addresses' | 'labels' | 'workload' | 'nodeName'>
 
 /** Connections per hour from each pod of a workload, by Service name or DNS name. */
 const calls: Readonly<Record<string, Readonly<Record<string, number>>>> = {
-  web: { catalog: 900, checkout: 320, 'kube-dns': 120 },
-  checkout: { db: 260, gateway: 110, 'kube-dns': 60 },
+  controller: { web: 1000 },
+  web: { catalog: 3600, checkout: 3600, 'kube-dns': 120 },
+  checkout: { db: 260, gateway: 900, 'kube-dns': 60 },
   catalog: { db: 700, cache: 1500, 'kube-dns': 60 },
   gateway: { 'api.bank.example': 220, 'kube-dns': 30 },
   db: { 'kube-dns': 10 },
@@ -21,68 +23,86 @@ const externalHosts: Readonly<Record<string, string>> = {
 }
 const visitors = ['203.0.113.40', '203.0.113.87']
 
-export type SampleTime = { readonly time: Instant; readonly count: (perHour: number) => number }
+/** kube-proxy on this node missed the last change of Service payments/gateway, and still has the IP of the previous pod. */
+export const staleRule = { node: 'node-b', address: '10.244.2.13', staleAddress: '10.244.2.9' } as const
 
-export function sampleFlowsOfPod(
-  pod: SamplePod,
-  directory: Directory,
-  { time, count }: SampleTime,
-): readonly IncomingFlow[] {
+export type SampleTime = {
+  readonly time: Instant
+  readonly count: (perHour: number) => number
+  /** The slow backend, the refusals and the stale rule have begun. */
+  readonly hasIncidents?: boolean
+}
+
+export function sampleFlowsOfPod(pod: SamplePod, directory: Directory, moment: SampleTime): readonly IncomingFlow[] {
+  const { time, count } = moment
   const workload = pod.workload?.name ?? ''
   const inbound =
-    workload === 'web'
-      ? visitors.map((peer) => sampleFlowAt(pod, 'INGRESS', { peer, port: 8443, time, hits: count(500) }))
+    workload === 'controller'
+      ? visitors.map((peer) => sampleFlowAt(pod, 'INGRESS', { peer, port: 443, time, hits: count(500) }))
       : []
   const outbound = Object.entries(calls[workload] ?? {}).flatMap(([target, perHour]) => {
-    const volume = { time, hits: count(perHour) }
     const peer = externalHosts[target]
-    if (peer === undefined) return serviceCall(pod, target, directory, volume)
-    return [sampleFlowAt(pod, 'EGRESS', { ...volume, peer, port: 443, detail: { dnsName: target } })]
+    if (peer === undefined) return serviceCalls(pod, target, directory, { ...moment, perHour })
+    return [sampleFlowAt(pod, 'EGRESS', { time, hits: count(perHour), peer, port: 443, detail: { dnsName: target } })]
   })
   return [...inbound, ...outbound].filter(({ hits }) => hits !== 0)
 }
 
-type Sample = Pick<IncomingFlow, 'time' | 'detail'> & {
+type Sample = Pick<IncomingFlow, 'time' | 'detail' | 'signals'> & {
   readonly peer: string
   readonly port: number
   readonly hits: number
 }
 
-function serviceCall(
+function serviceCalls(
   client: SamplePod,
   name: string,
   { services, pods }: Directory,
-  volume: Pick<Sample, 'time' | 'hits'>,
+  { time, count, hasIncidents = false, perHour }: SampleTime & { readonly perHour: number },
 ): readonly IncomingFlow[] {
   const service = services.find((one) => one.name === name)
-  const backends = pods.filter(({ labels }) => (labels.app ?? labels['k8s-app']) === name)
-  const server = backends.find(({ nodeName }) => nodeName === client.nodeName) ?? backends[0]
+  const servers = pods.filter(({ labels }) => (labels.app ?? labels['k8s-app']) === name)
   const [ports] = service?.ports ?? []
-  if (service === undefined || server === undefined || ports === undefined) return []
+  if (service === undefined || ports === undefined) return []
   const port = Number(ports.targetPort)
-  const backend = {
-    address: server.addresses[0] ?? '',
-    port,
-    namespace: server.namespace,
-    name: server.name,
-    workload: server.workload,
+  const call = { time, peer: service.addresses[0] ?? '', port: ports.port }
+  if (hasIncidents && name === 'gateway' && client.nodeName === staleRule.node) {
+    const previous = { namespace: 'payments', name: 'gateway-5f6d7c8b99-x2l4p', workload: { kind: 'Deployment', name } }
+    const detail = { backend: { address: staleRule.staleAddress, port, ...previous }, failure: 'unanswered' } as const
+    return [sampleFlowAt(client, 'EGRESS', { ...call, hits: count(perHour), detail })]
   }
-  const failure = client.workload?.name === 'report' && name === 'db' ? ({ failure: 'unanswered' } as const) : {}
-  return [
-    sampleFlowAt(client, 'EGRESS', {
-      ...volume,
-      peer: service.addresses[0] ?? '',
-      port: ports.port,
-      detail: { backend, ...failure },
-    }),
-    sampleFlowAt(server, 'INGRESS', { ...volume, peer: client.addresses[0] ?? '', port, detail: failure }),
-  ]
+  return servers.flatMap(({ addresses: [address = ''], ...server }, index) => {
+    const backend = { address, port, namespace: server.namespace, name: server.name, workload: server.workload }
+    const bothEnds = (share: number, { detail, signals }: Pick<Sample, 'detail' | 'signals'>): IncomingFlow[] => {
+      const hits = count((perHour * share) / servers.length)
+      const measured = signals && { signals: scaled(signals, hits) }
+      const arrival = { time, hits, port, peer: client.addresses[0] ?? '', detail: { ...detail }, ...measured }
+      return [
+        sampleFlowAt(client, 'EGRESS', { ...call, hits, detail: { backend, ...detail }, ...measured }),
+        sampleFlowAt({ ...server, addresses: [address] }, 'INGRESS', arrival),
+      ]
+    }
+    if (client.workload?.name === 'report' && name === 'db') return bothEnds(1, { detail: { failure: 'unanswered' } })
+    const isFaulty = hasIncidents && index === 1 && client.workload?.name === 'web'
+    const refused = isFaulty && name === 'checkout' ? 0.2 : 0
+    const isSlow = isFaulty && name === 'catalog'
+    const responseMicros = (isSlow ? 900_000 : 14_000) * (0.8 + 0.4 * Math.random())
+    const signals = { responses: 1, responseMicros, slowResponses: Number(isSlow) }
+    return [
+      ...bothEnds(1 - refused, port === 53 ? {} : { signals }),
+      ...bothEnds(refused, { detail: { failure: 'refused' } }),
+    ]
+  })
+}
+
+function scaled(signals: FlowSignals, connections: number): FlowSignals {
+  return Object.fromEntries(Object.entries(signals).map(([name, value]) => [name, Math.round(value * connections)]))
 }
 
 export function sampleFlowAt(
   pod: SamplePod,
   direction: IncomingFlow['direction'],
-  { peer, port, time, hits, detail }: Sample,
+  { peer, port, time, hits, detail, signals }: Sample,
 ): IncomingFlow {
   const isDropped = detail?.failure !== undefined
   const isShort = isDropped || port === 53
@@ -98,6 +118,7 @@ export function sampleFlowAt(
     decision: isDropped ? 'DROP' : 'ALLOW',
     packets: hits * (isShort ? 2 : 24),
     bytes: hits * (isShort ? 120 : 14_200),
+    ...(signals && { signals }),
     detail: { ...detail, node: pod.nodeName ?? '' },
   }
 }

@@ -4,7 +4,10 @@ import { parseInputs } from '#query/analyze'
 import { allowedMap } from './allowed-map'
 import { type MapEdge, type NetworkMap, objectNode } from './network-map'
 
-const demo = ['cluster', 'policies'].map((name) => ({ name, text: readFileSync(`samples/demo/${name}.yaml`, 'utf8') }))
+const demo = ['cluster', 'ingress', 'policies'].map((name) => ({
+  name,
+  text: readFileSync(`samples/demo/${name}.yaml`, 'utf8'),
+}))
 const web = objectNode('shop', { kind: 'Deployment', name: 'web' })
 const db = objectNode('shop', { kind: 'StatefulSet', name: 'db' })
 const webToDb = ({ edges }: NetworkMap) => edges.find(({ from, to }) => from === web.id && to === db.id)?.verdict
