@@ -144,7 +144,7 @@ function outdatedOf({ certificate }: Certificates, token: string, now: number): 
 }
 
 /** Returns a JWT's expiry time, from its `exp` claim in seconds (RFC 7519, section 4.1.4). Other tokens never expire. */
-function endOfToken(token: string): number {
+export function endOfToken(token: string): number {
   try {
     const claims: unknown = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString('utf8'))
     return isRecord(claims) && typeof claims.exp === 'number' ? claims.exp * 1000 : Number.POSITIVE_INFINITY

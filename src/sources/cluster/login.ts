@@ -2,12 +2,13 @@
 import { setMaxListeners } from 'node:events'
 import { readdirSync, readFileSync } from 'node:fs'
 import { Agent as HttpAgent, type OutgoingHttpHeaders, validateHeaderValue } from 'node:http'
-import { Agent as HttpsAgent } from 'node:https'
+import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls'
 import { Failure } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
+import { readProviderToken } from './auth-provider'
 import {
   type ClientIdentity,
   checkUser,
@@ -18,7 +19,6 @@ import {
 } from './credentials'
 import { type Credential, readExecPlugin, runExecPlugin } from './exec-plugin'
 import { type ChosenCluster, type ConfigEntry, type EnvironmentVariables, flagAt, textAt } from './kubeconfig'
-import { authenticateWithClientLibrary } from './library-login'
 import { proxyUrlFor } from './proxy'
 
 export type ClusterSession = {
@@ -158,18 +158,15 @@ async function logIn(chosen: ChosenCluster, server: URL, options: LogIn): Promis
     : readPlainHttpIdentity(chosen)
   const trusted = isSecure ? { ...identity, authority: trustedBy(chosen, identity, options.environment) } : identity
   const usesProvider = isSecure && 'auth-provider' in user.fields && identity.token === ''
-  const byLibrary =
-    usesProvider || proxyUrl !== ''
-      ? await authenticateWithClientLibrary(chosen, { identity: trusted, server, proxyUrl })
-      : undefined
-  const headers = { ...identity.headers, ...byLibrary?.headers }
+  const provided = usesProvider ? { Authorization: `Bearer ${await readProviderToken(user, options)}` } : {}
+  const headers = { ...identity.headers, ...provided }
   refuseUnsendable(headers, user)
   const readsFile = isSecure && textAt(user.fields, 'tokenFile') !== ''
   const canChange = readsFile || usesProvider
   const fresh = canChange ? options.now() + freshMilliseconds : Number.MAX_VALUE
   return {
     authorised: {
-      agent: byLibrary?.agent ?? agentOf(chosen, server, trusted),
+      agent: await agentOf(server, proxyUrl, isSecure ? tlsOptionsOf(chosen, trusted) : {}),
       headers,
       proxy: proxyUrl === '' ? '' : new URL(proxyUrl).host,
       secrets: [...identity.secrets, ...secretsOf(headers)],
@@ -205,12 +202,25 @@ function trustedBy(
 /** The timeout per address when a name has several. Node's default of 250 ms is too short for distant servers. */
 const attemptMilliseconds = 3000
 
-/** Keeps connections alive, because a TLS handshake costs more than a page. */
-function agentOf({ cluster }: ChosenCluster, server: URL, { authority, certificate, key }: ClientIdentity): HttpAgent {
-  const pool = { keepAlive: true, maxSockets: 8, autoSelectFamilyAttemptTimeout: attemptMilliseconds }
-  if (server.protocol === 'http:') return new HttpAgent(pool)
-  return new HttpsAgent({
-    ...pool,
+/** Keeps direct connections alive, because a TLS handshake costs more than a page. */
+async function agentOf(server: URL, proxy: string, tls: AgentOptions): Promise<HttpAgent> {
+  const isSecure = server.protocol === 'https:'
+  if (proxy === '') {
+    const pool = { keepAlive: true, maxSockets: 8, autoSelectFamilyAttemptTimeout: attemptMilliseconds }
+    return isSecure ? new HttpsAgent({ ...pool, ...tls }) : new HttpAgent(pool)
+  }
+  if (proxy.startsWith('socks')) {
+    // Without a name, this agent verifies a server that is an IP address against localhost.
+    const host = server.hostname.replace(/^\[|\]$/g, '')
+    const named = tls.servername === undefined ? { ...namedBy(host), ...tls } : tls
+    return new (await import('socks-proxy-agent')).SocksProxyAgent(proxy, named)
+  }
+  const { HttpProxyAgent, HttpsProxyAgent } = await import('hpagent')
+  return isSecure ? new HttpsProxyAgent({ ...tls, proxy }) : new HttpProxyAgent({ proxy })
+}
+
+function tlsOptionsOf({ cluster }: ChosenCluster, { authority, certificate, key }: ClientIdentity): AgentOptions {
+  return {
     // Create the context once, because parsing a full CA bundle is slow.
     secureContext: createSecureContext({
       ...(authority !== '' && { ca: Buffer.from(authority, 'base64') }),
@@ -218,7 +228,7 @@ function agentOf({ cluster }: ChosenCluster, server: URL, { authority, certifica
     }),
     ...(flagAt(cluster.fields, 'insecure-skip-tls-verify') && { rejectUnauthorized: false }),
     ...namedBy(textAt(cluster.fields, 'tls-server-name')),
-  })
+  }
 }
 
 type Named = {
