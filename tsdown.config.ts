@@ -1,17 +1,46 @@
-import { defineConfig } from 'tsdown'
+import { resolve } from 'node:path'
+import { defineConfig, type TsdownPlugin } from 'tsdown'
+import { listBundledPackages } from './scripts/bundled-packages.mjs'
 
-export default defineConfig({
-  entry: {
-    main: 'src/cli/main.ts',
-    repository: 'src/sources/repository/check-repository.ts',
-    'embedded-worker': 'src/store/engines/embedded-worker.ts',
+/** Swagger UI finds its pages relative to its own modules. They are copied to dist/swagger-ui. */
+const moveSwaggerPages: TsdownPlugin = {
+  name: 'move-swagger-pages',
+  transform: {
+    filter: { id: /@fastify[\\/]swagger-ui[\\/].*\.js$/ },
+    handler: (code, id) =>
+      code.replaceAll('__dirname', `__dirname + '/swagger-ui${/[\\/]lib[\\/][^\\/]+$/.test(id) ? '/lib' : ''}'`),
   },
-  format: 'esm',
+}
+
+const markCommonJs: TsdownPlugin = {
+  name: 'mark-commonjs',
+  generateBundle() {
+    this.emitFile({ type: 'asset', fileName: 'package.json', source: '{ "type": "commonjs" }\n' })
+  },
+}
+
+const shared = {
   platform: 'node',
   target: 'node20',
-  // TypeBox has about 700 modules. Loading them one by one would be half of a command's start-up time.
-  deps: { alwaysBundle: [/^typebox(\/|$)/], onlyBundle: ['typebox'] },
-  copy: [{ from: 'node_modules/typebox/license', to: 'dist/licenses/typebox' }],
   dts: false,
-  fixedExtension: false,
-})
+  report: false,
+  // Every package is bundled, except those with WebAssembly or native files. The library imports these three itself.
+  deps: { alwaysBundle: [/^(?:typebox|js-yaml|@noble\/hashes)(?:\/|$)/], onlyBundle: false },
+} satisfies Parameters<typeof defineConfig>[0]
+
+export default defineConfig([
+  {
+    ...shared,
+    entry: { main: 'src/cli/main.ts', repository: 'src/sources/repository/check-repository.ts' },
+    // bin/load-chunk.js can load only CommonJS from V8's code cache.
+    format: 'cjs',
+    checks: { legacyCjs: false },
+    // The CommonJS build of this dependency of prom-client declares names that the bundler also generates.
+    alias: { '@opentelemetry/api': resolve('node_modules/@opentelemetry/api/dist/index.mjs') },
+    outExtensions: () => ({ js: '.js' }),
+    outputOptions: { dynamicImportInCjs: false, comments: { jsdoc: false } },
+    plugins: [moveSwaggerPages, markCommonJs, listBundledPackages()],
+    copy: [{ from: 'node_modules/@fastify/swagger-ui/static', to: 'dist/swagger-ui' }],
+  },
+  { ...shared, entry: { 'embedded-worker': 'src/store/engines/embedded-worker.ts' }, format: 'esm' },
+])

@@ -1,4 +1,12 @@
-import { defineConfig } from 'tsdown'
+import { defineConfig, type TsdownPlugin } from 'tsdown'
+
+/** The rest of dist/ is CommonJS. */
+const markModule: TsdownPlugin = {
+  name: 'mark-module',
+  generateBundle() {
+    this.emitFile({ type: 'asset', fileName: 'package.json', source: '{ "type": "module" }\n' })
+  },
+}
 
 /** The library is built apart from the CLI so that it shares no chunk that imports a Node module. */
 export default defineConfig([
@@ -11,6 +19,7 @@ export default defineConfig([
     tsconfig: 'tsconfig.pure.json',
     dts: { incremental: false },
     fixedExtension: false,
+    plugins: [markModule],
   },
   {
     // The code of `portolan/repository` is built with the CLI, so only its types are built here.
@@ -19,5 +28,6 @@ export default defineConfig([
     tsconfig: 'tsconfig.source.json',
     dts: { incremental: false, emitDtsOnly: true },
     fixedExtension: false,
+    plugins: [markModule],
   },
 ])

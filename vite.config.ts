@@ -3,6 +3,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { defineConfig, type Plugin } from 'vite'
+import { listBundledPackages } from './scripts/bundled-packages.mjs'
 
 const precompress: Plugin = {
   name: 'precompress',
@@ -18,8 +19,9 @@ export default defineConfig({
   // Relative URLs let a proxy serve the UI under any path.
   base: './',
   logLevel: 'warn',
-  plugins: [precompress],
-  worker: { format: 'es' },
+  // A style sheet loads the font, so it is not among the modules.
+  plugins: [precompress, listBundledPackages(['@fontsource-variable/inter'])],
+  worker: { format: 'es', plugins: () => [listBundledPackages()] },
   build: {
     outDir: '../../dist/web',
     emptyOutDir: true,

@@ -20,6 +20,7 @@ import { benchNodes } from './bench-nodes'
 import { benchPolicies } from './bench-policies'
 import { benchRepository } from './bench-repository'
 import { benchRoutes } from './bench-routes'
+import { benchStartup } from './bench-startup'
 import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
@@ -192,6 +193,7 @@ async function benchAgentHere(): Promise<readonly (readonly string[])[]> {
 }
 
 const benches = {
+  startup: () => benchStartup(rounds, directory),
   rules: benchRules,
   check: () => benchCheck(Math.min(rounds, 3), directory),
   repository: () => benchRepository(directory),

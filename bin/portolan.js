@@ -1,9 +1,13 @@
 #!/usr/bin/env node
-import { existsSync } from 'node:fs'
+const { existsSync } = require('node:fs')
+const { cacheDirectory, dist, loadChunk } = require('./load-chunk.js')
 
-const built = new URL('../dist/main.js', import.meta.url)
-if (existsSync(built)) await import(built)
-else {
+if (existsSync(cacheDirectory)) loadChunk('./main.js')
+else if (existsSync(`${dist}/main.js`)) {
+  // The package was built with another Node.js version. From 22.1, Node keeps a cache of its own.
+  require('node:module').enableCompileCache?.()
+  require(`${dist}/main.js`)
+} else {
   process.stderr.write('portolan: this checkout is not built yet; run `npm run setup` in it\n')
   process.exitCode = 2
 }

@@ -67,8 +67,8 @@ export function installPackages() {
 export function buildProgram() {
   const output = join(root, 'dist', 'main.js')
   const built = existsSync(output) ? statSync(output).mtimeMs : 0
-  const sources = ['src', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'vite.config.ts'].map((name) =>
-    join(root, name),
+  const sources = ['src', 'bin', 'package.json', 'package-lock.json', 'tsdown.config.ts', 'vite.config.ts'].map(
+    (name) => join(root, name),
   )
   if (built > Math.max(...sources.map(newestChange))) return
   say('building dist/main.js (a few seconds) …')

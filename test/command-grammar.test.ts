@@ -2,7 +2,7 @@
 import { load } from 'js-yaml'
 import { expect, test } from 'vitest'
 import { didYouMean } from '#base/closest-name'
-import { loadCommands } from '../src/cli/commands'
+import { loadAllCommands } from '../src/cli/commands'
 import { buildProgram } from '../src/cli/run-portolan'
 import { version } from '../src/cli/version'
 import { quietIo, runWords } from './run-words'
@@ -29,7 +29,7 @@ test('trace with a single argument treats it as --to', async () => {
 })
 
 test('every command with JSON output also has YAML output', async () => {
-  const program = buildProgram(await loadCommands([]), quietIo, () => {})
+  const program = buildProgram(await loadAllCommands(), quietIo, () => {})
   const commands = program.commands.flatMap((command) => [command, ...command.commands])
   const formats = commands.flatMap((command) => command.options.filter(({ short }) => short === '-o'))
   expect(formats.length).toBeGreaterThan(20)

@@ -1,62 +1,150 @@
 /** Every command, grouped and ordered as in `--help`. A command's modules load only when it runs. */
 import type { AddCommand } from './command'
 
-const groups: Readonly<Record<string, Readonly<Record<string, () => Promise<AddCommand>>>>> = {
+/** `summary` is the command's line in `portolan --help`, which loads no command. */
+type Entry = { readonly summary: string; readonly load: () => Promise<AddCommand> }
+
+const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
   'Get started': {
-    demo: async () => (await import('./demo/demo')).addDemo,
-    ui: async () => (await import('./ui/ui')).addUi,
+    demo: {
+      summary: 'Run the web UI with a sample cluster and simulated traffic',
+      load: async () => (await import('./demo/demo')).addDemo,
+    },
+    ui: {
+      summary: 'Serve the web UI for manifests or a cluster',
+      load: async () => (await import('./ui/ui')).addUi,
+    },
   },
   Diagnose: {
-    check: async () => (await import('./check/check')).addCheck,
-    explain: async () => (await import('./service/explain')).addExplain,
-    path: async () => (await import('./path/path')).addPath,
-    trace: async () => (await import('./trace/trace')).addTrace,
-    collect: async () => (await import('./collect/collect')).addCollect,
-    dns: async () => (await import('./dns/dns')).addDns,
+    check: {
+      summary: 'Find network problems in a cluster or in a change',
+      load: async () => (await import('./check/check')).addCheck,
+    },
+    explain: {
+      summary: 'Diagnose one Service or URL, from its name to its pods',
+      load: async () => (await import('./service/explain')).addExplain,
+    },
+    path: {
+      summary: 'Trace a packet across the cluster, node by node',
+      load: async () => (await import('./path/path')).addPath,
+    },
+    trace: {
+      summary: 'Trace a packet through one node’s iptables or nftables rules',
+      load: async () => (await import('./trace/trace')).addTrace,
+    },
+    collect: {
+      summary: 'Save the objects and node state to an archive for --from',
+      load: async () => (await import('./collect/collect')).addCollect,
+    },
+    dns: {
+      summary: 'Resolve a name as a pod would, query by query',
+      load: async () => (await import('./dns/dns')).addDns,
+    },
   },
   'Work with policies': {
-    policy: async () => (await import('./policy/policy')).addPolicy,
-    generate: async () => (await import('./generate/generate')).addGenerate,
+    policy: {
+      summary: 'Evaluate, compare, lint and audit policies',
+      load: async () => (await import('./policy/policy')).addPolicy,
+    },
+    generate: {
+      summary: 'Generate least-privilege policies from recorded flows',
+      load: async () => (await import('./generate/generate')).addGenerate,
+    },
   },
   'Query recorded traffic': {
-    top: async () => (await import('./broker/top')).addTop,
-    flows: async () => (await import('./broker/flows')).addFlows,
-    who: async () => (await import('./broker/who')).addWho,
-    status: async () => (await import('./broker/status')).addStatus,
+    top: {
+      summary: 'Show failing, new, stopped and largest connections',
+      load: async () => (await import('./broker/top')).addTop,
+    },
+    flows: {
+      summary: 'List recorded flows',
+      load: async () => (await import('./broker/flows')).addFlows,
+    },
+    who: {
+      summary: 'Show which pod, node or Service had an IP at a given time',
+      load: async () => (await import('./broker/who')).addWho,
+    },
+    status: {
+      summary: 'Show the health of each agent and the broker’s storage',
+      load: async () => (await import('./broker/status')).addStatus,
+    },
   },
   'Print expected state': {
-    endpoints: async () => (await import('./service/endpoints')).addEndpoints,
-    iptables: async () => (await import('./service/iptables')).addIptables,
-    nftables: async () => (await import('./service/nftables')).addNftables,
-    maps: async () => (await import('./maps/maps')).addMaps,
-    'resolv-conf': async () => (await import('./dns/resolv-conf')).addResolvConf,
+    endpoints: {
+      summary: 'Compute EndpointSlices, or compare them with the real ones',
+      load: async () => (await import('./service/endpoints')).addEndpoints,
+    },
+    iptables: {
+      summary: 'Print the iptables rules that kube-proxy would write',
+      load: async () => (await import('./service/iptables')).addIptables,
+    },
+    nftables: {
+      summary: 'Print the nftables table that kube-proxy would write',
+      load: async () => (await import('./service/nftables')).addNftables,
+    },
+    maps: {
+      summary: 'Print a node’s expected Cilium BPF maps, or check real ones',
+      load: async () => (await import('./maps/maps')).addMaps,
+    },
+    'resolv-conf': {
+      summary: 'Print the resolv.conf that the kubelet would write for a pod',
+      load: async () => (await import('./dns/resolv-conf')).addResolvConf,
+    },
   },
   'Run components': {
-    agent: async () => (await import('./agent/agent')).addAgent,
-    controller: async () => (await import('./agent/controller')).addController,
-    broker: async () => (await import('./broker/broker')).addBroker,
-    backup: async () => (await import('./broker/backup')).addBackup,
-    restore: async () => (await import('./broker/restore')).addRestore,
+    agent: {
+      summary: 'Capture flows and enforce TrafficPolicy on this node',
+      load: async () => (await import('./agent/agent')).addAgent,
+    },
+    controller: {
+      summary: 'Maintain TrafficPolicy conditions and report Services',
+      load: async () => (await import('./agent/controller')).addController,
+    },
+    broker: {
+      summary: 'Run the flow storage and query server',
+      load: async () => (await import('./broker/broker')).addBroker,
+    },
+    backup: {
+      summary: "Save a running broker's database to a file",
+      load: async () => (await import('./broker/backup')).addBackup,
+    },
+    restore: {
+      summary: 'Load a backup into an embedded or PostgreSQL database',
+      load: async () => (await import('./broker/restore')).addRestore,
+    },
   },
   Other: {
-    version: async () => (await import('./version-command')).addVersion,
-    completion: async () => (await import('./completion')).addCompletion,
+    version: {
+      summary: 'Print the version',
+      load: async () => (await import('./version-command')).addVersion,
+    },
+    completion: {
+      summary: 'Print a shell completion script',
+      load: async () => (await import('./completion')).addCompletion,
+    },
   },
 }
 
 const commands = Object.entries(groups).flatMap(([group, members]) =>
-  Object.entries(members).map(([name, load]) => ({ group, name, load })),
+  Object.entries(members).map(([name, entry]) => ({ heading: `${group}:`, name, ...entry })),
 )
 
-/** Loads only the command that `argv` names. Help, completion and an unknown name load all commands. */
+/** Loads only the command that `argv` names. Without one, the result only lists the commands, for help and errors. */
 export async function loadCommands(argv: readonly string[]): Promise<readonly AddCommand[]> {
-  if (argv.length === 1 && (argv[0] === '--version' || argv[0] === '-V')) return []
-  const word = argv.find((one) => !one.startsWith('-'))
-  const called = commands.filter(({ name }) => name === word && name !== 'completion')
+  const [first, second] = argv.filter((word) => !word.startsWith('-'))
+  if (first === 'completion') return loadAllCommands()
+  const called = commands.find(({ name }) => name === (first === 'help' ? second : first))
+  if (called !== undefined) return [await called.load()]
+  return commands.map(({ heading, name, summary }) => (program) => {
+    program.commandsGroup(heading).command(name).description(summary)
+  })
+}
+
+export function loadAllCommands(): Promise<readonly AddCommand[]> {
   return Promise.all(
-    (called.length === 0 ? commands : called).map(async ({ group, load }): Promise<AddCommand> => {
+    commands.map(async ({ heading, load }): Promise<AddCommand> => {
       const add = await load()
-      return (program, context) => add(program.commandsGroup(`${group}:`), context)
+      return (program, context) => add(program.commandsGroup(heading), context)
     }),
   )
 }

@@ -2,14 +2,14 @@ import { stripVTControlCharacters } from 'node:util'
 import { expect, test } from 'vitest'
 import { quietIo, runWords } from '../../test/run-words'
 import type { CapturedOutput } from './capture'
-import { loadCommands } from './commands'
+import { loadAllCommands, loadCommands } from './commands'
 import { buildProgram } from './run-portolan'
 
 function run(...argv: string[]): Promise<CapturedOutput> {
   return runWords(argv)
 }
 
-const top = buildProgram(await loadCommands([]), quietIo, () => {}).commands
+const top = buildProgram(await loadAllCommands(), quietIo, () => {}).commands
 const names = top.map((command) => command.name())
 const nested = top.flatMap((command) => command.commands.map((inner) => `${command.name()} ${inner.name()}`))
 
@@ -26,6 +26,15 @@ test.each(names.filter((name) => name !== 'completion'))('running %s loads only 
   expect(program.commands.map((command) => command.name())).toEqual([name])
 })
 
+test('the list of commands loads none of them, and help loads only the one that it names', async () => {
+  const listed = buildProgram(await loadCommands(['--help']), quietIo, () => {}).commands
+  expect(listed.map((command) => command.name())).toEqual(names)
+  expect(listed.flatMap(({ options }) => options).filter(({ hidden }) => !hidden)).toEqual([])
+  expect(await loadCommands(['help', 'check'])).toHaveLength(1)
+  expect((await run('help', 'check')).out).toBe((await run('check', '--help')).out)
+  expect((await run('chek')).err).toContain('Did you mean check?')
+})
+
 test('help for an unknown command is an error', async () => {
   const { code, err } = await run('bogus', '--help')
   expect(code).toBe(2)
@@ -33,7 +42,7 @@ test('help for an unknown command is an error', async () => {
 })
 
 test('an option can be repeated if its help text says so', async () => {
-  const program = buildProgram(await loadCommands([]), quietIo, () => {})
+  const program = buildProgram(await loadAllCommands(), quietIo, () => {})
   const all = program.commands.flatMap((command) => [command, ...command.commands])
   const silent = all.flatMap((command) =>
     command.options

@@ -1,7 +1,7 @@
 /** docs/reference/cli.md is generated from the commands. `npm run cases` rewrites it. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
-import { loadCommands } from '../../src/cli/commands'
+import { loadAllCommands } from '../../src/cli/commands'
 import { listCommands } from '../../src/cli/completion'
 import { buildProgram } from '../../src/cli/run-portolan'
 import { quietIo } from '../run-words'
@@ -24,7 +24,7 @@ commands stay on one line. In a pipe, each table row is one line.
 `
 
 test('the CLI reference matches the commands', async () => {
-  const [, ...commands] = listCommands(buildProgram(await loadCommands([]), quietIo, () => {}))
+  const [, ...commands] = listCommands(buildProgram(await loadAllCommands(), quietIo, () => {}))
   const sections = commands.map(({ path: name, command }) => {
     const help = command.createHelp()
     const rows = [

@@ -9,7 +9,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
 import { groupBy } from '#base/group-by'
 import { allCodes } from '#checks/all-rules'
-import { loadCommands } from '../../src/cli/commands'
+import { loadAllCommands } from '../../src/cli/commands'
 import { buildProgram } from '../../src/cli/run-portolan'
 import { version } from '../../src/cli/version'
 import { quietIo, runWords } from '../run-words'
@@ -120,7 +120,7 @@ test('npm scripts that the pages name are in package.json', () => {
 })
 
 test('each command and each option has a sentence in --help', async () => {
-  const program = buildProgram(await loadCommands([]), quietIo, () => {})
+  const program = buildProgram(await loadAllCommands(), quietIo, () => {})
   const all = program.commands.flatMap((command) => [command, ...command.commands])
   const silent = all.flatMap((command) => [
     ...(command.description() === '' ? [command.name()] : []),

@@ -185,7 +185,7 @@ function settle(pending: Map<number, Pending>, message: WorkerResult): void {
 function makeWorker(start: WorkerStartOptions): Worker {
   // PostgreSQL's memory is outside the JavaScript heap, which needs little of the default 48 MB.
   const options = { workerData: start, resourceLimits: { maxYoungGenerationSizeMb: 6 } }
-  if (isBuilt) return new Worker(new URL('./embedded-worker.js', import.meta.url), options)
+  if (isBuilt) return new Worker(new URL('./embedded-worker.mjs', import.meta.url), options)
   const source = new URL('./embedded-worker.ts', import.meta.url).href
   const loader = pathToFileURL(
     createRequire(import.meta.url)

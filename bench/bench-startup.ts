@@ -1,0 +1,58 @@
+/** Measures how long the program takes to start, and how much disk its npm package takes. */
+import { execFileSync, spawnSync } from 'node:child_process'
+import { lstatSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Row } from './print-rows'
+
+const targets = [
+  ['--version', '1.5'],
+  ['--help', '2'],
+  ['check --from samples/shop', '3.5'],
+] as const
+
+export function benchStartup(rounds: number, directory: string): readonly Row[] {
+  // Node.js parses these certificates before it runs anything, which can double the baseline.
+  const { NODE_EXTRA_CA_CERTS: certificates, ...plain } = process.env
+  return [
+    ...startupRows(rounds, process.env, ''),
+    ...(certificates === undefined ? [] : startupRows(rounds, plain, ', without NODE_EXTRA_CA_CERTS')),
+    installedSizeRow(join(directory, 'installed')),
+  ]
+}
+
+function startupRows(rounds: number, env: NodeJS.ProcessEnv, note: string): readonly Row[] {
+  const time = (args: readonly string[]): number => {
+    const start = performance.now()
+    const { status, stderr } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
+    if (status !== 0 && status !== 1) throw new Error(`${args.join(' ')} failed: ${stderr}`)
+    return performance.now() - start
+  }
+  return targets.map(([words, target]) => {
+    const pairs = Array.from({ length: 5 * rounds }, () => ({
+      ours: time(['bin/portolan.js', ...words.split(' ')]),
+      node: time(['-e', '0']),
+    }))
+    const [ours, node] = [median(pairs.map((pair) => pair.ours)), median(pairs.map((pair) => pair.node))]
+    const title = `portolan ${words}, against node -e 0${note}`
+    return [title, `${ours.toFixed(0)} ms`, `${node.toFixed(0)} ms`, (ours / node).toFixed(2), target]
+  })
+}
+
+function installedSizeRow(project: string): Row {
+  mkdirSync(project)
+  execFileSync('npm', ['pack', '--silent', '--pack-destination', project])
+  const [tarball] = readdirSync(project)
+  writeFileSync(join(project, 'package.json'), '{}')
+  execFileSync('npm', ['install', '--silent', '--prefer-offline', '--no-audit', `./${tarball}`], { cwd: project })
+  const modules = join(project, 'node_modules')
+  const entries = readdirSync(modules, { recursive: true, encoding: 'utf8' }).map((name) =>
+    lstatSync(join(modules, name)),
+  )
+  const megabytes = entries.reduce((sum, { blocks }) => sum + blocks * 512, 0) / 1e6
+  const files = entries.filter((entry) => entry.isFile()).length
+  return ['disk use of the installed npm package', `${megabytes.toFixed(0)} MB in ${files} files`, '', '', '80 MB']
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN
+}

@@ -1,0 +1,27 @@
+/** Runs common commands on the samples, then saves the code that V8 compiled for them. bin/load-chunk.js loads it. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import loader from '../bin/load-chunk.js'
+import { root } from './setup.mjs'
+
+const { cacheDirectory, chunks, loadChunk } = loader
+const commands = [
+  '--help',
+  'check --from samples/shop',
+  'explain shop/web --from samples/shop',
+  'path shop/client shop/svc/web --from samples/shop',
+  'policy matrix --from samples/policies',
+]
+
+process.chdir(root)
+rmSync(cacheDirectory, { recursive: true, force: true })
+process.stdout.write = () => true
+for (const command of commands) {
+  process.argv.splice(2, process.argv.length, ...command.split(' '))
+  chunks.delete('main.js')
+  await loadChunk('./main.js').finished
+  if (process.exitCode > 1) throw new Error(`portolan ${command} exited with status ${process.exitCode}`)
+}
+mkdirSync(cacheDirectory, { recursive: true })
+for (const [name, { script }] of chunks) writeFileSync(join(cacheDirectory, `${name}.bin`), script.createCachedData())
+process.exitCode = 0
