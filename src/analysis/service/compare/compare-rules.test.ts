@@ -146,6 +146,12 @@ test('an empty KUBE-POSTROUTING chain is reported as missing masquerade, includi
   expect(explanation.findings[0]?.message).toMatch(/do not masquerade packets from the node, outside and a pod,/)
 })
 
+test('a firewall rule that drops the packets of a backend is not reported as a missing hairpin masquerade', () => {
+  const text = save.replace(/^-A FORWARD /m, '-A FORWARD -s 10.244.2.0/24 -j DROP\n$&')
+  const explanation = explain(objects, { settings, nodeRulesets: [rulesetFrom(text, 'node-a')] })
+  expect(codesOf(explanation)).toEqual([])
+})
+
 const behind = ['explain.endpoint-missing-from-rules']
 
 test.each([

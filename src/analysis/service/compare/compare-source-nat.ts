@@ -123,5 +123,6 @@ function isHairpinTranslated({ given }: NodeServiceResults, destination: Service
   const sources = { pod: source, node: undefined, outside: undefined }
   const answers = traceNode({ ...given.rules, isBrief: true }, [destination], sources, ['pod'])
   const own = answers.find(({ from }) => from === 'pod')
-  return own === undefined || own.trace.masquerade.length > 0
+  // A packet that a firewall drops never reaches the masquerade rule, and the drop has a finding of its own.
+  return own?.trace.verdict.kind !== 'allowed' || own.trace.masquerade.length > 0
 }
