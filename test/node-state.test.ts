@@ -158,3 +158,28 @@ test('an archive on standard input or in a subdirectory says that its node state
     expect(out.replace(/\s+/g, ' ')).toContain('its node state is not read')
   }
 })
+
+test('an upstream DNS server that is down is one error, with the cluster’s DNS servers that depend on it', async () => {
+  const servers = ['10.244.2.5', '198.51.100.53'].map((address) => ({
+    address,
+    codes: { SERVFAIL: 30 },
+    latency: [30, 0, 0, 0, 0, 0, 0],
+  }))
+  const { backend: _backend, ...direct } = failure
+  const forwarded = { ...direct, pod: 'shop/api', source: '10.244.2.5', destination: '198.51.100.53', port: 53 }
+  const [since, lastFailure] = [failure.lastSeen, failure.lastSeen]
+  const health = { state: 'failing', kind: 'refused', attempts: 30, failed: 30, failures: { refused: 30 } } as const
+  const failures = [
+    {
+      ...forwarded,
+      protocol: 'UDP',
+      failure: 'refused',
+      arrival: 'unknown',
+      health: { ...health, since, lastFailure, backends: [] },
+    },
+  ] as const
+  const nodes = { a: { dns: JSON.stringify({ seconds: 300, workloads: [], servers }) }, b: {}, c: {} }
+  expect(await problems(await archive(nodes, { failures }))).toEqual([
+    expect.stringMatching(/^error flow\.\S+ api: connections to 198.51.100.53:53\/UDP fail/),
+  ])
+})

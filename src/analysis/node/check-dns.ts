@@ -20,11 +20,17 @@ const sum = (counts: readonly number[]): number => counts.reduce((total, count) 
 const queriesOf = ({ codes }: DnsCounts): number => sum(Object.values(codes))
 const percent = (part: number, total: number): string => `${Math.round((100 * part) / total)}%`
 
+/** `server` is the address of the DNS server that the finding is about. */
+export type DnsFinding = NodeFinding & { readonly server?: string }
+
 export function checkDns(
   network: PodNetwork,
   { workloads, servers }: Omit<DnsReport, 'seconds'>,
-): readonly NodeFinding[] {
-  return [...workloads.flatMap(searchWaste), ...servers.flatMap((server) => serverHealth(network, server))]
+): readonly DnsFinding[] {
+  return [
+    ...workloads.flatMap(searchWaste),
+    ...servers.flatMap((server) => serverHealth(network, server).map((one) => ({ ...one, server: server.address }))),
+  ]
 }
 
 function dnsFinding(code: NodeCode, rest: Omit<NodeFinding, 'code' | 'severity' | 'causeId'>): NodeFinding {

@@ -1,13 +1,16 @@
 /** Reports faults in node state, and recorded failures. A recorded failure joins the finding that causes it. */
 import { nodeFindings } from '#analysis/node/findings'
 import type { ExplainFinding } from '#analysis/service/explanation'
+import type { Context } from '#context/context'
 import { diagnosisFinding, diagnosisFindings } from '#diagnosis/findings'
 import { checkNodes, dnsFindings } from '#diagnosis/node/check-nodes'
 import { type CausedFinding, failureFinding } from '#diagnosis/node/failure-finding'
 import { ipOfEndpoint, recordedFailuresOf } from '#diagnosis/node/failure-service'
 import { nodeStateOf } from '#diagnosis/node/node-state'
+import { haveOneOwner } from '#diagnosis/node/path-failures'
 import { unenforcedDenials } from '#diagnosis/node/unenforced-denials'
 import { handshakeOnlyNote } from '#flows/health-text'
+import type { RecordedFailure } from '#flows/recorded-failure'
 import { type Fault, faultOf } from '../fault'
 import type { Rule } from '../rule'
 import { isInScope } from '../scope'
@@ -25,29 +28,49 @@ export const nodesRule: Rule = {
     yield* ofNodes.map(faultOf)
     const causes = [...ofNodes, ...earlier]
     const failures = recordedFailuresOf(context)?.filter(({ pod }) => isInScope(scope, pod?.split('/')[0])) ?? []
-    /** By the name of a DNS pod: the cause of a failed connection to it. */
-    const failedLookups = new Map<string | undefined, ExplainFinding>()
+    const failedLookups: FailedLookup[] = []
     for (const [index, failure] of failures.entries()) {
       yield `explaining recorded failure ${index + 1} of ${failures.length}`
       const { finding, cause } = failureFinding(context, failure, causes)
       yield trafficFault({ finding, cause })
-      const server = nodeStateOf(context).network.podsByIp.get(
-        ipOfEndpoint(failure.backend ?? '') ?? failure.destination,
-      )
       if (failure.port === 53 && failure.failure !== 'unresolved' && finding.severity === 'error')
-        failedLookups.set(server?.name, cause ?? finding)
+        failedLookups.push({ failure, cause: cause ?? finding })
     }
     for (const message of context.nodes?.failures ? handshakeOnlyNote(context.nodes.handshakeOnly ?? []) : [])
       yield faultOf(diagnosisFinding('flow.handshakes-only', { message }))
-    for (const finding of dnsFindings(context)) {
+    for (const { server = '', ...finding } of dnsFindings(context)) {
       const { code, object } = finding
-      const explainedBy = failedLookups.get(`${object?.namespace}/${object?.name}`)
-      if (code === 'node.dns-backend-failing') yield { ...faultOf(finding), seenIn: 'statistics', explainedBy }
+      if (code === 'node.dns-backend-failing')
+        yield {
+          ...faultOf(finding),
+          seenIn: 'statistics',
+          explainedBy: causeOfDnsFailures(context, server, failedLookups),
+        }
       // A failing DNS server affects every namespace.
       else if (code !== 'node.dns-search-waste' || isInScope(scope, object?.namespace)) yield faultOf(finding)
     }
     yield* unenforcedDenials(context, context.nodes?.successes ?? [], causes).map(trafficFault)
   },
+}
+
+type FailedLookup = { readonly failure: RecordedFailure; readonly cause: ExplainFinding }
+
+/** A DNS server fails because its clients cannot reach it, or because it cannot reach its own upstream server. */
+function causeOfDnsFailures(
+  context: Context,
+  dnsServer: string,
+  lookups: readonly FailedLookup[],
+): ExplainFinding | undefined {
+  const { pods } = context.cluster
+  const server = pods.get(nodeStateOf(context).network.podsByIp.get(dnsServer)?.name ?? '')
+  const isToServer = ({ failure }: FailedLookup): boolean =>
+    (ipOfEndpoint(failure.backend ?? '') ?? failure.destination) === dnsServer
+  // The broker lists only one pod for each workload and node.
+  const isFromServer = ({ failure }: FailedLookup): boolean => {
+    const client = pods.get(failure.pod ?? '')
+    return client !== undefined && server !== undefined && (client === server || haveOneOwner(client, server))
+  }
+  return (lookups.find(isFromServer) ?? lookups.find(isToServer))?.cause
 }
 
 function trafficFault({ finding, cause }: CausedFinding<ExplainFinding>): Fault {

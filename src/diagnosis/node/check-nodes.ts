@@ -1,7 +1,7 @@
 /** Runs every check that needs node state. */
 
 import { checkConntrack, indexUdpPorts } from '#analysis/node/check-conntrack'
-import { checkDns } from '#analysis/node/check-dns'
+import { checkDns, type DnsFinding } from '#analysis/node/check-dns'
 import { checkBridgeNetfilter, checkHost } from '#analysis/node/check-host'
 import { type NodeFinding, nodeFinding } from '#analysis/node/findings'
 import type { ExplainFinding } from '#analysis/service/explanation'
@@ -103,7 +103,7 @@ function firewallFindings(context: Context, dump: NodeDump, served: ServedPorts)
   return [...checkInbound(network, dump, served), ...checkSplitBackends(dump), ...checkMasqueradeMark(network, dump)]
 }
 
-export function dnsFindings(context: Context): readonly NodeFinding[] {
+export function dnsFindings(context: Context): readonly DnsFinding[] {
   const { network, parts } = nodeStateOf(context)
   return checkDns(
     network,

@@ -41,6 +41,16 @@ export type ObservedPath = PathReport & {
 
 type Connection = Pick<PathRequest, 'source' | 'backend'>
 
+/** Adds the reply to the request if the connection is failing, and its path shows that only the reply is dropped. */
+export function withFailingReply(context: Context, request: PathRequest): PathRequest {
+  const current = recordedFailuresOf(context)?.filter(({ isRecovered }) => !isRecovered) ?? []
+  if (request.reply === true || current.length === 0) return request
+  const both = { ...request, reply: true }
+  const report = queryPath(context, both)
+  const isLost = ['dropped', 'rejected'].includes(report.walk.reply?.verdict.kind ?? '')
+  return isLost && current.some(matcherOf(context, report, request)) ? both : request
+}
+
 /** `hasJustConnected` means that a probe from the source pod succeeded. */
 export function withRecordedFailures(
   context: Context,
@@ -105,7 +115,7 @@ function targetsOf({ question: { destination, port }, walk }: PathReport): reado
   return [printEndpoint(printIp(destination.ip), port), ...walk.request.targets.map(({ address }) => address)]
 }
 
-function haveOneOwner({ meta: a }: Pod, { meta: b }: Pod): boolean {
+export function haveOneOwner({ meta: a }: Pod, { meta: b }: Pod): boolean {
   return (
     a.namespace === b.namespace &&
     a.ownerReferences.some(({ kind, name }) => b.ownerReferences.some((one) => one.kind === kind && one.name === name))
