@@ -304,3 +304,9 @@ test('ip route output with a tunnel route for only some nodes shows the missing 
     },
   )
 })
+
+test('path follows the reply without --reply if that explains a recorded failure', async () => {
+  const { code, text } = await run('aws-strict-rp-filter', 'path shop/web 203.0.113.10:443')
+  expect(text).toMatch(/^FAIL .* ALLOWED \S+ → \S+ \(the request only.* DROPPED reply Cause .*reverse path filtering/)
+  expect(code).toBe(1)
+})

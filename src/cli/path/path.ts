@@ -8,7 +8,12 @@ import { printLabeledField } from '#base/terminal'
 import { datapaths } from '#context/environment/detect-environment'
 import { unusedOptions } from '#context/environment/engine-settings'
 import { requireNode } from '#context/targets/require-node'
-import { evidenceOfPath, withRecordedFailures } from '#diagnosis/node/path-failures'
+import {
+  evidenceOfPath,
+  type ObservedPath,
+  withFailingReply,
+  withRecordedFailures,
+} from '#diagnosis/node/path-failures'
 import { pathWithNodes } from '#diagnosis/node/path-with-nodes'
 import type { StateDumpFile } from '#diagnosis/path/kube-proxy-state'
 import { defaultSourcePort } from '#diagnosis/path/path'
@@ -211,7 +216,7 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
     about,
   }
   const withState = await addNodeState(io, options, context, () => evidenceOfPath(context, request))
-  const predicted = pathWithNodes(withState, request)
+  const predicted = pathWithNodes(withState, withFailingReply(withState, request))
   const probed = options.probe ? await (await import('./path-probe')).probePath(io, options, predicted) : undefined
   const hasJustConnected = probed?.report.result.probe.outcome === 'connected'
   const report = withRecordedFailures(withState, probed?.report ?? predicted, {
@@ -224,13 +229,27 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   return printReport(io, report, output, () => {
     if (output === 'hubble') return printHubbleRows(hubbleRows(walk, { describe: report.names(), time }))
     if (output === 'mermaid') return printPathDiagram(walk)
-    const style = { title: `${source} → ${target}`, notes, isWide: output === 'wide', ...terminalStyle(io) }
+    const style = {
+      title: `${source} → ${target}${scopeOfVerdict(report)}`,
+      notes,
+      isWide: output === 'wide',
+      ...terminalStyle(io),
+    }
     return (
       (probed?.text ?? '') +
       printRecordedFailures(result.recordedFailures, style) +
       insertCoverageNote(printPath(walk, style), printCoverage(terminalStyle(io), result.coverage))
     )
   })
+}
+
+/** Qualifies an ALLOWED that follows a recorded failure. */
+function scopeOfVerdict({ walk, result }: ObservedPath): string {
+  const isFailing = result.recordedFailures?.some(({ severity }) => severity !== 'info')
+  if (!isFailing || walk.request.verdict.kind !== 'allowed') return ''
+  return walk.reply === undefined || walk.reply.verdict.kind === 'allowed'
+    ? ' (by the rules only; see the failure above)'
+    : ' (the request only; see the reply below)'
 }
 
 function printRecordedFailures(problems: readonly FindingWithRelated[] | undefined, style: ProblemStyle): string {
