@@ -75,6 +75,7 @@ export type Measure = {
 
 const maxBackends = 20
 const longStallMicros = 10 * microsPerSecond
+const hangWindowMicros = 30 * microsPerSecond
 
 /** Returns undefined for a healthy dependency. `isGone` means that the pod which recorded the failures was deleted. */
 export function assessDependency(flows: DependencyFlows, now: Instant, isGone = false): AssessedDependency | undefined {
@@ -113,7 +114,12 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
   const opened = own.flatMap(openedOf)
   const kinds = [...groupBy(histories.flatMap(all), ({ kind }) => kind)].flatMap(([kind, tallies]) => {
     if (isHandshakeFailure(kind) || (kind === 'stalled' && hasLongStall)) return kind
-    const { failed, attempts } = assessHealth({ failures: tallies, opened }, Number.POSITIVE_INFINITY)
+    const { failed, attempts, since, lastFailure } = assessHealth(
+      { failures: tallies, opened },
+      Number.POSITIVE_INFINITY,
+    )
+    if (kind === 'timeout' && ![since, lastFailure - hangWindowMicros].some((start) => isHung(own, start, lastFailure)))
+      return []
     // Scanners and impatient visitors are normal on a public port.
     return failed >= minRepeats && failed >= attempts * (isPublic ? 0.5 : 0.01) ? kind : []
   })
@@ -127,6 +133,22 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
     failures: (history) => all(history).filter(({ kind }) => counted.includes(kind)),
     opened: (history) => (ownSet.has(history) ? openedOf(history) : []),
   }
+}
+
+/**
+ * A canceled long poll also ends without a response, but at every backend alike, and while other requests get quick responses.
+ * So timeouts count only if a backend differs, or if quick responses have almost stopped.
+ */
+function isHung(own: readonly FlowHistory[], since: Instant, until: Instant): boolean {
+  const during = own.map(({ flow, slots }) => ({ flow, slots: slots.filter(({ first }) => first <= until) }))
+  const parts = [...groupBy(during, ({ flow }) => serverAddressOf(flow))].map(([name = '', histories]) => {
+    const { timeouts = 0, responses = 0, slowResponses = 0 } = signalsSince(histories, since) ?? {}
+    // A request that times out was also counted as slow.
+    const quick = responses - Math.max(0, slowResponses - timeouts)
+    return { name, failed: timeouts, attempts: timeouts + responses, quick }
+  })
+  const sum = (key: 'failed' | 'quick'): number => parts.reduce((total, part) => total + part[key], 0)
+  return differing(parts) !== undefined || sum('failed') >= Math.max(minRepeats, 4 * sum('quick'))
 }
 
 type Part = { readonly name: string; readonly attempts: number; readonly failed: number }

@@ -29,6 +29,7 @@ export const signalTable = {
   droppedOnNode: count('Unanswered connections that never had a conntrack entry, so they did not leave the node'),
   unresolved: count('Lookups of a name that got NXDOMAIN for every search domain'),
   failedAt: { unit: 'instant', merge: 'max', meaning: 'The last failure that a signal shows, in Unix microseconds' },
+  idleCloses: count('Of the idle resets, those on a connection that the server had closed during the pause'),
 } as const satisfies Record<string, SignalDefinition>
 
 export type SignalName = keyof typeof signalTable

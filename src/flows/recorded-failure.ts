@@ -20,6 +20,7 @@ export const failureCauses = [
   'mtu',
   'stalled',
   'packet-loss',
+  'loss-at-pod',
   'snat-ports',
   'pinned-load',
   'rollout',
@@ -29,6 +30,8 @@ export const failureCauses = [
   'past',
   'unknown',
 ] as const
+
+export type FailureCause = (typeof failureCauses)[number]
 
 export type RecordedFailure = {
   /** The client pod as `NAMESPACE/NAME`. Absent if the client is not a known pod. */

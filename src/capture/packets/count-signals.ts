@@ -27,6 +27,10 @@ const replyMicros = 2 * microsPerSecond
 /** Linux retransmits at least every two minutes. */
 const maxRetransmitGapMicros = 130 * microsPerSecond
 const maxRequestBytes = 65_536
+/** The shortest idle timeouts of servers are about 2 s. */
+const minIdleTimeoutMicros = 1.5 * microsPerSecond
+/** The sizes of an encrypted TLS alert, by cipher. A pool that notices a closed connection sends one as it discards it. */
+const tlsAlertBytes = [23, 24, 31, 37, 40, 53, 69, 85]
 const maxServers = 8192
 
 export function createSignalCounter(isOpen: (connection: Connection) => boolean | undefined): SignalCounter {
@@ -188,13 +192,29 @@ function countReset(tcp: TcpProgress, flags: number, direction: Direction, signa
     return
   }
   signals.serverResets = 1
+  if (isClient && isServerFirst && server & packetKindBits.finish && isReusedAfterIdleClose(tcp)) {
+    signals.idleResets = signals.idleCloses = 1
+    signals.idleMicros = tcp.idleAtPeerEnd
+    return
+  }
   const isReplyToResumption =
     tcp.resumedAt > response &&
     request >= tcp.resumedAt &&
     serverEnd >= tcp.resumedAt &&
     serverEnd - tcp.resumedAt < replyMicros
-  // After a FIN from either end, a reset only completes the close.
+  // After any other FIN, a reset only completes the close.
   if (!isReplyToResumption || !isServerFirst || server & packetKindBits.finish || signals.closedWithoutResponse) return
   signals.idleResets = 1
   signals.idleMicros = tcp.idleMicros
+}
+
+/** Whether the server closed an idle connection, and the client, which had not noticed, later sent a request on it. */
+function isReusedAfterIdleClose(tcp: TcpProgress): boolean {
+  return (
+    tcp.firstReceivedAt > 0 &&
+    tcp.sentEndAt === 0 &&
+    tcp.idleAtPeerEnd >= minIdleTimeoutMicros &&
+    tcp.lastSentAt - tcp.receivedEndAt >= minWaitMicros &&
+    !tlsAlertBytes.includes(tcp.segmentBytes)
+  )
 }

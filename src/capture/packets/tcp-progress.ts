@@ -16,6 +16,8 @@ export type TcpProgress = {
   /** The last data that followed a pause, and the length of that pause. */
   resumedAt: number
   idleMicros: number
+  /** How long no data had passed when the peer closed. */
+  idleAtPeerEnd: number
   nextSequence: number
   acknowledged: number
   /** Since when sent data has been waiting for an acknowledgment. */
@@ -23,6 +25,7 @@ export type TcpProgress = {
   /** The map reads that showed a retransmission since then, and their segments. */
   resends: number
   resentSegments: number
+  /** The payload of the last segment that the pod sent, or of the one that it is retransmitting. */
   segmentBytes: number
   /** The bytes in both directions, counted up to a megabyte. */
   bytes: number
@@ -48,6 +51,7 @@ export function newTcpProgress(): TcpProgress {
     lastEventAt: 0,
     resumedAt: 0,
     idleMicros: 0,
+    idleAtPeerEnd: 0,
     nextSequence: 0,
     acknowledged: 0,
     waitingSince: 0,
@@ -73,9 +77,15 @@ export function addProgress(progress: TcpProgress, activity: ConnectionActivity,
   progress.bytes = Math.min(1e6, progress.bytes + activity.bytes)
   if (acceptedAfter > 0) progress.acceptedAt ||= offset + acceptedAfter
   if (sentEndAfter > 0) progress.sentEndAt ||= offset + sentEndAfter
-  if (receivedEndAfter > 0) progress.receivedEndAt ||= offset + receivedEndAfter
   if (sentDataAfter > 0) progress.lastSentAt = offset + sentDataAfter
   if (receivedDataAfter > 0) progress.lastReceivedAt = offset + receivedDataAfter
+  if (receivedEndAfter > 0 && progress.receivedEndAt === 0) {
+    progress.receivedEndAt = offset + receivedEndAfter
+    progress.idleAtPeerEnd = Math.max(
+      0,
+      progress.receivedEndAt - Math.max(progress.lastSentAt, progress.lastReceivedAt),
+    )
+  }
   progress.firstSentAt ||= progress.lastSentAt
   progress.firstReceivedAt ||= progress.lastReceivedAt
   progress.lastEventAt = Math.max(offset + 1, progress.lastSentAt, progress.lastReceivedAt)
@@ -99,10 +109,8 @@ function addSequences(progress: TcpProgress, activity: ConnectionActivity, offse
     if (!isStalled(progress)) progress.retransmits += progress.resentSegments
     progress.resentSegments = progress.resends = 0
     progress.waitingSince = ((progress.acknowledged - progress.nextSequence) | 0) < 0 ? offset + 1 : 0
-  } else if (resent > 0) {
-    progress.resends += 1
-    progress.segmentBytes = activity.segmentBytes
-  }
+  } else if (resent > 0) progress.resends += 1
+  if (segments > 0 && (resent > 0 || progress.resends === 0)) progress.segmentBytes = activity.segmentBytes
   const isWaiting = ((progress.acknowledged - progress.nextSequence) | 0) < 0 || progress.acknowledged === 0
   if (segments > 0 && isWaiting) progress.waitingSince ||= offset + activity.sentDataAfter
 }

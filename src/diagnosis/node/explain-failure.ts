@@ -14,7 +14,16 @@ import type { Reason, VerdictKind } from '#model/trace'
 import { type PathReport, type PathRequest, queryPath } from '../path/path'
 import type { Cause } from './failure-cause'
 import { addressedService, endpointAddresses, ipOfEndpoint, readyAddresses } from './failure-service'
-import { deletedPodCause, droppedOnNodeCause, endedCause, pinnedCause, rolloutCause, signalCause } from './health-cause'
+import {
+  deletedPodCause,
+  droppedOnNodeCause,
+  endedCause,
+  lossAtPodCause,
+  noReplyCause,
+  pinnedCause,
+  rolloutCause,
+  signalCause,
+} from './health-cause'
 import { nodeStateOf } from './node-state'
 import { refusalCause } from './refusal-cause'
 import { findUnmodeledFault } from './unmodeled-fault'
@@ -179,7 +188,7 @@ function predictedCause(context: Context, failure: RecordedFailure, leg: OneWayP
   const isStale = reason.code === 'path.no-holder' || reason.code === 'path.no-rule'
   const nodes = steps.flatMap(({ at }) => at.node ?? [])
   const node = isHostFault ? reason.object?.name : isStale ? nodes[0] : nodes.at(-1)
-  const hint = `to list each step, run portolan path ${pathOfFailure(failure).source} ${printEndpoint(failure.destination, failure.port)} --broker URL`
+  const hint = `to list each step, run portolan path ${pathOfFailure(failure).source} ${printEndpoint(failure.destination, failure.port)} --reply --broker URL`
   if (node === undefined || !nodeStateOf(context).withRules.has(node))
     return { cause: 'node', message: reason.sentence, evidence, hint }
   const code = isHostFault ? reason.code : isStale ? undefined : 'node.rule-blocks'
@@ -223,12 +232,7 @@ function observedCause(context: Context, failure: RecordedFailure, report: PathR
   const backends = walk.request.targets.map(({ address }) => address)
   if (failure.failure === 'refused' && service !== undefined && backend === undefined && backends.length > 0)
     return refusalCause(context, failure, backends)
-  if (arrival === 'unanswered')
-    return {
-      cause: 'no-reply',
-      message: `the packets reached ${name}, which did not reply`,
-      hint: 'check the pod’s own firewall, its sidecar, and whether its accept queue is full',
-    }
+  if (arrival === 'unanswered') return noReplyCause(failure, name, ip)
   if (arrival === 'answered')
     return {
       cause: 'reply-lost',
@@ -244,11 +248,13 @@ function observedCause(context: Context, failure: RecordedFailure, report: PathR
   const dropped = from === undefined ? undefined : droppedOnNodeCause(context, failure, from)
   if (dropped !== undefined) return dropped
   if (failure.health?.state === 'intermittent' && failure.failure === 'unanswered' && server && from !== server.node)
-    return {
-      cause: 'packet-loss',
-      message: `some packets or their replies are lost between node ${from} and ${name} on node ${server.node}`,
-      hint: 'check the links and the drop counters (ip -s link) of both nodes, and whether the pod is overloaded',
-    }
+    return (
+      lossAtPodCause(context, failure.health) ?? {
+        cause: 'packet-loss',
+        message: `some packets or their replies are lost between node ${from} and ${name} on node ${server.node}`,
+        hint: 'check the links and the drop counters (ip -s link) of both nodes, and whether the pod is overloaded',
+      }
+    )
   if (walk.request.verdict.because[0].code === 'path.left-cluster')
     return {
       cause: 'outside',

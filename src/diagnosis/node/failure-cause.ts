@@ -1,9 +1,9 @@
 /** The causes of a recorded failure. */
 import type { ObjectRef } from '#base/finding'
-import type { failureCauses } from '#flows/recorded-failure'
+import type { FailureCause } from '#flows/recorded-failure'
 
 export type Cause = {
-  readonly cause: (typeof failureCauses)[number]
+  readonly cause: FailureCause
   readonly message: string
   readonly hint: string
   readonly evidence?: string[]

@@ -79,6 +79,7 @@ export function failureFinding<Cause extends Candidate>(
 const codes: Partial<Record<Diagnosis['cause'], Parameters<typeof diagnosisFinding>[0]>> = {
   'slow-backend': 'flow.degraded',
   'packet-loss': 'flow.degraded',
+  'loss-at-pod': 'flow.degraded',
   'pinned-load': 'flow.degraded',
   rollout: 'flow.rollout',
   unresolved: 'flow.name-unresolved',
@@ -109,7 +110,7 @@ function severityOf(
   if (cause === 'policy' || cause === 'unknown-name' || cause === 'slow-backend') return 'warning'
   if (health === undefined) return cause === 'outside' || cause === 'unknown' ? 'warning' : 'error'
   if (failure === 'lossy') return health.failed >= Math.max(10, health.attempts * severeLossShare) ? 'error' : 'warning'
-  // A client that polls and then cancels also gets no response, at every backend alike.
+  // The earlier timeouts of a long run can be canceled polls.
   if (failure === 'timeout' && health.outlier === undefined && health.failed * 2 < health.attempts) return 'warning'
   return health.failed * 100 < health.attempts && failure !== 'stalled' ? 'warning' : 'error'
 }

@@ -6,6 +6,7 @@ import type { Context } from '#context/context'
 import { isCurrent, minRepeats } from '#flows/assess-health'
 import type { BackendHealth, DependencyHealth } from '#flows/dependency-health'
 import { mayBeMtuStall } from '#flows/find-degradation'
+import { slowResponseMicros } from '#flows/flow-signals'
 import { printMicros } from '#flows/health-text'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { Cause } from './failure-cause'
@@ -95,13 +96,37 @@ export function signalCause(context: Context, failure: RecordedFailure, health: 
     case 'stalled':
       return stallCause(context, failure, health, server)
     case 'lossy':
-      return {
-        cause: 'packet-loss',
-        message: `packets are lost ${printSpan(context, failure, backends)}`,
-        hint: `check the links, the drop counters (ip -s link) and any bandwidth limit on the way${health.serverSignals?.retransmits || first?.pod === undefined ? '' : ', and whether the server’s accept queue is full'}`,
-      }
+      return (
+        lossAtPodCause(context, health) ?? {
+          cause: 'packet-loss',
+          message: `packets are lost ${printSpan(context, failure, backends)}`,
+          hint: `check the links, the drop counters (ip -s link) and any bandwidth limit on the way${health.serverSignals?.retransmits || first?.pod === undefined ? '' : ', and whether the server’s accept queue is full'}`,
+        }
+      )
     default:
       return unresolvedNameCause(context, failure)
+  }
+}
+
+/** A backend that works on the same node clears the network between the nodes. */
+export function lossAtPodCause(context: Context, health: DependencyHealth): Cause | undefined {
+  if (health.outlier?.kind !== 'backend') return undefined
+  const { podsByIp } = nodeStateOf(context).network
+  const nodeOf = ({ node, address }: BackendHealth): string | undefined => node ?? podsByIp.get(address)?.node
+  const lossy = failingBackends(health)
+  const isCleared = (one: BackendHealth): boolean =>
+    nodeOf(one) !== undefined &&
+    health.backends.some(
+      (other) =>
+        !lossy.includes(other) &&
+        nodeOf(other) === nodeOf(one) &&
+        other.attempts * one.failed >= minRepeats * one.attempts,
+    )
+  if (!lossy.every(isCleared)) return undefined
+  return {
+    cause: 'loss-at-pod',
+    message: `packets are lost at ${printBackends(lossy)}, and not at the other backends on the same node`,
+    hint: 'check the drop counters of the pod’s interface (ip -s link), its bandwidth limit, its own firewall and its accept queue',
   }
 }
 
@@ -113,6 +138,13 @@ function printLatency({ backends }: DependencyHealth, slow: readonly BackendHeal
 }
 
 function idleResetCause({ signals, serverSignals, backends }: DependencyHealth, server: string): Cause {
+  const time = printMicros(signals?.idleMicros ?? 0)
+  if ((signals?.idleCloses ?? 0) * 2 > (signals?.idleResets ?? 0))
+    return {
+      cause: 'idle-reset',
+      message: `${server} closed connections after ${time} without traffic, and the client then sent requests on them`,
+      hint: 'set the idle timeout of the client’s connection pool below that time, or raise the server’s',
+    }
   const sender = serverSignals?.idleResets
     ? server
     : backends.some(({ pod }) => pod !== undefined)
@@ -120,7 +152,7 @@ function idleResetCause({ signals, serverSignals, backends }: DependencyHealth, 
       : `${server} or a firewall, NAT gateway or load balancer on the way`
   return {
     cause: 'idle-reset',
-    message: `after ${printMicros(signals?.idleMicros ?? 0)} or more without traffic, the next request gets a reset from ${sender}`,
+    message: `after ${time} or more without traffic, the next request gets a reset from ${sender}`,
     hint: 'set the client’s idle timeout or its TCP keepalive interval below that time, or raise the idle timeout on the way',
   }
 }
@@ -202,5 +234,21 @@ export function droppedOnNodeCause(context: Context, { health }: RecordedFailure
     message: `node ${node} dropped the packets, because it has no free source port for SNAT to this destination`,
     evidence: [`conntrack --stats on node ${node}: insert_failed=${failed}`],
     hint: 'reuse connections in the client, widen the SNAT port range, or spread the traffic over more source addresses',
+  }
+}
+
+/** Explains connections that reached a pod and got no SYN-ACK. */
+export function noReplyCause({ health }: RecordedFailure, name: string, address: string): Cause {
+  const { attempts = 0, failed = 0, responseMillis = 0 } = health?.backends.find((one) => one.address === address) ?? {}
+  if (attempts - failed < minRepeats || responseMillis * 1000 < slowResponseMicros)
+    return {
+      cause: 'no-reply',
+      message: `the packets reached ${name}, which did not reply`,
+      hint: 'check the pod’s own firewall, its sidecar, and whether its accept queue is full',
+    }
+  return {
+    cause: 'no-reply',
+    message: `${name} ignores some connections and takes ${printMicros(responseMillis * 1000)} to respond to the others, so its accept queue is probably full`,
+    hint: 'the program accepts connections too slowly: check its CPU limit and its workers, add replicas, or raise its listen backlog',
   }
 }

@@ -20,6 +20,9 @@ const responders = {
   slow: (socket) => setTimeout(() => socket.write('ok'), isBroken ? 1500 : 0),
   large: (socket) => socket.write(Buffer.alloc(20_000)),
   forgets: (socket) => (socket.bytesRead > 1 ? socket.resetAndDestroy() : socket.write('ok')),
+  expires: (socket) => socket.setTimeout(2000, () => socket.destroy()).write('ok'),
+  /** It responds at once, except to a long poll. */
+  mixed: (socket) => socket.bytesRead === 1 && socket.write('ok'),
   sink: ignore,
   /** Like iperf3: it responds on a control connection, and closes an upload without a response. */
   uploads: (socket) => (socket.bytesRead === 1 ? socket.write('ok') : socket.bytesRead > 200_000 && socket.destroy()),
@@ -40,7 +43,8 @@ function serve({ port, behavior, host = '::' }) {
   createServer(accept).listen(port, host)
 }
 
-const open = ({ host, port }) => connect({ host, port, noDelay: true }).on('error', ignore)
+const open = ({ host, port, allowHalfOpen }) =>
+  connect({ host, port, allowHalfOpen, noDelay: true }).on('error', ignore)
 const closeAfter = (socket, millis) => setTimeout(() => socket.destroy(), millis)
 
 function request(call, finish = (socket) => socket.destroy(), timeout = call.timeout ?? 4000) {
@@ -54,6 +58,19 @@ const callers = {
   request,
   resets: (call) => request(call, (socket) => socket.resetAndDestroy()),
   pauses: (call) => request(call, (socket) => setTimeout(() => socket.write('?'), 3000), 8000),
+  /** A pool that does not watch its idle connections. */
+  reuses: (call) =>
+    request(
+      { ...call, allowHalfOpen: true },
+      (socket) => setTimeout(() => socket.write(Buffer.alloc(call.size)), 4000),
+      6000,
+    ),
+  mixes(call) {
+    request(call)
+    const poll = open(call).resume()
+    poll.write('poll')
+    closeAfter(poll, 1000)
+  },
   uploads(call) {
     request(call)
     open(call).resume().write(Buffer.alloc(300_000))

@@ -39,6 +39,11 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     call: { behavior: 'pauses', every: 1000 },
     expected: /^error .*after [\d.]+ s or more without traffic, the next request gets a reset from pod/,
   },
+  stale: {
+    servers: ['expires', 'expires'],
+    call: { behavior: 'reuses', size: 14, every: 1000 },
+    expected: /^error .*closed connections after [\d.]+ s without traffic, and the client then sent requests on them/,
+  },
   mtu: {
     servers: ['large', 'large'],
     call: { bytes: 20_000 },
@@ -66,6 +71,9 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   logs: { servers: ['sink', 'sink'], call: { timeout: 1500 } },
   uploads: { servers: ['uploads', 'uploads'], call: { behavior: 'uploads', every: 1000 } },
   polls: { servers: ['poll', 'poll'], call: { timeout: 20_000 } },
+  watches: { servers: ['mixed', 'mixed'], call: { behavior: 'mixes' } },
+  // The size of a TLS 1.3 close_notify alert.
+  discards: { servers: ['expires', 'expires'], call: { behavior: 'reuses', size: 24, every: 1000 } },
   cancels: { servers: ['poll', 'poll'], call: { timeout: 1000 } },
 }
 const portOf = (name: string): number => 8000 + Object.keys(scenarios).indexOf(name)
