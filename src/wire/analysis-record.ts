@@ -49,7 +49,7 @@ export const PathRecord = Type.Object({
   recorded: Type.Array(Type.Object({ isCurrent: Type.Boolean(), text: Type.String(), observed: Type.String() }), {
     description: 'The failures that agents recorded on this connection',
   }),
-  notes: texts('Assumptions, and inputs that could not be read'),
+  notes: texts('One note for each entry of recorded, then assumptions and inputs that could not be read'),
   legs: Type.Array(Type.Object({ name: Type.String(), verdict, steps: Type.Array(PathStep) })),
 })
 

@@ -25,6 +25,10 @@ const ports = {
   hung: 88,
   oneClient: 89,
   cached: 90,
+  polls: 91,
+  allHung: 92,
+  lossyPod: 93,
+  backlog: 94,
 }
 const podOf = (name: string, host: number) => ({ namespace: 'shop', name, uid: name, address: `10.244.0.${host}` })
 const [web, otherWeb] = [podOf('web-0', 2), podOf('web-1', 3)]
@@ -66,8 +70,15 @@ const cluster = buildCluster(
 const snapshot = { cluster, findings: [], manifests: [] }
 const feed: ObjectFeed = { name: 'test', read: () => snapshot, warning: () => undefined, close: () => {} }
 
-type Call = { readonly server?: number; readonly client?: Pod; readonly isRefused?: boolean; readonly signals?: object }
+type Call = {
+  readonly server?: number
+  readonly client?: Pod
+  readonly isRefused?: boolean
+  readonly isIgnored?: boolean
+  readonly signals?: object
+}
 const refused = { decision: 'DROP', failure: 'refused' } as const
+const unanswered = { decision: 'DROP', failure: 'unanswered' } as const
 
 /** One connection every `step` seconds until now, as both ends report it. A refused call names no backend. */
 function calls(
@@ -78,14 +89,14 @@ function calls(
 ): ReportedFlow[] {
   return Array.from({ length: seconds / step }, (_, index): ReportedFlow[] => {
     const age = seconds - index * step
-    const { server = 0, client = web, isRefused, signals } = callAt(index, age)
+    const { server = 0, client = web, isRefused, isIgnored, signals } = callAt(index, age)
     const pod = servers[server] as Pod
     const both = {
       protocol: 'TCP',
       port,
       time: ago(age),
       starts: [0],
-      ...(isRefused ? refused : { decision: 'ALLOW' as const }),
+      ...(isRefused ? refused : isIgnored ? unanswered : { decision: 'ALLOW' as const }),
     }
     const backend = isRefused ? {} : { backend: { address: pod.address, port } }
     return [
@@ -99,6 +110,9 @@ const repeated = (
   ages: readonly number[],
   outcome: object = refused,
 ) => ages.map((age) => ({ ...flow, protocol: 'TCP', time: ago(age), starts: [0], ...outcome }) as ReportedFlow)
+const causesOfVersion020 =
+  'policy node no-endpoints not-listening lost-between-nodes reply-lost no-reply outside past unknown'.split(' ')
+const timedOut = { timeouts: 1, slowResponses: 1 }
 const answered = { responses: 1, responseMicros: 20_000, handshakes: 1, handshakeMicros: 500 }
 
 describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
@@ -176,13 +190,26 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
           ? { server: 2, signals: { timeouts: 1 } }
           : { server: index % 3 === 1 ? 0 : 1, signals: answered },
       ),
+      calls(ports.polls, 60, 1, (index) => ({ server: index % 3, signals: index % 2 === 0 ? timedOut : answered })),
+      calls(ports.allHung, 300, 1, (index, age) => ({
+        server: index % 3,
+        signals: age <= 60 || index % 10 === 0 ? timedOut : answered,
+      })),
+      calls(ports.lossyPod, 30, 1, (index) => ({
+        server: index % 3,
+        signals: { ...answered, segments: 10, ...(index % 3 === 2 && { retransmits: 3 }) },
+      })),
+      calls(ports.backlog, 60, 1, (index) =>
+        index % 2 === 1 ? { isIgnored: true } : { signals: { responses: 1, responseMicros: 2e6, slowResponses: 1 } },
+      ),
       repeated({ ...atServer, peer: otherNodeIp, port: ports.external }, [9, 6, 3]),
       repeated({ ...atServer, peer: nodeIp, port: ports.probes }, [90, 80, 70]),
       repeated({ ...atServer, peer: nodeIp, port: ports.probes }, [60], { decision: 'ALLOW' }),
-      repeated({ pod: web, direction: 'EGRESS', peer: servers[3]?.address ?? '', port: ports.cached }, [12, 9, 6], {
-        decision: 'DROP',
-        failure: 'unanswered',
-      }),
+      repeated(
+        { pod: web, direction: 'EGRESS', peer: servers[3]?.address ?? '', port: ports.cached },
+        [12, 9, 6],
+        unanswered,
+      ),
     ]) {
       // Two reports, so that the store also merges the slots and signals of a flow.
       await report(flows.slice(0, 14))
@@ -237,6 +264,8 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
       '30 of 60 reset after a pause, nearly all from pod shop/web-1,',
       /^idle-reset: after 9 s or more/,
     ],
+    ['allHung', 'intermittent', ' got no response,', /^no-response: pods .* accept connections/],
+    ['backlog', 'intermittent', ' unanswered,', /^no-reply: .* takes 2 s to respond .* accept queue is probably full/],
   ])('top, the map, the failure list and the diagnosis agree that "%s" is %s', async (name, state, share, cause) => {
     const port = ports[name]
     const isCurrent = state !== 'recovered'
@@ -248,15 +277,29 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
     expect(await failuresOn(port)).toMatchObject([{ isRecovered: !isCurrent, health: { state } }])
     const [{ id = '', firstSeen = '' } = {}] = await clientFlow(
       port,
-      ['hung', 'oneClient'].includes(name) ? 'ALLOW' : 'DROP',
+      ['hung', 'allHung', 'oneClient'].includes(name) ? 'ALLOW' : 'DROP',
     )
     const diagnosis = await broker().read<Record<string, string>>(
       `/api/v1/flows/diagnosis?${new URLSearchParams({ id, firstSeen })}`,
     )
-    expect([`${diagnosis.cause}: ${diagnosis.message}`, diagnosis.observed]).toEqual([
+    expect(causesOfVersion020).toContain(diagnosis.cause)
+    expect([`${diagnosis.exactCause}: ${diagnosis.message}`, diagnosis.observed]).toEqual([
       expect.stringMatching(cause),
       expect.stringContaining(share),
     ])
+  })
+
+  test('canceled long polls are not listed while every backend responds quickly to other requests', async () => {
+    expect(await failuresOn(ports.polls)).toEqual([])
+    expect((await broker().read<TopRecord>(`/api/v1/top?port=${ports.polls}`)).failing.items).toEqual([])
+  })
+
+  test('packet loss is placed at a pod if other backends on its node have none', async () => {
+    const [{ id = '', firstSeen = '' } = {}] = await clientFlow(ports.lossyPod, 'ALLOW')
+    expect(await broker().read(`/api/v1/flows/diagnosis?${new URLSearchParams({ id, firstSeen })}`)).toMatchObject({
+      exactCause: 'loss-at-pod',
+      message: expect.stringContaining('lost at pod shop/api-2,'),
+    })
   })
 
   test('probes that failed while a pod was starting are not listed', async () => {
@@ -282,10 +325,10 @@ describeBroker({ objects: feed, now: '2026-09-10T12:00:00Z' }, (broker) => {
       parseExposition(await (await broker().get('/metrics/traffic')).text())
         .find((family) => family.name === `portolan_traffic_${name}_total`)
         ?.samples.map(({ labels, value }) => `${labels.cause ?? labels.reporter} ${Number(value.toFixed(3))}`)
-    await expect.poll(() => valuesOf('failures')).toEqual(expect.arrayContaining(['timeout 20', 'reset 30']))
+    await expect.poll(() => valuesOf('failures')).toEqual(expect.arrayContaining(['timeout 134', 'reset 30']))
     expect([await valuesOf('first_responses'), await valuesOf('first_response_seconds')]).toEqual([
-      ['source 40'],
-      ['source 0.8'],
+      ['source 346'],
+      ['source 66.32'],
     ])
   })
 

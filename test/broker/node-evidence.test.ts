@@ -80,6 +80,7 @@ describeBroker({ objects: feed }, (broker) => {
         causes: [{ text: expect.stringContaining('blackhole 10.244.2.5') }],
         recorded: [{ isCurrent: true, observed: expect.stringContaining('5 of 5 unanswered') }],
         notes: expect.arrayContaining([
+          expect.stringMatching(/^Recorded: .*5 of 5 unanswered/),
           expect.stringMatching(/^Node a: the conntrack table is almost full/),
           'This path uses the live state of a and b.',
         ]),

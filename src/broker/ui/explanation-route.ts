@@ -7,7 +7,7 @@ import { explainFlow, pathEndpointsOf } from '#diagnosis/policy/explain-flow'
 import type { StoredFlow } from '#flows/flow'
 import { FlowExplanation } from '#wire/analysis-record'
 import { printFlowRecord } from '#wire/flow-record'
-import { DiagnosisRecord } from '#wire/node-state-record'
+import { broadCauseOf, DiagnosisRecord } from '#wire/node-state-record'
 import { Problem } from '#wire/problem'
 import type { App } from '../app'
 import { mayReadNodeState } from '../auth/caller'
@@ -58,6 +58,8 @@ export function addExplanationRoute(app: App, backend: UiBackend, broker: Broker
     const gaps = nodeStateOf(context).gaps.map((gap) => coverageGapOf(gap).message)
     return {
       ...result,
+      cause: broadCauseOf(result.cause),
+      exactCause: result.cause,
       gaps: context.nodes === undefined ? ['node state is not available, so the nodes were not checked'] : gaps,
     }
   })

@@ -77,6 +77,7 @@ export function describePath(
       observed: observation,
     })),
     notes: [
+      ...(result.recordedFailures ?? []).map(({ message, observation }) => `Recorded: ${message} (${observation})`),
       ...findings.flatMap(({ code, object, message }) =>
         Object.hasOwn(nodeFindings, code) ? `Node ${object?.name}: ${message}` : [],
       ),

@@ -39,7 +39,7 @@ export function PathDiagram({ path }: { readonly path: PathRecord }): ReactNode 
           ))}
           <div>
             <small>Computed for the {path.datapath} datapath. No packet was sent.</small>
-            {path.notes.map((note) => (
+            {path.notes.slice(path.recorded.length).map((note) => (
               <small key={note}>{note}</small>
             ))}
           </div>
