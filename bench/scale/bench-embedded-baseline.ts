@@ -11,6 +11,8 @@ import { skippedRow } from '../print-rows'
 type Side = { readonly broker: ClockedBroker; readonly agents: ClusterAgents }
 
 const rounds = 3
+const topRequests = 20
+const failingCalls = 20
 const reads = ['flows?limit=100', 'flows?namespace=team-3&limit=100', 'map', 'top', 'timeline', 'edges']
 
 export async function benchEmbeddedBaseline(
@@ -60,6 +62,11 @@ export async function benchEmbeddedBaseline(
       await compare('reads of flows, the map, top, the timeline and edges', async ({ broker }) => {
         for (const path of [...reads, ...reads]) await broker.read(`/api/v1/${path}`)
       }),
+      await compare(`${topRequests} requests for top`, readTop),
+      await compare(`${topRequests} requests for top while ${failingCalls} dependencies fail`, async (side, round) => {
+        if (round === 0) await side.agents.reportFailures(startMs + rounds * 2 * hourMs, failingCalls)
+        await readTop(side)
+      }),
       await compare(`${flows} flows in batches`, ({ broker }, round) =>
         ingest(Number(new URL(broker.url).port), randomBatches({ ...size, flows }, round).map(bodyOf), flows),
       ),
@@ -67,4 +74,8 @@ export async function benchEmbeddedBaseline(
   } finally {
     await Promise.all(sides.map(({ broker }) => broker.stop()))
   }
+}
+
+async function readTop({ broker }: Side): Promise<void> {
+  for (let request = 0; request < topRequests; request++) await broker.read('/api/v1/top?since=-1h')
 }

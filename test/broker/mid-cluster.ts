@@ -91,6 +91,8 @@ export type ClusterAgents = {
   readonly report: (timeMs: number, hasAllPods: boolean) => Promise<void>
   /** Reports the hours before `timeMs`, in which each CronJob has run once, and then runs the broker's jobs. */
   readonly reportHours: (timeMs: number, hours: number, newClients: number) => Promise<void>
+  /** Reports that some calls to Services were refused every five seconds in the ten minutes before `timeMs`. */
+  readonly reportFailures: (timeMs: number, calls: number) => Promise<void>
 }
 
 type Instance = Pod & { readonly workload: Workload }
@@ -124,8 +126,27 @@ export async function startAgents(broker: ClockedBroker, cluster: MidCluster, bo
     }
     await broker.send('/svc/spec', { svc_ip: clusterIp, time_stamp: born, service_spec })
   }
+  const sendFlows = async (timeMs: number, flows: readonly NodeFlow[]): Promise<void> => {
+    for (const node of nodes) {
+      const own = flows.flatMap((one) => (one.node === node ? one.flow : []))
+      while (own.length > 0) await send(node, timeMs, { flows: own.splice(0, 2000) })
+    }
+    await broker.runJobsAt(timeMs)
+  }
   return {
     report,
+    reportFailures: (timeMs, count) => {
+      const calls = cluster.calls
+        .filter(({ to, podPort }) => 'name' in to && to.name === 'redis' && !podPort)
+        .slice(0, count)
+      const flows = Array.from({ length: 120 }, (_, step) =>
+        hourOfFlows({ ...cluster, calls }, timeMs, false).map(({ node, flow }): NodeFlow => {
+          const time = (timeMs - (120 - step) * 5000) * 1000
+          return { node, flow: { ...flow, decision: 'DROP', failure: 'refused', time, starts: [0] } }
+        }),
+      )
+      return sendFlows(timeMs, flows.flat())
+    },
     reportHours: async (timeMs, hours, newClients) => {
       await broker.setTime(timeMs)
       await report(timeMs, true, timeMs - hourMs)
@@ -146,11 +167,7 @@ export async function startAgents(broker: ClockedBroker, cluster: MidCluster, bo
         } as const
         flows.push(flowOf(instanceOf(cluster.ingress, index, 0), { ...common, direction: 'INGRESS', peer }))
       }
-      for (const node of nodes) {
-        const own = flows.flatMap((one) => (one.node === node ? one.flow : []))
-        while (own.length > 0) await send(node, timeMs, { flows: own.splice(0, 2000) })
-      }
-      await broker.runJobsAt(timeMs)
+      await sendFlows(timeMs, flows)
     },
   }
 }
