@@ -1,4 +1,5 @@
 /** Derives a pod's top-level workload from the pod's own metadata. */
+import type { Meta } from '#model/meta'
 import type { Labels, Workload } from './ip-owner'
 
 export type OwnerReference = { readonly kind: string; readonly name: string; readonly isController: boolean }
@@ -24,6 +25,18 @@ export function workloadOwningPod(pod: PodWithOwners): Workload | null {
   if (owner.kind === 'Job') return cronJobOf(owner.name) ?? plain(owner)
   // A static pod's owner is its Node, which is not a workload.
   return owner.kind === 'Node' ? null : plain(owner)
+}
+
+/** The workload that the map and the flows show for a pod of the input. A bare pod is its own workload. */
+export function workloadOfPod({ name, labels, ownerReferences }: Meta): Workload {
+  const owners = ownerReferences.map((one) => ({ ...one, isController: one.controller === true }))
+  return workloadOwningPod({ owners, labels }) ?? { kind: 'Pod', name }
+}
+
+/** `NAMESPACE/KIND/NAME` */
+export function workloadIdOfPod(meta: Meta): string {
+  const { kind, name } = workloadOfPod(meta)
+  return `${meta.namespace}/${kind}/${name}`
 }
 
 function deploymentOf(replicaSet: string, hash: string | undefined): Workload | undefined {

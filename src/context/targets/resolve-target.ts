@@ -3,8 +3,10 @@
 import { didYouMean } from '#base/closest-name'
 import { invariant } from '#base/invariant'
 import { canonicalIp, explainBadIp, type Family, type Ip, parseIp, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { compareText, joinWithLimit } from '#base/text'
 import { isEntity } from '#cilium/identities/entities'
+import { workloadOfPod } from '#flows/pod-workload'
 import type { Cluster } from '#model/cluster'
 import { kindOfAlias } from '#model/kind-aliases'
 import { keyOf } from '#model/meta'
@@ -168,9 +170,7 @@ function podEnd(setting: TargetOptions, key: string): PolicyTarget {
   const pod = cluster.pods.get(key)
   const [namespace = '', name = ''] = key.split('/')
   if (pod === undefined) {
-    const [workload, second] = [...cluster.workloads.values()].filter(
-      ({ meta }) => meta.namespace === namespace && meta.name === name,
-    )
+    const [workload, second] = workloadsOf(cluster).filter((one) => one.namespace === namespace && one.name === name)
     const isService = cluster.services.has(key)
     // A workload and its Service usually share a name, and clients call the Service.
     if (isService && isTarget) {
@@ -189,10 +189,7 @@ function podEnd(setting: TargetOptions, key: string): PolicyTarget {
     }
     if (isService) throw badRequest(`${flag} ${key} is a Service, which cannot be a source; specify one of its pods`)
     const near = [...cluster.pods.keys()].filter((other) => other.startsWith(`${namespace}/`))
-    const others = [
-      ...[...cluster.workloads.values()].map(({ meta }) => keyOf(meta)),
-      ...(isTarget ? cluster.services.keys() : []),
-    ]
+    const others = [...workloadsOf(cluster).map(keyOf), ...(isTarget ? cluster.services.keys() : [])]
     const sentence = `${flag} ${key}: no pod or workload has that name${otherMeaning(cluster, name)}`
     throw notFound(sentence, near.length > 0 ? near : [...cluster.pods.keys()], { noun: 'Pod', name: key, others })
   }
@@ -201,6 +198,17 @@ function podEnd(setting: TargetOptions, key: string): PolicyTarget {
 }
 
 type Named = { readonly namespace: string; readonly kind: string; readonly name: string }
+
+/** The workloads of the input, and those that only the owner references of its pods name. */
+const workloadsOf = memoize(({ workloads, pods }: Cluster): readonly Named[] => {
+  const all = [
+    ...[...workloads.values()].map(({ kind, meta: { namespace, name } }) => ({ namespace, kind, name })),
+    ...[...pods.values()].flatMap(({ meta }) =>
+      meta.ownerReferences.length === 0 ? [] : { namespace: meta.namespace, ...workloadOfPod(meta) },
+    ),
+  ]
+  return [...new Map(all.map((one) => [workloadKey(one.kind, one), one])).values()].filter(({ kind }) => kind !== 'Pod')
+})
 
 function endOfKind(setting: TargetOptions, { namespace, kind: word, name }: Named): PolicyTarget {
   const kind = kindOfAlias(word)
@@ -238,9 +246,7 @@ function workloadEnd({ cluster, flag }: TargetOptions, { namespace, kind, name }
   if (cluster.workloads.has(workloadKey(kind, { namespace, name }))) {
     throw new QueryError('usage.not-found', `${flag}: ${shown} has no pods, in the input or implied`)
   }
-  const known = [...cluster.workloads.values()].map(
-    ({ kind: own, meta }) => `${meta.namespace}/${own.toLowerCase()}/${meta.name}`,
-  )
+  const known = workloadsOf(cluster).map((one) => `${one.namespace}/${one.kind.toLowerCase()}/${one.name}`)
   throw notFound(`${flag}: there is no ${shown}`, known, {
     noun: 'workload',
     name: `${namespace}/${kind.toLowerCase()}/${name}`,
@@ -251,7 +257,8 @@ function workloadEnd({ cluster, flag }: TargetOptions, { namespace, kind, name }
 function belongsTo(cluster: Cluster, pod: Pod, { namespace, kind, name }: Named): boolean {
   const owner = ownerOf(cluster, pod)
   if (owner.kind === kind && owner.name === name) return true
-  if (pod.meta.ownerReferences.some((one) => one.kind === kind && one.name === name)) return true
+  const owners = [...pod.meta.ownerReferences, workloadOfPod(pod.meta)]
+  if (owners.some((one) => one.kind.toLowerCase() === kind.toLowerCase() && one.name === name)) return true
   const workload = cluster.workloads.get(workloadKey(kind, { namespace, name }))
   if (workload?.selector === undefined || pod.meta.ownerReferences.length > 0) return false
   return pod.meta.name.startsWith(`${name}-`) && matchesSelector(workload.selector, pod.meta.labels)
