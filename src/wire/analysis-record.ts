@@ -1,7 +1,8 @@
 /** Responses behind the web UI's flow details, path, policy builder and health views. */
+
 import Type, { type Static } from 'typebox'
+import { findingFields, ProblemRecord } from './dependency-record'
 import { FlowRecord } from './flow-record'
-import { enumSchema } from './schema-parts'
 
 const texts = (description: string): Type.TArray<Type.TString> => Type.Array(Type.String(), { description })
 const verdict = Type.String({ description: 'allowed, denied, dropped, rejected or unknown' })
@@ -12,16 +13,7 @@ const Evidence = Type.Object({
 })
 const evidence = Type.Array(Evidence)
 
-const FindingRecord = Type.Object({
-  code: Type.String(),
-  severity: enumSchema(['error', 'warning', 'info'], 'Severity'),
-  message: Type.String(),
-  object: Type.Optional(
-    Type.Object({ kind: Type.String(), namespace: Type.Optional(Type.String()), name: Type.String() }),
-  ),
-  path: Type.Optional(Type.String({ description: 'A field path such as spec.ingress[0]' })),
-  hint: Type.Optional(Type.String()),
-})
+const FindingRecord = Type.Object(findingFields)
 
 export const FlowExplanation = Type.Object({
   flow: FlowRecord,
@@ -97,7 +89,10 @@ export const PolicyReview = Type.Object({
 const Condition = Type.Object({ status: Type.String(), message: Type.String() })
 
 export const ChecksRecord = Type.Object({
-  findings: Type.Array(FindingRecord),
+  findings: Type.Array(ProblemRecord),
+  checkedAt: Type.String(),
+  checked: Type.String({ description: 'What was examined' }),
+  notChecked: texts('Causes of failure that this result cannot show'),
   bindings: Type.Array(
     Type.Object({ namespace: Type.String(), name: Type.String(), installed: Condition, enforcing: Condition }),
   ),

@@ -25,7 +25,7 @@ export function causeFields(kind: FailureKind): { cause: (typeof handshakeFailur
   return cause === undefined ? { cause: 'dropped', failure: kind } : { cause }
 }
 
-const Backend = Type.Object({
+export const BackendRecord = Type.Object({
   address: Type.String(),
   port: Type.Integer(),
   pod: Type.Optional(Type.String({ description: 'NAMESPACE/NAME' })),
@@ -51,7 +51,7 @@ export const HealthRecord = Type.Unsafe<DependencyHealth>(
       failures: Type.Record(Type.String(), Type.Number(), { description: 'The failures by kind' }),
       since: Type.String(),
       lastFailure: Type.String(),
-      backends: Type.Array(Backend),
+      backends: Type.Array(BackendRecord),
       outlier: Type.Optional(
         Type.Object(
           { kind: enumSchema(outlierKinds, 'What differs'), names: Type.Array(Type.String()) },

@@ -78,7 +78,7 @@ export async function describeFailure(broker: Broker, flow: StoredFlow): Promise
 type Ends = Omit<RecordedFailure, 'failure' | 'count' | 'lastSeen' | 'arrival' | 'isRecovered'>
 
 /** Returns undefined if the flow lacks addresses or ports, or its client cannot be identified. */
-function endsOf(flow: StoredFlow): Ends | undefined {
+export function endsOf(flow: StoredFlow): Ends | undefined {
   const { pod, peer, peerAddress, detail, protocol, outcome } = flow
   const isEgress = flow.direction === 'EGRESS'
   const [source, destination] = isEgress ? [pod.address, peerAddress] : [peerAddress, pod.address]

@@ -1,37 +1,62 @@
-/** Findings about the current objects, and the status of TrafficPolicy bindings. */
-import { setImmediate as yieldToRequests } from 'node:timers/promises'
-import type { Finding } from '#base/finding'
-import { type Context, memoizePerContext } from '#context/context'
+/** The findings of `check`, and the status of TrafficPolicy bindings. */
+import Type from 'typebox'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { CheckResult } from '#checks/check-cluster'
+import { printInstant } from '#flows/instant'
 import type { TrafficPolicyBinding } from '#model/traffic-policy/traffic-policy'
-import { queryCheck } from '#query/check'
+import { describeProblem } from '#query/dependency/describe-problem'
 import { ChecksRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
+import { enumSchema } from '#wire/schema-parts'
 import type { App } from '../app'
+import { mayReadNodeState } from '../auth/caller'
 import { readAccessConfig } from '../routes/v1-parameters'
+import { shareLiveCheck } from './live-check'
+import { objectCheckOf } from './object-findings'
 import { requireObjects, type UiBackend } from './ui-backend'
 
 export function addChecksRoute(app: App, backend: UiBackend): void {
-  const findingsOf = memoizePerContext(collectFindings)
+  const liveCheck = backend.broker && shareLiveCheck(backend, backend.broker)
   const schema = {
     tags: ['ui'],
     summary: 'List findings and TrafficPolicy bindings',
+    querystring: Type.Object({
+      nodes: Type.Optional(enumSchema(['true', 'false'], 'Also check node state and recorded failures')),
+    }),
     response: { 200: ChecksRecord, 404: Problem },
   }
-  app.get('/api/v1/checks', { config: readAccessConfig, schema }, async () => {
-    const { context } = requireObjects(backend)
+  app.get('/api/v1/checks', { config: readAccessConfig, schema }, async (request) => {
+    const { context: objects } = requireObjects(backend)
+    const { result, context, time } =
+      request.query.nodes === 'true' && liveCheck !== undefined && mayReadNodeState(request)
+        ? await liveCheck()
+        : { result: await objectCheckOf(objects), context: objects, time: backend.clock.now() }
     return {
-      findings: await findingsOf(context),
-      bindings: [...context.cluster.trafficPolicyBindings.values()].map(describeBinding),
+      findings: result.findings.map((one) => describeProblem(context, one)),
+      checkedAt: printInstant(time),
+      checked: printChecked(result),
+      notChecked: [
+        ...(result.nodes ? [] : ['the state of the nodes, and recorded traffic']),
+        ...(result.notChecked ?? []),
+      ],
+      bindings: [...objects.cluster.trafficPolicyBindings.values()].map(describeBinding),
     }
   })
 }
 
-async function collectFindings(context: Context): Promise<Finding[]> {
-  const steps = queryCheck({ context })
-  for (let step = steps.next(); ; step = steps.next()) {
-    if (step.done === true) return [...step.value.findings]
-    await yieldToRequests()
-  }
+function printChecked({ checked, nodes }: CheckResult): string {
+  return joinWithLimit(
+    [
+      pluralize(checked.services, 'Service'),
+      pluralize(checked.pods, 'pod'),
+      pluralize(checked.policies, 'policy', 'policies'),
+      pluralize(checked.routes, 'ingress route'),
+      ...(nodes
+        ? [`the state of ${nodes.read} of ${pluralize(nodes.total, 'node')}`, 'the traffic of the last 15 minutes']
+        : []),
+    ],
+    6,
+  )
 }
 
 function describeBinding({

@@ -1,16 +1,16 @@
 /** The path of one packet through the current cluster. */
+
 import Type from 'typebox'
-import { Failure } from '#base/failure'
 import { datapaths } from '#context/environment/detect-environment'
-import { describePath, replaceFlagsWithFieldNames, resolvePathEndpoints } from '#query/map/describe-path'
+import { describePath } from '#query/map/describe-path'
 import { PathRecord } from '#wire/analysis-record'
 import { Problem } from '#wire/problem'
 import { enumSchema } from '#wire/schema-parts'
 import type { App } from '../app'
 import { mayReadNodeState } from '../auth/caller'
-import { sendProblem } from '../http/send-problem'
 import { withNodesOfPath } from '../nodes/read-evidence'
 import { readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
+import { withFieldNames } from './dependency-routes'
 import { requireObjects, type UiBackend } from './ui-backend'
 
 export function addPathRoute(app: App, backend: UiBackend): void {
@@ -33,14 +33,7 @@ export function addPathRoute(app: App, backend: UiBackend): void {
     const context =
       broker === undefined || query.datapath !== undefined || !mayReadNodeState(reply.request)
         ? objects
-        : await withNodesOfPath(broker, objects, { ...resolvePathEndpoints(objects, query), withFailures: true })
-    try {
-      return describePath(context, manifests, query)
-    } catch (error) {
-      if (!(error instanceof Failure)) throw error
-      if (error.code === 'usage.bad-argument') throw new Failure(error.code, replaceFlagsWithFieldNames(error.message))
-      // Also answer "not found" for a target that may be among the objects that could not be read.
-      return sendProblem(reply, 'not-found', replaceFlagsWithFieldNames(error.message))
-    }
+        : await withNodesOfPath(broker, objects, { ...query, withFailures: true })
+    return withFieldNames(async () => describePath(context, manifests, query))
   })
 }

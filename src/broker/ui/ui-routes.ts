@@ -8,6 +8,7 @@ import { readAccessConfig } from '../routes/v1-parameters'
 import { addBuilderRoutes } from './builder-routes'
 import { readCaptureGaps } from './capture-gaps'
 import { addChecksRoute } from './checks-route'
+import { addDependencyRoutes } from './dependency-routes'
 import { addExplanationRoute } from './explanation-route'
 import { addMapRoute } from './map-route'
 import { addObjectsRoute } from './objects-route'
@@ -55,6 +56,7 @@ export function addUiRoutes(app: App, parts: UiDependencies): void {
   )
   addMapRoute(app, backend)
   addPathRoute(app, backend)
+  addDependencyRoutes(app, backend)
   addChecksRoute(app, backend)
   addPoliciesRoute(app, backend)
   addBuilderRoutes(app, backend)

@@ -84,7 +84,7 @@ function serviceCalls(
     }
     if (client.workload?.name === 'report' && name === 'db') return bothEnds(1, { detail: { failure: 'unanswered' } })
     const isFaulty = hasIncidents && index === 1 && client.workload?.name === 'web'
-    const refused = isFaulty && name === 'checkout' ? 0.2 : 0
+    const refused = isFaulty && name === 'checkout' ? 0.1 + 0.2 * Math.random() : 0
     const isSlow = isFaulty && name === 'catalog'
     const responseMicros = (isSlow ? 900_000 : 14_000) * (0.8 + 0.4 * Math.random())
     const signals = { responses: 1, responseMicros, slowResponses: Number(isSlow) }

@@ -5,13 +5,10 @@ import { joinWithLimit } from '#base/text'
 import { type Context, createContext } from '#context/context'
 import type { Coverage } from '#context/coverage/coverage'
 import type { Datapath } from '#context/environment/detect-environment'
-import { splitPort } from '#context/targets/target-syntax'
 import { withRecordedFailures } from '#diagnosis/node/path-failures'
 import { pathWithNodes } from '#diagnosis/node/path-with-nodes'
 import { type Evidence, excerptOf } from '#diagnosis/policy/manifest-excerpt'
-import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
-import { kindOfAlias } from '#model/kind-aliases'
 import type { PathProtocol, PathStep } from '#model/path'
 import type { Hop, Reason } from '#model/trace'
 import { queryTrace } from '#query/trace/trace'
@@ -50,14 +47,15 @@ const placeholderNote =
 export function describePath(
   detected: Context,
   manifests: readonly RawObject[],
-  { datapath, ...request }: PathRequest,
+  { datapath: chosen, ...request }: PathRequest,
 ): PathDescription {
+  const isAssumed = chosen === undefined && detected.environment.datapath.source === 'default'
+  const datapath = isAssumed ? 'iptables' : chosen
   const context = datapath === undefined ? detected : createContext(detected, { ...detected.options, datapath })
   const hasPlaceholders = [...context.cluster.pods.values()].some(({ meta }) => meta.assumed.includes('*'))
-  const ends = resolvePathEndpoints(context, request)
-  const predicted = pathWithNodes(context, { ...ends, reply: true })
+  const predicted = pathWithNodes(context, { ...request, reply: true })
   const { result, notes, findings } = withRecordedFailures(context, predicted, {
-    source: ends.source,
+    source: request.source,
     hasJustConnected: false,
   })
   const nodesRead = [...(context.nodes?.snapshots.keys() ?? [])]
@@ -82,6 +80,9 @@ export function describePath(
         Object.hasOwn(nodeFindings, code) ? `Node ${object?.name}: ${message}` : [],
       ),
       ...(nodesRead.length > 0 ? [`This path uses the live state of ${joinWithLimit(nodesRead)}.`] : []),
+      ...(isAssumed
+        ? ['The input does not show the datapath, so kube-proxy, the Kubernetes default, is assumed.']
+        : []),
       ...(hasPlaceholders ? [placeholderNote] : []),
       ...notes,
       ...(share < 1 ? [`This path follows one backend, which gets ${percent(share)} of connections.`] : []),
@@ -93,23 +94,6 @@ export function describePath(
       steps: leg.steps.map((step) => stepOf(manifests, step)),
     })),
   }
-}
-
-export function resolvePathEndpoints(context: Context, request: PathRequest): PathRequest {
-  return { ...request, source: resolveOwner(context, request.source), to: resolveOwner(context, request.to) }
-}
-
-/** The map names workloads by their pods' owner references. If the input lacks the owner, one of its pods is used. */
-function resolveOwner({ cluster }: Context, target: string): string {
-  const { text, port } = splitPort(target)
-  const [namespace, word = '', name] = text.split('/')
-  const kind = kindOfAlias(word) ?? word
-  if (name === undefined || kind === 'Service' || cluster.workloads.has(`${kind} ${namespace}/${name}`)) return target
-  const pod = directoryOfCluster(cluster).pods.find(
-    ({ workload, namespace: own }) =>
-      own === namespace && workload?.name === name && workload.kind.toLowerCase() === kind.toLowerCase(),
-  )
-  return pod === undefined ? target : `${namespace}/pod/${pod.name}${port === undefined ? '' : `:${port}`}`
 }
 
 /** Follows a packet through one node's saved rules. */

@@ -1,12 +1,14 @@
 /** The Health view: findings with their fixes, agent status, storage and TrafficPolicy bindings. */
+
 import { useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import type { ChecksRecord } from '#wire/analysis-record'
 import { api, bodyOf } from '../api/client'
+import { useChecks } from '../api/use-checks'
 import { useServer } from '../api/use-server'
 import { SegmentedControl } from '../parts/controls'
 import { FindingList } from '../parts/finding-list'
-import { printTime } from '../parts/format'
+import { printAgo, printTime } from '../parts/format'
 import { QueryResultView } from '../parts/states'
 import { Badge } from '../parts/verdict'
 import { useUrl } from '../shell/use-url'
@@ -16,11 +18,7 @@ const maxFindings = 500
 
 export function HealthView(): ReactNode {
   const hasFlows = useServer().data?.hasFlows === true
-  const checks = useQuery({
-    queryKey: ['checks'],
-    queryFn: (): Promise<ChecksRecord> => bodyOf(api.GET('/api/v1/checks')),
-    refetchInterval: 30_000,
-  })
+  const checks = useChecks()
   const agents = useAgents(hasFlows)
   const hasAgentProblem = agents.data?.items.some(({ health }) => health !== 'ok') === true
   const storage = useStorage(hasFlows)
@@ -28,7 +26,7 @@ export function HealthView(): ReactNode {
     <div className="page stack">
       {storage && needsSpace(storage) && <Storage storage={storage} />}
       {hasFlows && hasAgentProblem && <Agents agents={agents} />}
-      <QueryResultView query={checks}>{({ findings }) => <Findings findings={findings} />}</QueryResultView>
+      <QueryResultView query={checks}>{(loaded) => <Findings {...loaded} />}</QueryResultView>
       {hasFlows && !hasAgentProblem && <Agents agents={agents} />}
       {storage && !needsSpace(storage) && <Storage storage={storage} />}
       {checks.data && checks.data.bindings.length > 0 && <Bindings bindings={checks.data.bindings} />}
@@ -36,7 +34,7 @@ export function HealthView(): ReactNode {
   )
 }
 
-function Findings({ findings }: Pick<ChecksRecord, 'findings'>): ReactNode {
+function Findings({ findings, checked, checkedAt, notChecked }: ChecksRecord): ReactNode {
   const { params, update } = useUrl()
   const problems = findings.filter(({ severity }) => severity !== 'info')
   const notes = findings.filter(({ severity }) => severity === 'info')
@@ -45,7 +43,7 @@ function Findings({ findings }: Pick<ChecksRecord, 'findings'>): ReactNode {
   return (
     <section className="box section">
       <header>
-        <h2>Configuration</h2>
+        <h2>Findings</h2>
         <SegmentedControl
           label="Severity"
           value={tab}
@@ -56,14 +54,9 @@ function Findings({ findings }: Pick<ChecksRecord, 'findings'>): ReactNode {
           ]}
         />
       </header>
-      {shown.length === 0 ? (
-        <p>No {tab} found in the Services, ingress routes and policies.</p>
-      ) : (
-        <FindingList findings={shown.slice(0, maxFindings)} showsObject />
-      )}
+      {shown.length === 0 ? <p>No {tab} found.</p> : <FindingList findings={shown.slice(0, maxFindings)} showsObject />}
       <p className="muted">
-        This list covers Kubernetes objects. To check the rules and routing tables of nodes, run{' '}
-        <code>portolan check --broker</code>.
+        Checked {checked}, {printAgo(checkedAt)}.{notChecked.map((text) => ` Not checked: ${text}.`)}
       </p>
       {shown.length > maxFindings && <p>Showing the first {maxFindings}.</p>}
     </section>

@@ -10,41 +10,23 @@ import { useUrl } from '../shell/use-url'
 type Leg = PathRecord['legs'][number]
 type Step = Leg['steps'][number] & { readonly number: number }
 
-export function PathDiagram({ path }: { readonly path: PathRecord }): ReactNode {
+/** `children` come first, and the path follows them when it is known. */
+export function PathDiagram({
+  path,
+  children,
+}: {
+  readonly path: PathRecord | undefined
+  readonly children?: ReactNode
+}): ReactNode {
   const { params, update } = useUrl()
   const [legName, number] = (params.get('step') ?? '').split('-')
-  const step = path.legs.find(({ name }) => name === legName)?.steps[Number(number) - 1]
+  const step = path?.legs.find(({ name }) => name === legName)?.steps[Number(number) - 1]
   return (
     <div className="split">
       <div className="page stack">
-        {path.recorded.map(({ isCurrent, text, observed }) => (
-          <section
-            key={text}
-            className="box outcome stack tight"
-            data-tone={isCurrent ? 'bad' : 'plain'}
-            aria-label="Recorded failure"
-          >
-            <h2>{isCurrent ? 'Recorded failures' : 'Failed earlier'}</h2>
-            <p>{`${text.charAt(0).toUpperCase()}${text.slice(1)}.`}</p>
-            <small>{observed}</small>
-          </section>
-        ))}
-        <section className="box outcome stack tight" data-tone={toneOf(path.verdict)} aria-label="Verdict">
-          <h2>{path.verdict}</h2>
-          {path.causes.map(({ text, evidence }) => (
-            <div key={text}>
-              <p>{text}</p>
-              <EvidenceList items={evidence} />
-            </div>
-          ))}
-          <div>
-            <small>Computed for the {path.datapath} datapath. No packet was sent.</small>
-            {path.notes.slice(path.recorded.length).map((note) => (
-              <small key={note}>{note}</small>
-            ))}
-          </div>
-        </section>
-        {path.legs.map((leg) => (
+        {children}
+        {path && <PathVerdict path={path} isMain={children === undefined} />}
+        {path?.legs.map((leg) => (
           <LegDiagram key={leg.name} leg={leg} />
         ))}
       </div>
@@ -70,6 +52,39 @@ export function PathDiagram({ path }: { readonly path: PathRecord }): ReactNode 
         </Panel>
       )}
     </div>
+  )
+}
+
+function PathVerdict({ path, isMain }: { readonly path: PathRecord; readonly isMain: boolean }): ReactNode {
+  return (
+    <>
+      {!isMain && <h2>Predicted path of one packet</h2>}
+      <section
+        className={isMain ? 'box outcome stack tight' : 'stack tight'}
+        data-tone={toneOf(path.verdict)}
+        aria-label="Verdict"
+      >
+        {isMain ? (
+          <h2>{path.verdict}</h2>
+        ) : (
+          <span>
+            <Verdict value={path.verdict} />
+          </span>
+        )}
+        {path.causes.map(({ text, evidence }) => (
+          <div key={text}>
+            <p>{text}</p>
+            <EvidenceList items={evidence} />
+          </div>
+        ))}
+        <div>
+          <small>Computed for the {path.datapath} datapath. No packet was sent.</small>
+          {path.notes.slice(path.recorded.length).map((note) => (
+            <small key={note}>{note}</small>
+          ))}
+        </div>
+      </section>
+    </>
   )
 }
 

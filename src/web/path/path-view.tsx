@@ -1,23 +1,27 @@
-/** The Path view: follows one packet and its reply, through the cluster or through the user's files. */
+/** The Explain view: a dependency or URL by stages, and the path of its packets through the cluster or the user's files. */
+
 import { skipToken, useQuery } from '@tanstack/react-query'
 import { FileUp, X } from 'lucide-react'
 import { type ReactNode, useEffect, useId, useState } from 'react'
 import { datapaths } from '#context/environment/detect-environment'
 import type { PathRequest } from '#query/map/describe-path'
 import type { PathRecord } from '#wire/analysis-record'
+import type { Question } from '#wire/dependency-record'
 import type { TargetList } from '#wire/map-record'
 import { api, bodyOf } from '../api/client'
 import { useTargets } from '../api/use-server'
 import { IconButton } from '../parts/controls'
 import { EmptyState, Notice, QueryResultView } from '../parts/states'
 import { useUrl } from '../shell/use-url'
+import { DependencyPage } from './dependency-page'
 import { analyzeFiles } from './local-files'
 import { PathDiagram } from './path-diagram'
 
 const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP'] as const
 
 export function PathView(): ReactNode {
-  const request = requestOf(useUrl().params)
+  const { params, range } = useUrl()
+  const request = requestOf(params)
   const [files, setFiles] = useState<readonly File[]>([])
   const add = (list: FileList | null | undefined): void => {
     const added = [...(list ?? [])]
@@ -26,31 +30,37 @@ export function PathView(): ReactNode {
   useFileDrop(add)
   const isLocal = files.length > 0
   const targets = useTargets()
+  const question = isLocal ? undefined : questionOf(request)
+  const dependency = useQuery({
+    queryKey: ['dependency', question, range],
+    queryFn: question
+      ? () => bodyOf(api.GET('/api/v1/dependency', { params: { query: { ...question, ...range } } }))
+      : skipToken,
+    refetchInterval: ({ state }) => (state.data?.traffic === undefined ? false : 30_000),
+  })
+  const connection = dependency.data?.connection
+  const traced = question ? connection && { ...request, ...connection, source: connection.source ?? '' } : request
   const remote = useQuery({
-    queryKey: ['path', request],
+    queryKey: ['path', traced],
     queryFn:
-      isLocal || request === undefined
+      isLocal || traced === undefined
         ? skipToken
-        : (): Promise<PathRecord> => bodyOf(api.GET('/api/v1/path', { params: { query: request } })),
+        : (): Promise<PathRecord> => bodyOf(api.GET('/api/v1/path', { params: { query: traced } })),
   })
   const local = useQuery({
     queryKey: ['local', request, files.map(({ name, size, lastModified }) => [name, size, lastModified])],
     queryFn: isLocal ? ({ signal }) => analyzeFiles({ files, request }, signal) : skipToken,
   })
   const intro = (
-    <EmptyState title="Follow a packet">
-      Choose a source and a target to see every hop, NAT and policy decision. You can also drop manifests or{' '}
-      <code>iptables-save</code> output on this page. They are analyzed in your browser and never uploaded.
+    <EmptyState title="Explain a URL or a connection">
+      Enter a URL, a DNS name or a Service to see where requests to it stop. Add a source to see its policies and every
+      hop of its packets. You can also drop manifests or <code>iptables-save</code> output on this page. They are
+      analyzed in your browser and never uploaded.
     </EmptyState>
   )
   return (
     <>
-      <PathForm
-        key={JSON.stringify(request)}
-        request={request}
-        targets={isLocal ? local.data?.targets : targets.data}
-        needsSource={!isLocal}
-      >
+      <PathForm key={JSON.stringify(request)} request={request} targets={isLocal ? local.data?.targets : targets.data}>
         <label className="button">
           <FileUp /> Open files
           <input
@@ -85,6 +95,14 @@ export function PathView(): ReactNode {
         </QueryResultView>
       ) : request === undefined ? (
         intro
+      ) : question ? (
+        <QueryResultView query={dependency}>
+          {(loaded) => (
+            <PathDiagram path={connection && remote.data}>
+              <DependencyPage dependency={loaded} question={question} />
+            </PathDiagram>
+          )}
+        </QueryResultView>
       ) : (
         <QueryResultView query={remote}>{(path) => <PathDiagram path={path} />}</QueryResultView>
       )}
@@ -107,6 +125,13 @@ function requestOf(params: URLSearchParams): PathRequest | undefined {
     : undefined
 }
 
+/** ICMP has no Service and no response, so it gets only the path of its packets. */
+function questionOf(request: PathRequest | undefined): Question | undefined {
+  const { source, to, port, protocol = 'TCP' } = request ?? {}
+  if (to === undefined || protocol === 'ICMP' || protocol === 'ICMPv6') return undefined
+  return { to, protocol, ...(source && { source }), ...(port && { port }) }
+}
+
 function useFileDrop(add: (files: FileList | undefined) => void): void {
   useEffect(() => {
     const stop = new AbortController()
@@ -122,11 +147,10 @@ function useFileDrop(add: (files: FileList | undefined) => void): void {
 type FormProps = {
   readonly request: PathRequest | undefined
   readonly targets: TargetList | undefined
-  readonly needsSource: boolean
   readonly children: ReactNode
 }
 
-function PathForm({ request, targets, needsSource, children }: FormProps): ReactNode {
+function PathForm({ request, targets, children }: FormProps): ReactNode {
   const { update } = useUrl()
   const [sourceList, targetList] = [useId(), useId()]
   const sources = [
@@ -145,10 +169,9 @@ function PathForm({ request, targets, needsSource, children }: FormProps): React
         Source
         <input
           name="source"
-          required={needsSource}
           list={sourceList}
           defaultValue={request?.source}
-          placeholder="Workload, pod, node, IP or internet"
+          placeholder="Any client, or a workload, pod or IP"
           autoComplete="off"
         />
       </label>
@@ -159,7 +182,7 @@ function PathForm({ request, targets, needsSource, children }: FormProps): React
           required
           list={targetList}
           defaultValue={request?.to}
-          placeholder="Service, workload, pod or IP"
+          placeholder="URL, DNS name, Service, workload or IP"
           autoComplete="off"
         />
       </label>
@@ -185,7 +208,7 @@ function PathForm({ request, targets, needsSource, children }: FormProps): React
         </select>
       </label>
       <button type="submit" className="button primary">
-        Trace
+        Explain
       </button>
       <span className="spacer" />
       {children}

@@ -1,9 +1,11 @@
 /** The page frame: navigation, server status and the current view. */
+
 import { Activity, LogOut, Route as RouteIcon, Rows3, ShieldCheck, Siren, Waypoints } from 'lucide-react'
 import { lazy, type ReactNode, Suspense } from 'react'
 import { Link, useLocation } from 'wouter'
 import { printAge } from '#query/map/traffic-text'
 import { hasToken, isUnauthorized, setToken } from '../api/client'
+import { useProblems } from '../api/use-checks'
 import { useServer } from '../api/use-server'
 import { MapView } from '../map/map-view'
 import { IconButton } from '../parts/controls'
@@ -24,7 +26,7 @@ const views = [
   { path: '/top', title: 'Incidents', Icon: Siren, View: TopView, keepsFilters: false },
   { path: '/flows', title: 'Flows', Icon: Rows3, View: FlowsView, keepsFilters: true },
   { path: '/policy', title: 'Policies', Icon: ShieldCheck, View: PolicyView, keepsFilters: false },
-  { path: '/path', title: 'Path', Icon: RouteIcon, View: PathView, keepsFilters: false },
+  { path: '/path', title: 'Explain', Icon: RouteIcon, View: PathView, keepsFilters: false },
   // The path is not `/health`, because that is the broker's probe endpoint.
   { path: '/checks', title: 'Health', Icon: Activity, View: HealthView, keepsFilters: false },
 ] as const
@@ -34,6 +36,7 @@ export function App(): ReactNode {
   const [location] = useLocation()
   const { link, filters } = useUrl()
   const current = views.find(({ path }) => path === location) ?? views[0]
+  const problems = useProblems()
   const age = server.data?.newestFlowAgeSeconds
   const gaps = server.data?.captureGaps ?? []
   if (isUnauthorized(server.error)) return <SignIn />
@@ -52,6 +55,12 @@ export function App(): ReactNode {
               aria-current={path === current.path ? 'page' : undefined}
             >
               <Icon /> {title}
+              {path === '/checks' && problems.length > 0 && (
+                <span className={`badge ${problems.some(({ severity }) => severity === 'error') ? 'bad' : 'warn'}`}>
+                  {problems.length}
+                  <span className="visually-hidden"> {problems.length === 1 ? 'problem' : 'problems'}</span>
+                </span>
+              )}
             </Link>
           ))}
         </nav>

@@ -1,14 +1,20 @@
 /** What is failing, what changed and who sends the most: as a page, and as a strip above the map. */
+
 import { keepPreviousData, type UseQueryResult, useQuery } from '@tanstack/react-query'
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
+import { printRef } from '#base/finding'
 import { printShare } from '#flows/health-text'
 import type { MapEdge } from '#query/map/network-map'
 import { printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
+import type { ProblemRecord } from '#wire/dependency-record'
 import type { TopConnection, TopRecord } from '#wire/top-record'
 import { api, bodyOf } from '../api/client'
+import { useProblems } from '../api/use-checks'
 import { useServer } from '../api/use-server'
 import { SegmentedControl } from '../parts/controls'
+import { explainParams } from '../parts/explain-link'
+import { FindingList } from '../parts/finding-list'
 import { printAgo as ago, plural, printTime, timeZone } from '../parts/format'
 import { NoFlows, Notice, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
@@ -83,40 +89,85 @@ function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | '
   }
 }
 
+type Affected = ProblemRecord['dependencies'][number]
+
+function isOf({ from, to, port }: TopConnection, { question, backends = [] }: Affected): boolean {
+  const isClient = question.source === from.id || (from.namespace === null && !question.source?.includes('/'))
+  const isServer =
+    backends.includes(`${to.id} ${port}`) || (question.to === to.name && question.port === port.split('/')[0])
+  return question.source !== undefined && isClient && isServer
+}
+
+const problemOf = (problems: readonly ProblemRecord[], { one, tone }: Item): ProblemRecord | undefined =>
+  tone === 'plain' ? undefined : problems.find(({ dependencies }) => dependencies.some((own) => isOf(one, own)))
+
+/** The problems that break traffic. They describe the present, so a time range in the past has none. */
+function useIncidentProblems(): readonly ProblemRecord[] {
+  const [problems, { range }] = [useProblems(), useUrl()]
+  return problems.filter(
+    ({ severity, dependencies }) =>
+      range.until === undefined && (severity === 'error' || dependencies.some(({ observed }) => observed)),
+  )
+}
+
+type Card = Pick<Item, 'status' | 'tone' | 'text' | 'time'> & { readonly title: string; readonly href: string }
+
+/** One card for each cause: the problems that `check` finds, then the failures that none of them explains, then changes. */
 export function IncidentStrip(): ReactNode {
   const { link } = useUrl()
   const { data, error } = useTop()
+  const problems = useIncidentProblems()
   const lists = data && listsOf(data)
-  const items = lists
-    ? [...lists.failing, ...lists.new.slice(0, 1), ...lists.gone.slice(0, 1)].sort(
-        (a, b) => Number(a.tone === 'plain') - Number(b.tone === 'plain'),
-      )
-    : []
+  const failing = lists?.failing ?? []
+  const ofProblem = (problem: ProblemRecord): Card => {
+    const { severity, object, message, dependencies } = problem
+    const [first] = dependencies
+    const item = failing.find((one) => problemOf(problems, one) === problem)
+    const more = dependencies.length > 1 ? ` and ${dependencies.length - 1} more` : ''
+    return {
+      status: item?.status ?? (severity === 'error' ? 'Error' : 'Warning'),
+      tone: severity === 'error' ? 'bad' : 'warn',
+      time: item?.time ?? '',
+      title: first ? `${first.title.replace(/^https?:\/\//, '')}${more}` : object ? printRef(object) : problem.code,
+      text: message.replace(/^connections .*?: /, ''),
+      href: first ? link('/path', explainParams(first.question)) : link('/checks'),
+    }
+  }
+  const ofItem = ({ one, summary, ...item }: Item): Card => ({
+    ...item,
+    title: `${shortName(one.from)} → ${shortName(one.to)}`,
+    text: summary ?? item.text,
+    href: link('/', mapView(one)),
+  })
+  const others = [
+    ...failing.filter((one) => !problemOf(problems, one)),
+    ...(lists?.new.slice(0, 1) ?? []),
+    ...(lists?.gone.slice(0, 1) ?? []),
+  ]
+  const cards = [...problems.map(ofProblem), ...others.map(ofItem)].sort(
+    (a, b) => Number(a.tone === 'plain') - Number(b.tone === 'plain'),
+  )
   return (
     <section className="incidents" aria-label="Incidents">
-      {items.slice(0, 5).map((item) => (
+      {cards.slice(0, 5).map(({ href, title, text, tone, status, time }) => (
         <Link
-          key={keyOf(item)}
+          key={`${title} ${status} ${href} ${text.slice(0, 20)}`}
           className="box"
-          href={link('/', mapView(item.one))}
-          title={`${printMapNode(item.one.from)} → ${printMapNode(item.one.to)}: ${item.text}`}
+          href={href}
+          title={`${title}: ${text}`}
         >
           <small className="clip">
-            <span className={`badge ${item.tone}`}>{item.status}</span> {item.time}
+            <span className={`badge ${tone}`}>{status}</span> {time}
           </small>
-          <b className="clip">
-            {shortName(item.one.from)} → {shortName(item.one.to)}
-          </b>
-          <small className="clip summary-line">{item.summary ?? item.text}</small>
+          <b className="clip">{title}</b>
+          <small className="clip summary-line">{text}</small>
         </Link>
       ))}
-      {items.length === 0 && (
+      {cards.length === 0 && (
         <p className="muted">{error?.message ?? (data && 'No failures or changes were recorded in this range.')}</p>
       )}
       <Link className="link" href={link('/top')}>
-        {items.length > 5
-          ? `All ${(data?.failing.total ?? 0) + (data?.new.total ?? 0) + (data?.gone.total ?? 0)}`
-          : 'All'}
+        All
       </Link>
     </section>
   )
@@ -150,6 +201,7 @@ const titles = [
 
 export function TopView(): ReactNode {
   const { link, params, update } = useUrl()
+  const problems = useIncidentProblems()
   const by = params.get('by') === 'connections' ? 'connections' : 'bytes'
   const top = useTop(by)
   if (useServer().data?.hasFlows !== true) return <NoFlows />
@@ -161,66 +213,81 @@ export function TopView(): ReactNode {
         <RangeSelect />
       </div>
       <QueryResultView query={top}>
-        {(loaded) => (
-          <>
-            {titles.map(([name, title]) => (
-              <section key={name} className="box section">
-                <header>
-                  <h2>
-                    {title} ({loaded[name].items.length < loaded[name].total && `${loaded[name].items.length} of `}
-                    {loaded[name].total})
-                  </h2>
-                  {name === 'largest' && (
-                    <SegmentedControl
-                      label="Order"
-                      value={by}
-                      onChange={(value) => update({ by: value })}
-                      options={[
-                        { value: 'bytes', label: 'By bytes' },
-                        { value: 'connections', label: 'By connections' },
-                      ]}
-                    />
-                  )}
-                </header>
-                <table className="activity">
-                  {loaded[name].items.length > 0 && (
-                    <thead>
-                      <tr>
-                        <th>Connection</th>
-                        <th>{name === 'failing' ? 'Cause' : 'Traffic in both directions'}</th>
-                        <th>{name === 'gone' ? 'Stopped' : 'When'}</th>
-                        <th>Recorded</th>
-                      </tr>
-                    </thead>
-                  )}
-                  <tbody>
-                    {listsOf(loaded)[name].map((item) => (
-                      <tr key={keyOf(item)}>
-                        <td>
-                          <Link className="link" href={link('/', mapView(item.one))}>
-                            {printMapNode(item.one.from)} → {printMapNode(item.one.to)}
-                          </Link>{' '}
-                          <span className="muted">{item.one.port}</span>
-                        </td>
-                        <td>{item.text}</td>
-                        <td>
-                          {name === 'failing' && <span className={`badge ${item.tone}`}>{item.status}</span>}{' '}
-                          {item.time}
-                        </td>
-                        <td className="muted">{periodOf(item.one)}</td>
-                      </tr>
-                    ))}
-                  </tbody>
-                </table>
-              </section>
-            ))}
-            {loaded.notes.map((note) => (
-              <Notice key={note} tone="info">
-                {note}
-              </Notice>
-            ))}
-          </>
-        )}
+        {(all) => {
+          const isExplained = listsOf(all).failing.map((item) => problemOf(problems, item) !== undefined)
+          const items = all.failing.items.filter((_, index) => !isExplained[index])
+          const total = all.failing.total - (all.failing.items.length - items.length)
+          const loaded = { ...all, failing: { ...all.failing, items, total } }
+          return (
+            <>
+              {problems.length > 0 && (
+                <section className="box section" aria-label="Problems">
+                  <header>
+                    <h2>Problems now ({problems.length})</h2>
+                  </header>
+                  <FindingList findings={problems} showsObject />
+                </section>
+              )}
+              {titles.map(([name, title]) => (
+                <section key={name} className="box section">
+                  <header>
+                    <h2>
+                      {name === 'failing' && problems.length > 0 ? 'Other failed connections' : title} (
+                      {loaded[name].items.length < loaded[name].total && `${loaded[name].items.length} of `}
+                      {loaded[name].total})
+                    </h2>
+                    {name === 'largest' && (
+                      <SegmentedControl
+                        label="Order"
+                        value={by}
+                        onChange={(value) => update({ by: value })}
+                        options={[
+                          { value: 'bytes', label: 'By bytes' },
+                          { value: 'connections', label: 'By connections' },
+                        ]}
+                      />
+                    )}
+                  </header>
+                  <table className="activity">
+                    {loaded[name].items.length > 0 && (
+                      <thead>
+                        <tr>
+                          <th>Connection</th>
+                          <th>{name === 'failing' ? 'Cause' : 'Traffic in both directions'}</th>
+                          <th>{name === 'gone' ? 'Stopped' : 'When'}</th>
+                          <th>Recorded</th>
+                        </tr>
+                      </thead>
+                    )}
+                    <tbody>
+                      {listsOf(loaded)[name].map((item) => (
+                        <tr key={keyOf(item)}>
+                          <td>
+                            <Link className="link" href={link('/', mapView(item.one))}>
+                              {printMapNode(item.one.from)} → {printMapNode(item.one.to)}
+                            </Link>{' '}
+                            <span className="muted">{item.one.port}</span>
+                          </td>
+                          <td>{item.text}</td>
+                          <td>
+                            {name === 'failing' && <span className={`badge ${item.tone}`}>{item.status}</span>}{' '}
+                            {item.time}
+                          </td>
+                          <td className="muted">{periodOf(item.one)}</td>
+                        </tr>
+                      ))}
+                    </tbody>
+                  </table>
+                </section>
+              ))}
+              {loaded.notes.map((note) => (
+                <Notice key={note} tone="info">
+                  {note}
+                </Notice>
+              ))}
+            </>
+          )
+        }}
       </QueryResultView>
     </div>
   )

@@ -1,0 +1,84 @@
+/** Reads what the agents recorded of one dependency: its health, its history and its backends. */
+import { pluralize } from '#base/text'
+import type { Context } from '#context/context'
+import { isCurrent } from '#flows/assess-health'
+import type { FlowCondition } from '#flows/filter'
+import type { StoredFlow } from '#flows/flow'
+import { printMicros, printShare } from '#flows/health-text'
+import { backendsOf, bucketsOf, responseMillisOf, signalsOfFlows } from '#flows/summarize-traffic'
+import type { Observed } from '#query/dependency/dependency-stages'
+import { connectionMatcher, type SelectedDependency } from '#query/dependency/select-dependency'
+import type { TrafficFilter } from '#store/reads/traffic-store'
+import type { DependencyRecord } from '#wire/dependency-record'
+import type { Broker } from '../broker'
+import { lastFailureOf, readDependencies, withPodPhases } from './read-dependencies'
+import { endsOf } from './read-failures'
+
+const maxFlows = 5000
+const maxAddresses = 100
+
+export type DependencyTraffic = Pick<DependencyRecord, 'traffic'> & {
+  readonly observed: Observed
+  readonly callers: readonly string[]
+}
+
+export async function readDependencyTraffic(
+  broker: Broker,
+  context: Context,
+  selected: SelectedDependency,
+  range: TrafficFilter,
+): Promise<DependencyTraffic> {
+  const matches = connectionMatcher(context, selected)
+  const isOwn = (flow: StoredFlow): boolean => {
+    // Both ends record a connection between pods, and the client's record names the Service.
+    const ends = flow.direction === 'EGRESS' || flow.peer?.kind !== 'pod' ? endsOf(flow) : undefined
+    return ends !== undefined && !ends.isFromOwnNode && matches(ends)
+  }
+  const filter = { ...range, terms: conditionsOf(selected).map((anyOf) => ({ anyOf })) }
+  const [{ rows }, assessed] = await Promise.all([
+    broker.store.flows(filter, { limit: maxFlows }),
+    readDependencies(broker, { ...range, terms: [] }),
+  ])
+  const flows = rows.filter(isOwn)
+  const own = assessed.filter((one) => lastFailureOf(one) >= range.since && one.own.some(({ flow }) => isOwn(flow)))
+  const current = own.filter(({ health }) => isCurrent(health.state))
+  const troubled = await Promise.all(current.slice(0, 10).map((one) => withPodPhases(broker, one)))
+  const opened = flows.filter(({ decision }) => decision !== 'DROP')
+  const connections = opened.reduce((sum, { hits }) => sum + hits, 0)
+  const { responseMillis } = responseMillisOf(signalsOfFlows(opened))
+  const observed = {
+    connections,
+    addresses: flows.flatMap((flow) => endsOf(flow)?.destination ?? []),
+    ...(responseMillis !== undefined && { responseTime: printMicros(responseMillis * 1000) }),
+  }
+  const callers = flows.flatMap(({ direction, pod: { namespace, workload } }) =>
+    direction === 'EGRESS' && workload ? `${namespace}/${workload.kind}/${workload.name}` : [],
+  )
+  if (flows.length + own.length === 0) return { observed, callers }
+  const [worst] = (troubled.length > 0 ? troubled : own).map(({ health }) => health).sort((a, b) => b.failed - a.failed)
+  const kind = troubled.length > 0 ? worst?.kind : undefined
+  const failed = flows.reduce((sum, { hits }) => sum + hits, 0) - connections
+  const traffic = {
+    state: worst?.state ?? (failed > 0 ? 'recovered' : 'healthy'),
+    summary: worst
+      ? printShare(worst)
+      : `${pluralize(connections, 'connection')}${failed > 0 ? `; ${failed} failed earlier` : ''}`,
+    counted: kind === 'slow' ? 'slow' : kind === 'lossy' ? 'retransmitted' : 'failed',
+    buckets: [
+      ...bucketsOf(
+        own.flatMap((one) => one.own),
+        Math.min(range.until, broker.clock.now()),
+      ),
+    ],
+    backends: backendsOf(troubled, flows).slice(0, 20),
+  }
+  return { observed, callers, traffic }
+}
+
+/** Narrows the query. The exact match needs fields that the store cannot filter by. */
+function conditionsOf({ clients: [client], addresses }: SelectedDependency): readonly (readonly FlowCondition[])[] {
+  return [
+    client ? [{ field: 'namespace', side: 'from', namespace: client.meta.namespace } as const] : [],
+    addresses.slice(0, maxAddresses).map((address) => ({ field: 'ip', side: 'to', address }) as const),
+  ].filter(({ length }) => length > 0)
+}

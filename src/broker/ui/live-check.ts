@@ -1,0 +1,71 @@
+/** Runs `check` in the server. With a broker, it compares the objects with node state and recorded flows, as `check --broker` does. */
+import { setImmediate as yieldToRequests } from 'node:timers/promises'
+import type { CheckResult } from '#checks/check-cluster'
+import type { Context } from '#context/context'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import { queryCheck } from '#query/check'
+import { changedObjects } from '#query/node/changed-objects'
+import type { Broker } from '../broker'
+import { recentFailureMicros } from '../nodes/read-dependencies'
+import { withNodes } from '../nodes/read-evidence'
+import { readFailures } from '../nodes/read-failures'
+import type { UiBackend } from './ui-backend'
+
+export type LiveCheck = { readonly result: CheckResult; readonly context: Context; readonly time: Instant }
+
+/** Every run makes each agent dump its rules, so all callers share a result for at least this long. */
+const minReuseMicros = 20 * microsPerSecond
+/** A result is also reused for this multiple of its computing time, so that a large cluster cannot keep the broker busy. */
+const backoff = 10
+const maxSuccesses = 5000
+
+export function shareLiveCheck(backend: UiBackend, broker: Broker): () => Promise<LiveCheck> {
+  let last: Promise<LiveCheck> | undefined
+  let keepUntil = 0
+  async function run(): Promise<LiveCheck> {
+    keepUntil = Number.POSITIVE_INFINITY
+    try {
+      const time = broker.clock.now()
+      const objects = backend.current().context
+      const context = await withAllEvidence(backend, broker, objects)
+      const start = performance.now()
+      const result = await checkWithoutBlocking(context)
+      keepUntil = broker.clock.now() + Math.max(minReuseMicros, backoff * (performance.now() - start) * 1000)
+      return { result, context: objects, time }
+    } catch (error) {
+      keepUntil = 0
+      throw error
+    }
+  }
+  return () => {
+    if (last === undefined || broker.clock.now() >= keepUntil) last = run()
+    return last
+  }
+}
+
+async function withAllEvidence(backend: UiBackend, broker: Broker, objects: Context): Promise<Context> {
+  const { store, clock } = broker
+  const agents = await store.agents.list()
+  const failures = await readFailures(broker, { since: clock.now() - recentFailureMicros, to: [] })
+  const handshakeOnly = agents.flatMap(({ node, state }) => (state.signals === true ? [] : node))
+  const nodes = [...objects.cluster.nodes.keys()]
+  const context = await withNodes(broker, objects, { nodes, failures, handshakeOnly })
+  const conditions = [
+    { field: 'decision', decision: 'ALLOW' },
+    { field: 'direction', direction: 'EGRESS' },
+    { field: 'protocol', protocol: 'TCP' },
+  ] as const
+  const recent = { since: clock.now() - 60 * microsPerSecond, terms: conditions.map((one) => ({ anyOf: [one] })) }
+  const { rows: successes } = await store.flows(recent, { limit: maxSuccesses })
+  // A change that was made while the nodes were read is not a fault.
+  const changing = changedObjects(objects.cluster, backend.current().context.cluster)
+  return context.nodes === undefined ? context : { ...context, nodes: { ...context.nodes, successes, changing } }
+}
+
+export async function checkWithoutBlocking(context: Context): Promise<CheckResult> {
+  const steps = queryCheck({ context })
+  for (let step = steps.next(); ; step = steps.next()) {
+    if (step.done === true) return step.value
+    await yieldToRequests()
+  }
+}

@@ -1,0 +1,42 @@
+/** The problems of the demo, and the page that explains each, in Chromium. */
+import { afterAll, beforeAll, expect } from 'vitest'
+import { button, downloaded, link, seriousViolations, startServer, test, textOf, withBrowser } from './steps'
+
+const open = withBrowser()
+let demo: Awaited<ReturnType<typeof startServer>>
+beforeAll(async () => {
+  demo = await startServer('demo')
+})
+afterAll(async () => expect(await demo.stop()).toBe(0))
+
+test('the header counts five problems, each is listed once, and its page names the stage that fails', async () => {
+  const { page } = await open(`${demo.url}/top`)
+  const region = (name: string) => page.getByRole('region', { name, exact: true })
+  await textOf(link(page, /^Health/)).toMatch(/5\s+problems/)
+  await page.getByRole('heading', { name: 'Other failed connections (0)' }).waitFor()
+  for (const [title, stage, cause] of [
+    ['http://shop.example.com/reports', 'Pods', /HTTP 503.*app=reports/s],
+    ['shop/checkout → payments/gateway', 'Nodes', /rules of node node-b still send it to 10\.244\.2\.9/],
+    ['shop/web → shop/catalog', 'Response', /^Degraded.*catalog-5c9d7f6b48-w5n9t is much slower/s],
+    ['shop/web → shop/checkout', 'Listener', /^Intermittent.*checkout-84b6cd5f79-m3c6r/s],
+    ['analytics/report → shop/db', 'Policy', /^Failing.*shop\/db-access/s],
+  ] as const) {
+    await link(page, 'Incidents').click()
+    await link(page, `Explain ${title}`).click()
+    await textOf(region('Result')).toMatch(cause)
+    expect(await page.locator('.stages :is([data-tone=bad], [data-tone=warn]) b').allInnerTexts()).toEqual([stage])
+  }
+  await button(page, 'Download').waitFor()
+  expect(String(await downloaded(page, 'Download'))).toMatch(/name: allow-db-from-report-5432/)
+  await page.getByRole('img', { name: 'Share of failed connections over time: up to 100%' }).waitFor()
+  expect(await seriousViolations(page)).toEqual([])
+})
+
+test('a DNS name without a source shows the callers, and a healthy one its latency for each backend', async () => {
+  const { page } = await open(`${demo.url}/path`)
+  await page.getByLabel('Target').fill('db.shop.svc.cluster.local')
+  await button(page, 'Explain').click()
+  await link(page, 'shop/Deployment/catalog').click()
+  await textOf(page.getByRole('region', { name: 'Result' })).toMatch(/^OK.*No fault was found\.$/s)
+  await textOf(page.getByRole('row', { name: /shop\/db-0/ })).toMatch(/10\.244\.2\.20:5432.*\s0\s+1\d ms/s)
+})
