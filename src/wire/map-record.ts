@@ -25,6 +25,9 @@ const MapNode = Type.Object({
   name: Type.String(),
   detail: Type.String({ description: 'The Kubernetes kind, or a short description' }),
   addresses: Type.Array(Type.String(), { description: 'Up to 20 IP addresses' }),
+  role: Type.Optional(
+    enumSchema(['entry', 'database', 'absent'], 'On the declared map. absent: the input lacks the Service or its pods'),
+  ),
 })
 
 const MapEdge = Type.Object({
@@ -55,6 +58,22 @@ const MapEdge = Type.Object({
     }),
   ),
   isEstimate: Type.Optional(Type.Boolean({ description: 'The counts are a proportional share of a whole day' })),
+  declaredBy: Type.Optional(Type.Array(Type.String(), { description: 'The fields that declare the edge' })),
+  target: Type.Optional(Type.String({ description: 'The URL or DNS name that the client uses' })),
+  problem: Type.Optional(
+    Type.Object(
+      {
+        severity: enumSchema(['error', 'warning', 'info'], 'As in portolan check'),
+        cause: Type.String({ description: 'Such as denied, no-service, no-port or no-backends' }),
+        label: Type.String(),
+        message: Type.String(),
+        object: Type.Optional(Type.String()),
+        hint: Type.Optional(Type.String()),
+      },
+      { description: 'Why a declared connection does not work' },
+    ),
+  ),
+  usage: Type.Optional(enumSchema(['used', 'unused', 'undeclared'], 'How the declared map compares with the flows')),
 })
 
 export const MapRecord = Type.Object({

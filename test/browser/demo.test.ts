@@ -73,13 +73,14 @@ test('a user finds the callers of the database, sees the recycled IP, and learns
   await textOf(details(page)).toMatch(/analytics\/report-.*now.*shop\/db-backup-/s)
 
   await button(page, /report to .*db: 5432\/TCP dropped/).click()
-  await textOf(details(page)).toContain('restricted by NetworkPolicy shop/db-access')
-  await textOf(details(page).getByRole('region', { name: 'Cause' })).toMatch(/Predicted.*Observed.*last at/s)
+  await textOf(details(page)).toContain('Denied by NetworkPolicy shop/db-access')
+  await textOf(details(page).getByRole('region', { name: 'Rule that allows it' })).toMatch(/app: report.*port: 5432/s)
   await link(details(page), 'Flow records').click()
   await button(page, 'Details').first().click()
   await textOf(details(page)).toMatch(
     /10\.244\.1\.31.*Recorded with the flow.*Evaluated against current policies.*No rule allows/s,
   )
+  await textOf(details(page).getByRole('region', { name: 'Cause' })).toMatch(/Predicted.*Observed.*last at/s)
   await page.reload()
   await link(page, 'Trace path').click()
   await textOf(page.getByRole('region', { name: 'Verdict' })).toMatch(/^(Denied|Dropped).*db-access/s)
@@ -180,6 +181,7 @@ test('the map can be filtered by time range, focused workload and view mode, als
 
   await button(page, 'Allowed, never used').click()
   await edgesOf(page).toEqual([
+    'ingress-nginx/Deployment/controller to analytics/Deployment/report: 3000/TCP unused',
     'shop/Deployment/checkout to shop/StatefulSet/cache: 6379/TCP unused',
     'shop/Deployment/web to shop/StatefulSet/db: 5432/TCP unused',
   ])

@@ -18,20 +18,37 @@ afterAll(async () => {
   rmSync(directory, { recursive: true })
 })
 
-test('without flows the map shows what policy allows, and follows changes to the files', async () => {
+test('without flows the map opens on the declared dependencies, with one layout in every window', async () => {
   const { page } = await open(ui.url)
+  await edgesOf(page).toContain('shop/Deployment/catalog to shop/StatefulSet/db: 5432/TCP allowed')
+  const places = () => page.locator('.card').evaluateAll((cards) => cards.map((card) => card.getAttribute('transform')))
+  const before = await places()
+  await button(page, /catalog to .*db:/).click()
+  await textOf(details(page)).toMatch(/Explain.*Declared by \w+ of Deployment shop\/catalog/s)
+  await page.setViewportSize({ width: 1000, height: 1100 })
+  await page.reload()
+  await expect.poll(places, patiently).toEqual(before)
+  await page.getByRole('searchbox').fill('https://shop.example.com/cart')
+  await button(page, 'Explain https://shop.example.com/cart').click()
+  expect(new URL(page.url()).searchParams.get('target')).toBe('https://shop.example.com/cart')
+})
+
+test('the map of what policy allows follows changes to the files', async () => {
+  const { page } = await open(ui.url)
+  await button(page, 'Allowed').click()
   await edgesOf(page).toContain('shop/Deployment/web to shop/StatefulSet/db: 5432/TCP allowed')
   expect(await button(page, /report to .*db:/).count()).toBe(0)
   await button(page, /web to .*db:/).click()
   await textOf(details(page)).toContain('Ingress: NetworkPolicy shop/db-access spec.ingress[')
   await button(page, /^shop\/db,/).press('Enter')
-  await link(page, 'Edit policy').click()
+  await link(page, 'Build policy').click()
   await button(page, 'Remove ingress rule app=web').click()
   await button(page, 'Diff with current').click()
   await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
     /No longer allowed from shop\/Deployment\/web/,
   )
   await link(page, 'Map').click()
+  await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))
   await expect
     .poll(async () => (await fetch(`${ui.url}/api/v1/map?mode=allowed`)).text(), patiently)

@@ -1,12 +1,16 @@
-/** The network map in its three modes. */
+/** The network map in its four modes. */
 
 import Type, { type Static } from 'typebox'
 import { Failure } from '#base/failure'
 import { pluralize } from '#base/text'
+import { memoizePerContext } from '#context/context'
+import { declaredConnectionsOf } from '#dependencies/declared-connections'
 import { type DirectoryIndex, emptyDirectory, indexDirectory } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import { allowedMap } from '#query/map/allowed-map'
 import { addFailureCauses } from '#query/map/connection-policies'
+import { declaredMap, inNamespaces, withSilenceNote } from '#query/map/declared-map'
+import { joinUsage } from '#query/map/join-usage'
 import type { NetworkMap } from '#query/map/network-map'
 import { observedMap } from '#query/map/observed-map'
 import type { TrafficTotal } from '#query/map/traffic-total'
@@ -19,20 +23,26 @@ import { enumSchema } from '#wire/schema-parts'
 import type { App } from '../app'
 import { readDependenciesOfRange } from '../nodes/read-dependencies'
 import { flowParameters, readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
+import { objectFindingsOf } from './object-findings'
 import { readTrafficFilter } from './traffic-filter'
 import { requireBroker, requireObjects, type UiBackend } from './ui-backend'
 
 const maxSums = 100_000
 
+const declaredMapOf = memoizePerContext(async (context) =>
+  declaredMap(context, declaredConnectionsOf(context).length === 0 ? [] : await objectFindingsOf(context)),
+)
+
 export function addMapRoute(app: App, backend: UiBackend): void {
   const schema = {
     tags: ['ui'],
-    summary: 'Get the network map: observed traffic, allowed connections, or allowed connections that were not used',
+    summary:
+      'Get the network map: observed traffic, declared dependencies, allowed connections, or those that were not used',
     querystring: strictQuerySchema({
       ...flowParameters,
       mode: Type.Optional(
         enumSchema(
-          ['observed', 'allowed', 'unused'],
+          ['observed', 'declared', 'allowed', 'unused'],
           'Defaults to observed. The other modes filter only by namespace and time',
         ),
       ),
@@ -45,9 +55,18 @@ export function addMapRoute(app: App, backend: UiBackend): void {
     if (unsupported !== undefined)
       throw new Failure('usage.bad-argument', `The ${unsupported} filter works only with mode=observed.`)
     if (mode === 'allowed') return mapRecord(allowedMap(requireObjects(backend).context, [namespace].flat()))
+    if (mode === 'declared' && backend.broker === undefined)
+      return mapRecord(
+        withSilenceNote(inNamespaces(await declaredMapOf(requireObjects(backend).context), [namespace].flat())),
+      )
     const filter = readTrafficFilter({ ...others, namespace, since, until }, requireBroker(backend), reply)
     if (filter === undefined) return reply
     const namespaces = [namespace].flat()
+    if (mode === 'declared') {
+      const { context } = requireObjects(backend)
+      const [declared, used] = await Promise.all([declaredMapOf(context), readObservedMap(backend, filter, undefined)])
+      return mapRecord(inNamespaces(joinUsage(declared, used, !used.isTruncated), namespaces))
+    }
     const edges = {
       ...filter,
       ...(namespaces.length > 0 && { namespaces }),
@@ -63,15 +82,15 @@ export function addMapRoute(app: App, backend: UiBackend): void {
   })
 }
 
-function mapRecord(map: NetworkMap): Static<typeof MapRecord> {
-  return { ...map, edges: map.edges.map(({ cause, ...edge }) => ({ ...edge, ...(cause && causeFields(cause)) })) }
+function mapRecord({ nodes, edges, notes }: NetworkMap): Static<typeof MapRecord> {
+  return { nodes, notes, edges: edges.map(({ cause, ...edge }) => ({ ...edge, ...(cause && causeFields(cause)) })) }
 }
 
 export async function readObservedMap(
   backend: UiBackend,
   filter: TrafficFilter,
   visible: readonly string[] | undefined,
-): Promise<NetworkMap> {
+): Promise<NetworkMap & { readonly isTruncated: boolean }> {
   const broker = requireBroker(backend)
   const { store, clock } = broker
   const [{ sums, isTruncated, asOf }, newest = 0, dependencies] = await Promise.all([
@@ -97,7 +116,7 @@ export async function readObservedMap(
       ? []
       : [`Summarized at ${printInstant(asOf).slice(11, 19)} UTC. Choose a range under 3 hours to see newer flows.`]),
   ]
-  return { ...map, notes }
+  return { ...map, notes, isTruncated }
 }
 
 /** Reads only the pods that the map needs, because reading every pod is slow. */

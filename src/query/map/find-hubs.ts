@@ -1,5 +1,6 @@
 /** Finds shared services, such as DNS, metrics and tracing, whose edges would cover the rest of a map. */
-import type { MapEdge, MapNode, NetworkMap } from './network-map'
+import { groupBy } from '#base/group-by'
+import { hasFailure, type MapEdge, type MapNode, type NetworkMap } from './network-map'
 
 const minNamespaces = 8
 const maxHubs = 8
@@ -30,24 +31,49 @@ export function findHubs(
     .filter((node) => node.namespace !== null && !isExempt(node) && (isHub('from', node.id) || isHub('to', node.id)))
     .sort((a, b) => a.id.localeCompare(b.id))
     .slice(0, maxHubs)
-  const hubOf = ({ from, to, dropped }: MapEdge): number =>
-    dropped > 0 ? -1 : hubs.findIndex(({ id }) => (id === from && isHub('from', id)) || (id === to && isHub('to', id)))
+  const hubOf = (edge: MapEdge): number =>
+    hasFailure(edge)
+      ? -1
+      : hubs.findIndex(({ id }) => (id === edge.from && isHub('from', id)) || (id === edge.to && isHub('to', id)))
   return { hubs, hubOf }
 }
 
 type Ends = { readonly from: string; readonly to: string }
 
-/** Finds the cards of a dense graph that are linked to more than half of the other cards. */
-export function findBusyCards<Card extends { readonly id: string; readonly kind: string }>({
+type BusyCard = { readonly id: string; readonly name: string; readonly kind: string; readonly namespace: string | null }
+type Side = keyof Ends
+
+/**
+ * Finds the cards whose links would cover the rest: in a dense graph, a group that is linked to more than half of the cards
+ * and a workload that a third of them call, and in any graph, a client from elsewhere that calls nearly all of a namespace.
+ */
+export function findBusyCards({
   cards,
   links,
 }: {
-  readonly cards: readonly Card[]
+  readonly cards: readonly BusyCard[]
   readonly links: readonly Ends[]
-}): readonly Card[] {
+}): readonly (BusyCard & { readonly sides: readonly Side[] })[] {
   const lines = links.filter(({ from, to }) => from !== to)
-  if (lines.length <= maxPlainLinks) return []
-  const peersOf = (id: string): number =>
-    new Set(lines.flatMap(({ from, to }) => (from === id ? [to] : to === id ? [from] : []))).size
-  return cards.filter(({ id, kind }) => kind === 'group' && peersOf(id) > Math.max(minNamespaces, cards.length / 2))
+  const isDense = lines.length > maxPlainLinks
+  const byEnd = { from: groupBy(lines, ({ from }) => from), to: groupBy(lines, ({ to }) => to) }
+  const namespaces = groupBy(cards, ({ namespace }) => namespace ?? undefined)
+  const sidesOf = ({ id, kind, namespace }: BusyCard): readonly Side[] => {
+    const [callers, callees] = [byEnd.to.get(id) ?? [], byEnd.from.get(id) ?? []]
+    if (kind === 'group') {
+      const peers = new Set([...callers.map(({ from }) => from), ...callees.map(({ to }) => to)])
+      return isDense && peers.size > Math.max(minNamespaces, cards.length / 2) ? ['from', 'to'] : []
+    }
+    if (isDense && kind === 'workload' && callers.length > Math.max(minNamespaces, cards.length / 3)) return ['to']
+    const called = new Set(callees.map(({ to }) => to))
+    const scrapes = ([name, own]: readonly [string | undefined, readonly BusyCard[]]): boolean =>
+      name !== undefined &&
+      name !== namespace &&
+      own.filter((one) => called.has(one.id)).length >= Math.max(6, 0.8 * own.length)
+    return kind === 'workload' && callees.length < lines.length && [...namespaces].some(scrapes) ? ['from'] : []
+  }
+  return cards
+    .map((card) => ({ ...card, sides: sidesOf(card) }))
+    .filter(({ sides }) => sides.length > 0)
+    .slice(0, maxHubs)
 }

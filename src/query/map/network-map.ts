@@ -1,4 +1,5 @@
 /** The network map: workloads and other peers, with one edge per pair and port. */
+import type { Severity } from '#base/finding'
 import type { FailureKind } from '#flows/assess-health'
 import type { Workload } from '#flows/ip-owner'
 
@@ -12,6 +13,18 @@ export type MapNode = {
   readonly detail: string
   /** At most `maxAddressesPerNode` of the IPs seen. */
   readonly addresses: string[]
+  /** On the declared map: where requests enter, a database or message broker, or an object that the input lacks. */
+  readonly role?: 'entry' | 'database' | 'absent'
+}
+
+/** What `check` reports about a declared connection. `label` is a few words for the drawing. */
+export type EdgeProblem = {
+  readonly severity: Severity
+  readonly cause: string
+  readonly label: string
+  readonly message: string
+  readonly object?: string
+  readonly hint?: string
 }
 
 export type MapVerdict = 'allowed' | 'dropped' | 'mixed' | 'unused' | 'unknown'
@@ -46,7 +59,20 @@ export type MapEdge = {
   readonly isFailing?: boolean
   /** Set if the counts were estimated by scaling a whole day's counts to the time range. */
   readonly isEstimate?: boolean
+  /** On the declared map: the fields that declare the edge. */
+  readonly declaredBy?: string[]
+  /** The URL or DNS name that the client uses, if no workload stands for it. */
+  readonly target?: string
+  readonly problem?: EdgeProblem
+  /** On the declared map of a broker: how the edge compares with the flows of the time range. */
+  readonly usage?: 'used' | 'unused' | 'undeclared'
 }
+
+/** Whether `check` reports an error or a warning for the edge. */
+export const isBroken = ({ problem }: Pick<MapEdge, 'problem'>): boolean =>
+  problem !== undefined && problem.severity !== 'info'
+
+export const hasFailure = (edge: MapEdge): boolean => edge.dropped > 0 || isBroken(edge)
 
 export type NetworkMap = {
   readonly nodes: MapNode[]

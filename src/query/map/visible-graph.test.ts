@@ -36,3 +36,14 @@ test('focusing on the External card shows its domains, and focusing on a domain 
   expect(shown(externalCardId)).toEqual(['example.com', 'example.org', 'one.co.uk', 'two.co.uk', 'web'])
   expect(shown('domain:example.com')).toEqual(['a.example.com', 'b.example.com', 'web'])
 })
+
+test('a hub that nearly every card calls has no badges, and its incidents are still drawn', () => {
+  const apps = Array.from({ length: 12 }, (_, team) => objectNode(`team-${team}`, { kind: 'Deployment', name: 'app' }))
+  const hub = workload('kafka')
+  const edges = apps.map(({ id }) => ({ ...edge(hub.id, '9092/TCP'), from: id }))
+  const incidents = new Map([[`${apps[0]?.id}>${hub.id}`, 'stopped' as const]])
+  const graph = visibleGraph({ nodes: [hub, ...apps], edges, notes: [] }, options, incidents)
+  expect([graph.hubs, graph.cards.flatMap(({ badges }) => badges)]).toEqual([[], []])
+  expect(graph.common).toMatchObject([{ name: 'kafka' }])
+  expect(graph.links).toMatchObject([{ from: apps[0]?.id, to: hub.id, incident: 'stopped' }])
+})

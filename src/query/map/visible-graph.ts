@@ -2,7 +2,16 @@
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import { findBusyCards, findHubs } from './find-hubs'
-import { anyWorkloadId, type MapEdge, type MapNode, type MapVerdict, type NetworkMap, objectNode } from './network-map'
+import {
+  anyWorkloadId,
+  hasFailure,
+  isBroken,
+  type MapEdge,
+  type MapNode,
+  type MapVerdict,
+  type NetworkMap,
+  objectNode,
+} from './network-map'
 import { registrableDomainOf } from './registrable-domain-of'
 
 export type GraphOptions = {
@@ -15,6 +24,9 @@ export type GraphOptions = {
   readonly showsServices: boolean
   readonly showsHubs: boolean
 }
+
+/** New and stopped connections, by `FROM>TO`. */
+export type Incidents = ReadonlyMap<string, 'new' | 'stopped'>
 
 type FailureState = 'failing' | 'earlier'
 
@@ -36,12 +48,16 @@ export type Link = {
   readonly edges: readonly MapEdge[]
   /** Set if the link is drawn as a badge instead of a line. */
   readonly isBadge?: boolean
+  /** Such a link is always drawn. It takes no part in the layout if it is also a badge. */
+  readonly incident?: 'new' | 'stopped' | undefined
 }
 
 export type Graph = {
   readonly cards: readonly Card[]
   readonly links: readonly Link[]
   readonly hubs: readonly Pick<MapNode, 'id' | 'name'>[]
+  /** The hubs that nearly every card connects to. They have no badges. */
+  readonly common: readonly Pick<MapNode, 'id' | 'name'>[]
 }
 
 /** Above these numbers, the map shows namespaces and groups instead of their members. */
@@ -56,12 +72,13 @@ export const externalCardId = 'group:External'
 const isExternalServer = ({ kind, id }: MapNode): boolean => kind === 'external' && !id.endsWith(' clients')
 
 export function failureOf(edges: readonly MapEdge[]): FailureState | undefined {
-  const failed = edges.filter(({ dropped }) => dropped > 0)
+  if (edges.some(isBroken)) return 'failing'
+  const failed = edges.filter(hasFailure)
   if (failed.length === 0) return undefined
   return failed.some(({ isFailing }) => isFailing !== false) ? 'failing' : 'earlier'
 }
 
-export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
+export function visibleGraph(map: NetworkMap, options: GraphOptions, incidents: Incidents = new Map()): Graph {
   const { inside, focus, hidden } = options
   const filtered = options.showsDns ? map : withoutDns(map)
   const routed = options.showsServices ? throughServices(filtered) : filtered
@@ -72,10 +89,10 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
     options.showsHubs ? { ...routed, edges: [] } : routed,
     (node) => node.id === focus || (inside !== null && node.namespace === inside),
   )
-  const failing = endsOf(scoped.edges.filter(({ dropped }) => dropped > 0))
+  const failing = endsOf(scoped.edges.filter(hasFailure))
   const isShown = (id: string): boolean => !hidden.includes(id) || failing.has(id)
   const edges = scoped.edges.filter(
-    (edge) => hubOf(edge) < 0 && (edge.dropped > 0 || (!hidden.includes(edge.from) && !hidden.includes(edge.to))),
+    (edge) => hubOf(edge) < 0 && (hasFailure(edge) || (!hidden.includes(edge.from) && !hidden.includes(edge.to))),
   )
   const linked = endsOf(edges)
   const nodes = scoped.nodes.filter(
@@ -85,8 +102,10 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
   const isServer = (node: MapNode): boolean =>
     isExternalServer(node) && !failing.has(node.id) && node.id !== focus && domainCardId(node) !== focus
   const groupsExternal = nodes.filter(isServer).length > (focus === null ? maxExternal : maxNeighbors)
-  const isLarge = inside !== null || nodes.filter(({ namespace }) => namespace !== null).length > maxWorkloads
   const neighbors = new Set(nodes.map(({ namespace }) => namespace))
+  const isOneNamespace = neighbors.size - Number(neighbors.has(null)) === 1
+  const isLarge =
+    inside !== null || (!isOneNamespace && nodes.filter(({ namespace }) => namespace !== null).length > maxWorkloads)
   const groupsNeighbors =
     isScoped && !nodes.some((node) => isExternalServer(node) && isCenter(node, focus)) && neighbors.size > maxNeighbors
   const failingNamespaces = new Set(nodes.filter(({ id }) => failing.has(id)).map(({ namespace }) => namespace))
@@ -115,7 +134,14 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
     const detail = isNeighbor ? 'Namespace' : pluralize(members.length, first.namespace === null ? 'name' : 'workload')
     return { id, kind, namespace: null, name: id.slice(kind.length + 1), detail, addresses: [], ...shared }
   })
-  const links = [...groupBy(edges, (edge) => `${cardId(edge.from)}>${cardId(edge.to)}`)].map(
+  const incidentOf = ({ from, to }: MapEdge): Link['incident'] => incidents.get(`${from}>${to}`)
+  const pinned =
+    incidents.size === 0
+      ? []
+      : scoped.edges.filter(
+          (edge) => incidentOf(edge) && hubOf(edge) >= 0 && cardIds.has(edge.from) && cardIds.has(edge.to),
+        )
+  const links = [...groupBy([...edges, ...pinned], (edge) => `${cardId(edge.from)}>${cardId(edge.to)}`)].map(
     ([id, members]): Link => ({
       id,
       from: cardId(members[0].from),
@@ -123,23 +149,47 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions): Graph {
       verdict: verdictOf(members),
       connections: members.reduce((sum, edge) => sum + edge.connections, 0),
       edges: members,
+      isBadge: hubOf(members[0]) >= 0,
+      incident: members.map(incidentOf).find(Boolean),
     }),
   )
-  const graph = { cards: cards.sort((a, b) => natural.compare(a.id, b.id)), links: links.sort(byId), hubs }
-  return options.showsHubs || focus !== null ? graph : withGroupBadges(graph)
+  const graph = { cards: cards.sort((a, b) => natural.compare(a.id, b.id)), links: links.sort(byId), hubs, common: [] }
+  return withoutCommonBadges(options.showsHubs || focus !== null ? graph : withGroupBadges(graph), inside)
 }
 
-/** Treats a group that most cards connect to as a hub, whose links become badges. The group's own card remains. */
+/** A badge that nearly every card has says nothing about any of them. */
+function withoutCommonBadges(graph: Graph, inside: string | null): Graph {
+  const peers = graph.cards.filter(({ members }) =>
+    members.some(({ namespace }) => namespace !== null && (inside ?? namespace) === namespace),
+  )
+  const countOf = (index: number): number => peers.filter(({ badges }) => badges.includes(index)).length
+  const isCommon = (index: number): boolean => peers.length >= 5 && countOf(index) >= 0.7 * peers.length
+  const kept = [...graph.hubs.keys()].filter((index) => !isCommon(index))
+  return {
+    ...graph,
+    cards: graph.cards.map((card) => ({
+      ...card,
+      badges: card.badges.map((hub) => kept.indexOf(hub)).filter((hub) => hub >= 0),
+    })),
+    hubs: graph.hubs.filter((_hub, index) => !isCommon(index)),
+    common: graph.hubs.filter((_hub, index) => isCommon(index)),
+  }
+}
+
+/** Treats a card that most others connect to as a hub, whose links become badges. Its own card remains. */
 function withGroupBadges(graph: Graph): Graph {
-  const busy = findBusyCards(graph)
+  const busy = findBusyCards({ ...graph, links: graph.links.filter(({ isBadge }) => !isBadge) })
   const hubOf = (link: Link): number =>
-    failureOf(link.edges) === undefined ? busy.findIndex(({ id }) => id === link.from || id === link.to) : -1
-  const links = graph.links.map((link) => ({ ...link, isBadge: hubOf(link) >= 0 }))
+    !link.isBadge && failureOf(link.edges) === undefined
+      ? busy.findIndex(({ id, sides }) => sides.some((side) => link[side] === id))
+      : -1
+  const links = graph.links.map((link) => ({ ...link, isBadge: link.isBadge === true || hubOf(link) >= 0 }))
+  const badged = graph.links.filter((link) => hubOf(link) >= 0)
   const cards = graph.cards.map((card) => {
-    const own = links.filter(({ isBadge, from, to }) => isBadge && (from === card.id || to === card.id))
+    const own = badged.filter(({ from, to }) => from === card.id || to === card.id)
     return { ...card, badges: [...card.badges, ...new Set(own.map((link) => graph.hubs.length + hubOf(link)))].sort() }
   })
-  return { cards, links, hubs: [...graph.hubs, ...busy] }
+  return { ...graph, cards, links, hubs: [...graph.hubs, ...busy.map(({ id, name }) => ({ id, name }))] }
 }
 
 const natural = new Intl.Collator('en', { numeric: true })
@@ -147,7 +197,11 @@ const byId = (a: { readonly id: string }, b: { readonly id: string }): number =>
 
 function verdictOf(edges: readonly [MapEdge, ...MapEdge[]]): MapVerdict {
   if (edges.every((edge) => edge.verdict === edges[0].verdict)) return edges[0].verdict
-  return edges.some((edge) => edge.dropped > 0) ? 'mixed' : 'unknown'
+  return edges.some(hasFailure)
+    ? 'mixed'
+    : edges.some(({ usage }) => usage !== undefined && usage !== 'unused')
+      ? 'allowed'
+      : 'unknown'
 }
 
 const endsOf = (edges: readonly MapEdge[]): Set<string> => new Set(edges.flatMap(({ from, to }) => [from, to]))
@@ -157,7 +211,7 @@ function withoutDns(map: NetworkMap): NetworkMap {
   const isQuery = ({ port }: MapEdge): boolean => port.startsWith('53/')
   // Keep the successful DNS queries of a pair that also has dropped ones, so that its link does not look wholly dropped.
   const failing = new Set(
-    map.edges.filter((edge) => isQuery(edge) && edge.dropped > 0).map(({ from, to }) => `${from} ${to}`),
+    map.edges.filter((edge) => isQuery(edge) && hasFailure(edge)).map(({ from, to }) => `${from} ${to}`),
   )
   const isDns = (edge: MapEdge): boolean => isQuery(edge) && !failing.has(`${edge.from} ${edge.to}`)
   const dns = map.edges.filter(isDns)

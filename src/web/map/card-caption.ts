@@ -8,6 +8,10 @@ export type Caption = { readonly text: string; readonly style: string }
 export function captionOf(card: Card, { cards, links }: Graph, hasFrames: boolean): Caption {
   const inner = links.find((link) => link.from === card.id && link.to === card.id && isFailing(link))
   if (inner !== undefined) return { text: linkLabel(inner), style: linkStyleOf(inner) }
-  const needsNamespace = !hasFrames && cards.some(({ namespace }) => namespace !== null && namespace !== card.namespace)
+  const needsNamespace =
+    !hasFrames &&
+    card.role !== 'entry' &&
+    card.role !== 'absent' &&
+    cards.some(({ namespace, role }) => namespace !== null && role !== 'absent' && namespace !== card.namespace)
   return { text: needsNamespace ? (card.namespace ?? card.detail) : card.detail, style: '' }
 }

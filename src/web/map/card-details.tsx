@@ -3,7 +3,7 @@ import { Crosshair, Globe, Rows3, ShieldCheck } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
 import { groupBy } from '#base/group-by'
-import { anyWorkloadId } from '#query/map/network-map'
+import { anyWorkloadId, isBroken } from '#query/map/network-map'
 import {
   type Card,
   domainCardId,
@@ -21,7 +21,8 @@ import { EdgeVerdict } from '../parts/verdict'
 import { WorkloadPolicies } from '../policy/current-policies'
 import { useUrl } from '../shell/use-url'
 import { flowFilterOfCard } from './card-filter'
-import { bytesOf, portsOf } from './link-label'
+import { ProblemBadge } from './edge-problem'
+import { bytesOf, linkStyleOf, portsOf } from './link-label'
 
 const maxRows = 100
 
@@ -39,7 +40,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
       <div className="row wrap">
         {(card.kind === 'workload' || card.kind === 'pod') && (
           <Anchor className="button primary" href={link('/policy', { target: card.id })}>
-            <ShieldCheck /> {hasFlows ? 'Build policy' : 'Edit policy'}
+            <ShieldCheck /> Build policy
           </Anchor>
         )}
         {card.id === externalCardId && (
@@ -47,7 +48,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
             <Globe /> Open by domain
           </button>
         )}
-        {hasFlows && (
+        {hasFlows && card.role !== 'entry' && (
           <Anchor className="button" href={link('/flows', flowFilterOfCard(card, ''))}>
             <Rows3 /> Flows
           </Anchor>
@@ -68,7 +69,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
         </button>
       </div>
       {card.kind === 'group' && <Members card={card} graph={graph} />}
-      {card.namespace !== null && <WorkloadPolicies id={card.id} />}
+      {card.namespace !== null && card.kind !== 'service' && <WorkloadPolicies id={card.id} />}
       {card.kind === 'unattributed' && card.addresses.length > 0 && (
         <Notice>
           No pod matched this IP at flow time. A pod had the IP at another time, so Portolan does not attribute these
@@ -176,16 +177,19 @@ function Neighbors({ title, side, links, graph }: NeighborProps): ReactNode {
       </h3>
       {sorted.slice(0, maxRows).map((link) => {
         const other = graph.cards.find(({ id }) => id === link[side])
+        const { problem } = link.edges.find(isBroken) ?? link.edges.find((edge) => edge.problem) ?? {}
         return (
           <button key={link.id} type="button" className="item" onClick={() => update({ select: link.id })}>
             <span className="clip">
               <b>{other?.name}</b>
               <small className="clip">
-                {other?.namespace ?? other?.detail} · {portsOf(link).join(', ')}
+                {(other?.role === 'entry' ? undefined : other?.namespace) ?? other?.detail} · {portsOf(link).join(', ')}
               </small>
             </span>
             <span className="spacer" />
-            {link.verdict !== 'allowed' && (
+            {problem && <ProblemBadge problem={problem} />}
+            {linkStyleOf(link) === 'undeclared' && <span className="badge plain">Undeclared</span>}
+            {link.verdict !== 'allowed' && !problem && (
               <EdgeVerdict
                 edge={{
                   ...link.edges.find(({ cause }) => cause),

@@ -2,9 +2,10 @@
 import { maxAddressesPerNode } from '#query/map/network-map'
 import type { Card } from '#query/map/visible-graph'
 
-export type CardIdentity = Pick<Card, 'id' | 'kind' | 'namespace' | 'name' | 'addresses'>
+export type CardIdentity = Pick<Card, 'id' | 'kind' | 'namespace' | 'name' | 'addresses' | 'role'>
 
 export function flowFilterOfCard(card: CardIdentity, side: '' | 'from.' | 'to.'): Record<string, string | string[]> {
+  if (card.role === 'entry') return {}
   if (card.kind === 'namespace') return { [`${side}namespace`]: card.name }
   if (card.kind === 'workload') return { [`${side}workload`]: card.id }
   if (card.kind === 'pod') return { [`${side}pod`]: `${card.namespace}/${card.name}` }

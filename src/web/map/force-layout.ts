@@ -1,5 +1,6 @@
 /** Places connected cards near each other inside a rectangle, with d3-force. */
 import { forceLink, forceManyBody, forceSimulation, forceX, forceY } from 'd3-force'
+import { hasFailure } from '#query/map/network-map'
 import type { Graph } from '#query/map/visible-graph'
 import { type Box, type CardPlacement, type CardWidths, cardSize, overlaps } from './geometry'
 import { reduceCrossings } from './reduce-crossings'
@@ -31,7 +32,7 @@ export function forceLayout(
     .map(({ from, to, edges }) => ({
       source: from,
       target: to,
-      length: edges.some(({ dropped }) => dropped > 0) ? 1.8 * room : room,
+      length: edges.some(hasFailure) ? 1.8 * room : room,
     }))
   const simulation = forceSimulation(bodies)
     .force(

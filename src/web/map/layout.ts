@@ -1,12 +1,16 @@
 /** Places cards: in columns from callers to callees if that is readable, and otherwise by their connections. */
 import type { Card, Graph } from '#query/map/visible-graph'
 import { forceLayout } from './force-layout'
-import { type Box, type CardPlacement, type CardWidths, cardSize, margin, minScale } from './geometry'
+import { type Box, type CardPlacement, type CardWidths, cardSize, margin, minScale, overlaps } from './geometry'
 import { layeredLayout } from './layered-layout'
 import { isDrawnAsLine } from './link-label'
 
 /** The positions of the cards. `groups` has the bounding box of each namespace. */
-export type Layout = CardPlacement & { readonly groups: ReadonlyMap<string, Box>; readonly isStraight: boolean }
+export type Layout = CardPlacement & {
+  readonly groups: ReadonlyMap<string, Box>
+  readonly isStraight: boolean
+  readonly minScale: number
+}
 export type LayoutRequest = {
   readonly graph: Graph
   readonly widths: CardWidths
@@ -14,13 +18,29 @@ export type LayoutRequest = {
   readonly height: number
 }
 
+const minDeclaredScale = 0.68
+
 /** Null if no drawing of this graph is readable in the given size. */
 export function layOut({ graph: whole, widths, ...view }: LayoutRequest): Layout | null {
   const graph = { ...whole, links: whole.links.filter(isDrawnAsLine) }
   const [width, height] = [view.width / minScale, view.height / minScale]
-  const layered = Math.max(graph.cards.length, graph.links.length) > 32 ? undefined : layeredLayout(graph, widths)
-  if (layered !== undefined && layered.width <= width * 1.02 && layered.height <= height * 1.02)
-    return { ...layered, groups: groupsOf(graph.cards, layered.cards), isStraight: false }
+  const isSmall = Math.max(graph.cards.length, graph.links.length) <= 32
+  // The direction of the calls is the point of a declared map, so it may be drawn smaller to keep its columns.
+  const slack = graph.links.some(({ edges }) => edges[0]?.declaredBy) ? minScale / minDeclaredScale : 1.02
+  const isMixed = new Set(graph.cards.map(({ namespace }) => namespace)).size > 1
+  for (const hasFrames of isSmall && isMixed ? [true, false] : [false]) {
+    if (graph.cards.length > 48 || graph.links.length > 56) break
+    const layered = layeredLayout(graph, widths, { width, height, hasFrames })
+    const limit = hasFrames ? 1.02 : slack
+    if (layered === undefined || layered.width > width * limit || layered.height > height * limit) continue
+    const scale = Math.min(minScale, view.width / layered.width, view.height / layered.height)
+    return {
+      ...layered,
+      groups: groupsOf(graph.cards, layered.cards, hasFrames),
+      isStraight: false,
+      minScale: limit > 1.02 ? scale : minScale,
+    }
+  }
   if (graph.cards.length > 42 || graph.links.length > 130) return null
   // A small graph is drawn at full size. A large one may be wider than the view while the details panel is open.
   const sizes = [
@@ -30,7 +50,7 @@ export function layOut({ graph: whole, widths, ...view }: LayoutRequest): Layout
   ]
   for (const size of sizes) {
     const placed = forceLayout(graph, widths, size)
-    if (placed !== undefined) return { ...placed, groups: new Map(), isStraight: true }
+    if (placed !== undefined) return { ...placed, groups: new Map(), isStraight: true, minScale }
   }
   return null
 }
@@ -54,8 +74,13 @@ function namespacesOf(cards: readonly Card[]): readonly string[] {
   return [...new Set(cards.flatMap(({ namespace }) => namespace ?? []))]
 }
 
-function groupsOf(cards: readonly Card[], boxes: ReadonlyMap<string, Box>): ReadonlyMap<string, Box> {
-  return new Map(
+/** Empty if the layout did not keep namespaces together, and a frame would cover a card of another one. */
+function groupsOf(
+  cards: readonly Card[],
+  boxes: ReadonlyMap<string, Box>,
+  isGrouped: boolean,
+): ReadonlyMap<string, Box> {
+  const groups = new Map(
     namespacesOf(cards).map((namespace) => {
       const members = cards.flatMap((card) => (card.namespace === namespace ? (boxes.get(card.id) ?? []) : []))
       const x = Math.min(...members.map((box) => box.x)) - 12
@@ -65,4 +90,7 @@ function groupsOf(cards: readonly Card[], boxes: ReadonlyMap<string, Box>): Read
       return [namespace, { x, y, width: right - x, height: bottom - y }]
     }),
   )
+  const covers = ([namespace, frame]: readonly [string, Box]): boolean =>
+    cards.some((card) => card.namespace !== namespace && overlaps(frame, boxes.get(card.id) ?? frame))
+  return !isGrouped && [...groups].some(covers) ? new Map() : groups
 }

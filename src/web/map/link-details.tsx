@@ -3,9 +3,12 @@ import { Route, Rows3 } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link as Anchor } from 'wouter'
 import { isHandshakeFailure } from '#flows/assess-health'
-import { anyWorkloadId } from '#query/map/network-map'
+import { anyWorkloadId, hasFailure, type MapEdge } from '#query/map/network-map'
 import type { Link } from '#query/map/visible-graph'
+import type { Question } from '#wire/dependency-record'
 import { LatestFlowPolicy } from '../flows/flow-policy'
+import { AllowRule } from '../parts/allow-rule'
+import { explainParams } from '../parts/explain-link'
 import { plural, printBytes, printCount, printTime } from '../parts/format'
 import { Panel } from '../parts/panel'
 import { TrafficSparkline } from '../parts/time-range'
@@ -13,6 +16,7 @@ import { EdgeVerdict } from '../parts/verdict'
 import { useUrl } from '../shell/use-url'
 import { LinkIncidents } from '../top/top-view'
 import { type CardIdentity, flowFilterOfCard } from './card-filter'
+import { ProblemSection } from './edge-problem'
 
 type Props = { readonly link: Link; readonly cards: readonly CardIdentity[] }
 
@@ -21,7 +25,7 @@ const maxRows = 100
 export function LinkDetails({ link: selected, cards }: Props): ReactNode {
   const { link, update } = useUrl()
   const [from, to] = [selected.from, selected.to].map((end) => cards.find(({ id }) => id === end))
-  const edge = selected.edges.find(({ dropped }) => dropped > 0) ?? selected.edges[0]
+  const edge = selected.edges.find(hasFailure) ?? selected.edges[0]
   if (from === undefined || to === undefined || edge === undefined) return null
   const filter = {
     ...(from.kind !== 'service' && flowFilterOfCard(from, 'from.')),
@@ -29,10 +33,16 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
       ? flowFilterOfCard(to, 'to.')
       : { 'to.ip': edge.serviceAddress }),
   }
-  const [, port = '80', protocol = edge.port] = /^(\d+).*\/(\w+)$/.exec(edge.port) ?? []
   const isOpened = !isHandshakeFailure(edge.cause ?? 'dropped')
-  const isSingle = from.kind !== 'namespace' && to.kind !== 'namespace' && from.kind !== 'service'
+  const isSingle =
+    from.kind !== 'namespace' && to.kind !== 'namespace' && (from.kind !== 'service' || from.role !== undefined)
+  const question = isSingle ? questionOf(from, to, edge) : undefined
+  const isDenied = edge.problem?.cause === 'denied' || (edge.policies?.length ?? 0) > 0
+  const problems = new Map(selected.edges.flatMap(({ problem }) => (problem ? [[problem.message, problem]] : [])))
   const policy = isSingle &&
+    problems.size === 0 &&
+    !isDenied &&
+    from.role !== 'entry' &&
     selected.connections > 0 &&
     edge.cause !== 'unresolved' &&
     (to.kind !== 'service' || to.addresses.length > 0) && (
@@ -45,7 +55,11 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
     <Panel
       title={`${from.name} → ${to.name}`}
       subtitle={
-        selected.connections > 0 ? plural(selected.connections, 'connection') : 'Evaluated against current policies'
+        selected.connections > 0
+          ? plural(selected.connections, 'connection')
+          : edge.declaredBy
+            ? 'Declared dependency'
+            : 'Evaluated against current policies'
       }
       onClose={() => update({ select: null })}
     >
@@ -55,21 +69,20 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
             <Rows3 /> Flow records
           </Anchor>
         )}
-        {isSingle && [from, to].every(isTraceable) && (
+        {question && (
           <Anchor
-            className="button"
-            href={link('/path', {
-              source: targetOf(from),
-              target: edge.service?.replace('/Service/', '/svc/') ?? targetOf(to),
-              dport: edge.servicePort?.split('/')[0] ?? port,
-              proto: protocol,
-            })}
+            className={selected.connections > 0 ? 'button' : 'button primary'}
+            href={link('/path', explainParams(question))}
           >
-            <Route /> Trace path
+            <Route /> Explain
           </Anchor>
         )}
       </div>
-      {selected.connections > 0 && <LinkIncidents edges={selected.edges} />}
+      {[...problems.values()].slice(0, 5).map((problem) => (
+        <ProblemSection key={problem.message} problem={problem} />
+      ))}
+      {selected.connections > 0 && <LinkIncidents edges={selected.edges.filter((one) => !one.problem)} />}
+      {isDenied && question && <AllowRule question={question} />}
       {edge.dropped > 0 && policy}
       <section>
         <h3>Ports</h3>
@@ -82,7 +95,17 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
                   {one.from} → {one.to}
                 </small>
               )}
+              {one.target?.includes('://') && <small className="wraps">{one.target}</small>}
               {one.service !== undefined && <small>through Service {one.service.replace('/Service', '')}</small>}
+              {one.declaredBy?.map((field) => (
+                <small key={field} className="wraps">
+                  Declared by {field}
+                </small>
+              ))}
+              {one.usage === 'undeclared' && (
+                <small>No setting or route declares it. The address may be in code.</small>
+              )}
+              {one.usage === 'unused' && <small>No flow in this time range</small>}
               {one.reasons?.map((reason) => (
                 <small key={reason}>{reason}</small>
               ))}
@@ -101,7 +124,7 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
               )}
             </span>
             <span className="spacer" />
-            <EdgeVerdict edge={one} />
+            {one.problem === undefined && !(isDenied && selected.edges.length === 1) && <EdgeVerdict edge={one} />}
           </div>
         ))}
         {selected.edges.length > maxRows && <p className="muted">and {selected.edges.length - maxRows} more</p>}
@@ -112,6 +135,21 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
       {edge.dropped === 0 && policy}
     </Panel>
   )
+}
+
+/** The dependency that an edge stands for, if both of its ends can be named. */
+function questionOf(from: CardIdentity, to: CardIdentity, edge: MapEdge): Question | undefined {
+  if (edge.target?.includes('://')) return { to: edge.target }
+  const isExposed = /\/(LoadBalancer|NodePort|ExternalIP)\//.test(from.id)
+  const isKnown = from.role === 'entry' ? isExposed : from.role !== 'absent'
+  if (!isKnown || !isTraceable(from) || !isTraceable(to)) return undefined
+  const [, port = '80', protocol] = /^(\d+).*\/(\w+)$/.exec(edge.servicePort ?? edge.port) ?? []
+  return {
+    source: from.role === 'entry' ? 'internet' : targetOf(from),
+    to: edge.service?.replace('/Service/', '/svc/') ?? edge.target ?? targetOf(to),
+    port,
+    protocol: protocol === 'UDP' || protocol === 'SCTP' ? protocol : 'TCP',
+  }
 }
 
 /** An unattributed IP cannot be traced, because the path would start at the pod that has the IP now. */

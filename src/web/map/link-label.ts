@@ -1,14 +1,18 @@
 /** The text on a link: a verdict sign and its ports. */
+import { hasFailure, isBroken } from '#query/map/network-map'
 import { failureOf, type Link } from '#query/map/visible-graph'
 
 const signs = { allowed: '', unused: '', dropped: '× ', mixed: '! ', unknown: '? ' }
 
 export const portsOf = ({ edges }: Link): readonly string[] => [...new Set(edges.map((edge) => edge.port))].sort()
 
-export const isFailing = ({ edges }: Link): boolean => edges.some(({ dropped }) => dropped > 0)
+export const isFailing = ({ edges }: Link): boolean => edges.some(hasFailure)
 
 /** The CSS class of a link. A current failure and an earlier one look different, whatever share of the connections failed. */
-export const linkStyleOf = ({ edges, verdict }: Link): string => failureOf(edges) ?? verdict
+export const linkStyleOf = ({ edges, verdict, incident }: Link): string =>
+  failureOf(edges) ??
+  (incident && 'changed') ??
+  (edges.every(({ usage }) => usage === 'undeclared') ? 'undeclared' : verdict)
 
 /** Whether the link is drawn as a line. A link from a card to itself appears in that card's caption instead. */
 export const isDrawnAsLine = ({ from, to, isBadge }: Link): boolean => from !== to && isBadge !== true
@@ -17,13 +21,21 @@ export const bytesOf = ({ edges }: Pick<Link, 'edges'>): number =>
   edges.reduce((sum, { bytes }) => sum + (bytes ?? 0), 0)
 
 export function linkLabel(link: Link): string {
+  const { problem } = link.edges.find(isBroken) ?? {}
+  if (problem !== undefined) return `× ${problem.label}`
   const timeOf = ({ lastFailure }: Link['edges'][number]): number => Date.parse(lastFailure ?? '') || 0
   const newestFirst = link.edges.filter(({ cause }) => cause).sort((a, b) => timeOf(b) - timeOf(a))
   const failed = newestFirst.find((edge) => edge.isFailing) ?? newestFirst[0]
   if (failed !== undefined)
     return `${failed.isFailing ? '× ' : ''}${failed.isFailing ? '' : 'was '}${failed.cause} on ${failed.port.replace('/TCP', '')}`
+  if (link.incident !== undefined) return link.incident
+  const note = link.edges.every((edge) => edge.problem) ? link.edges[0]?.problem : undefined
+  if (note !== undefined) return `? ${note.label}`
   const [first = '', ...others] = portsOf(link)
   return `${signs[link.verdict]}${first.replace(/(\d)\/TCP$/, '$1')}${others.length > 0 ? ` +${others.length}` : ''}`
 }
+
+/** With more links in columns, only failing and selected ones have labels. */
+export const maxLabeledLinks = 32
 
 export const labelWidth = (label: string): number => label.length * 6.6 + 14

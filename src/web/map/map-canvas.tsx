@@ -3,13 +3,16 @@ import { Download, Maximize, Minus, Plus } from 'lucide-react'
 import { type ReactNode, useMemo, useRef } from 'react'
 import type { Graph, Link } from '#query/map/visible-graph'
 import { IconButton } from '../parts/controls'
+import { useUrl } from '../shell/use-url'
 import { moveFocus } from './arrow-focus'
 import { captionOf } from './card-caption'
+import { CopyLink } from './copy-link'
 import { exportMap } from './export-map'
 import type { CardWidths } from './geometry'
 import { hubLetters } from './hub-letters'
 import { extendLayout, type Layout } from './layout'
-import { bytesOf, isDrawnAsLine, isFailing, linkStyleOf } from './link-label'
+import { bytesOf, isDrawnAsLine, isFailing, linkStyleOf, maxLabeledLinks } from './link-label'
+import { useMapMode } from './map-mode'
 import { Arrowheads, CardShape, GroupShape, LinkLabel, LinkLine } from './map-shapes'
 import { placeLabels } from './place-labels'
 import { type Curve, routeLinks } from './route-links'
@@ -29,15 +32,32 @@ const legend: readonly (readonly [string, string])[] = [
   ['allowed', 'Allowed'],
   ['failing', '× Failing now'],
   ['earlier', 'Failed earlier'],
+  ['changed', 'New or stopped'],
   ['unused', 'Allowed, never used'],
   ['unknown', '? Unknown'],
 ]
 
+const declaredLegend = (hasFlows: boolean): typeof legend => [
+  ['allowed', hasFlows ? 'Declared and used' : 'Declared'],
+  ['failing', hasFlows ? '× Broken or failing' : '× Broken'],
+  ['earlier', 'Failed earlier'],
+  ['unused', 'Declared, not used'],
+  ['undeclared', 'Used, not declared'],
+  ['unknown', '? Unknown'],
+]
+
 export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, onArrange }: Props): ReactNode {
+  const { mode, hasRange } = useMapMode()
+  const { params } = useUrl()
+  const chosen = params.getAll(params.has('in') ? 'in' : 'namespace')
   const layout = useMemo(() => extendLayout(base, graph, widths), [base, graph, widths])
   const firstCounts = useMemo(() => new Map(arranged.links.map((link) => [link.id, link.connections])), [arranged])
   const links = useMemo(
-    () => graph.links.filter((link) => isDrawnAsLine(link) || (link.isBadge && touches(link, selected))),
+    () =>
+      graph.links.filter(
+        (link) =>
+          isDrawnAsLine(link) || (link.isBadge && link.from !== link.to && (link.incident || touches(link, selected))),
+      ),
     [graph, selected],
   )
   const curves = useMemo(
@@ -49,11 +69,11 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
       ),
     [links, layout, graph],
   )
-  const isDense = layout.isStraight && graph.links.filter(isDrawnAsLine).length > 20
+  const isDense = graph.links.filter(isDrawnAsLine).length > (layout.isStraight ? 20 : maxLabeledLinks)
   const labels = useMemo(
     () =>
       placeLabels(
-        curves.filter(({ link }) => !isDense || isFailing(link) || touches(link, selected)),
+        curves.filter(({ link }) => !isDense || isFailing(link) || link.incident || touches(link, selected)),
         [...layout.cards.values()],
       ),
     [curves, layout, isDense, selected],
@@ -66,7 +86,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
   const peak = Math.max(1, ...links.map(sizeOf))
   const stateOf = (link: Link): 'active' | 'dimmed' | 'faint' | '' => {
     if (selected !== null) return touches(link, selected) ? 'active' : 'dimmed'
-    return isDense && !isFailing(link) ? 'faint' : ''
+    return isDense && layout.isStraight && !isFailing(link) && !link.incident ? 'faint' : ''
   }
   const hasChanges =
     layout !== base ||
@@ -111,8 +131,9 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
                     card={card}
                     box={box}
                     state={state}
-                    caption={captionOf(card, graph, !layout.isStraight)}
+                    caption={captionOf(card, graph, layout.groups.size > 0)}
                     isTabStop={card === tabStop}
+                    isNeighbor={chosen.length > 0 && !chosen.includes(card.namespace ?? card.name)}
                     letters={letters}
                     onSelect={onSelect}
                   />
@@ -127,7 +148,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
         </div>
       </div>
       <div className="overlay legend">
-        {legend
+        {(mode === 'declared' ? declaredLegend(hasRange) : legend)
           .filter(([verdict]) => links.some((link) => linkStyleOf(link) === verdict))
           .map(([verdict, label]) => (
             <span key={verdict}>
@@ -143,7 +164,14 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
             <i className={`hub hub-${index % 8}`}>{letters[index]}</i> {name}
           </span>
         ))}
-        {peak > 1 && graph.hubs.length === 0 && <span>Thicker: more {hasBytes ? 'bytes' : 'connections'}</span>}
+        {graph.common.length > 0 && (
+          <span title="Their edges are not drawn. Turn on Hubs to draw them.">
+            Nearly all connect to {graph.common.map(({ name }) => name).join(', ')}
+          </span>
+        )}
+        {peak > 1 && graph.common.length === 0 && graph.hubs.length === 0 && (
+          <span>Thicker: more {hasBytes ? 'bytes' : 'connections'}</span>
+        )}
       </div>
       <div className="overlay tools">
         {hasChanges && (
@@ -154,6 +182,7 @@ export function MapCanvas({ graph, arranged, base, widths, selected, onSelect, o
         <IconButton label="Zoom out" icon={Minus} onClick={() => viewport.zoomBy(0.8)} />
         <IconButton label="Zoom in" icon={Plus} onClick={() => viewport.zoomBy(1.25)} />
         <IconButton label="Fit to screen" icon={Maximize} onClick={viewport.showAll} />
+        <CopyLink mode={mode} hasRange={hasRange} />
         {(['svg', 'png'] as const).map((format) => (
           <button
             key={format}

@@ -2,15 +2,20 @@
 import { useQuery } from '@tanstack/react-query'
 import { Search } from 'lucide-react'
 import { type ReactNode, useEffect, useRef, useState } from 'react'
+import { useLocation } from 'wouter'
 import { parseIp } from '#base/ip'
 import type { NetworkMap } from '#query/map/network-map'
 import { type SearchMatch, searchMap } from '#query/map/search-map'
 import { api, pageOf } from '../api/client'
 import { useServer } from '../api/use-server'
+import { useUrl } from '../shell/use-url'
 
 type Props = { readonly map: NetworkMap | undefined; readonly onPick: (match: SearchMatch) => void }
 
 const maxResults = 50
+/** A URL, or a DNS name with a dot or a port. */
+const explainable =
+  /^(?:https?:\/\/\S+|[a-z\d][-a-z\d]*(?:(?:\.[a-z\d][-a-z\d]*)*\.[a-z][-a-z\d]*\.?(?::\d+)?(?:\/\S*)?|(?<=[a-z].*):\d+))$/i
 
 export function MapSearch({ map, onPick }: Props): ReactNode {
   const [text, setText] = useState('')
@@ -28,6 +33,14 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
   const services = useServicesAt(text.trim())
   const all = map === undefined ? [] : searchMap(map, text, services)
   const found = all.slice(0, maxResults)
+  const [, navigate] = useLocation()
+  const { link } = useUrl()
+  const target = explainable.test(text.trim()) ? text.trim() : undefined
+  const explain = (): void => {
+    if (target !== undefined)
+      navigate(link('/path', { target: /^[^/]+\/(?!\/)/.test(target) ? `http://${target}` : target }))
+  }
+  const last = found.length - (target === undefined ? 1 : 0)
   const type = (value: string): void => {
     setText(value)
     setActive(0)
@@ -38,20 +51,21 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
     onPick(match)
   }
   return (
-    <form className="menu search" action={() => pick(found[active])}>
+    <form className="menu search" action={() => (active < found.length ? pick(found[active]) : explain())}>
       <Search />
       <input
         ref={input}
         type="search"
+        title="Press / to search"
         aria-label="Search the map"
         aria-keyshortcuts="/"
-        placeholder="Find a name or IP ( / )"
+        placeholder="Name, IP or URL"
         value={text}
         onChange={(event) => type(event.target.value)}
         onKeyDown={(event) => {
           if (event.key !== 'ArrowDown' && event.key !== 'ArrowUp') return
           event.preventDefault()
-          setActive(Math.max(0, Math.min(found.length - 1, active + (event.key === 'ArrowDown' ? 1 : -1))))
+          setActive(Math.max(0, Math.min(last, active + (event.key === 'ArrowDown' ? 1 : -1))))
         }}
       />
       {text.trim() !== '' && (
@@ -76,6 +90,11 @@ export function MapSearch({ map, onPick }: Props): ReactNode {
               </span>
             </button>
           ))}
+          {target !== undefined && (
+            <button type="button" className="item" aria-current={active === found.length} onClick={explain}>
+              <b className="clip">Explain {target}</b>
+            </button>
+          )}
         </div>
       )}
     </form>

@@ -7,6 +7,7 @@ import {
   Database,
   Globe,
   Layers,
+  LogIn,
   type LucideIcon,
   Network,
   Server,
@@ -37,6 +38,8 @@ const workloadIcons = new Map([
   ['DaemonSet', Layers],
 ])
 
+const roleIcons = { entry: LogIn, database: Database, absent: CircleHelp }
+
 /** SVG has no button element. The shape's <title> is its accessible name and its tooltip. */
 function asButton(activate: () => void, isTabStop = false): SVGProps<SVGGElement> {
   return {
@@ -57,17 +60,28 @@ type CardProps = {
   readonly state: '' | 'selected' | 'dimmed'
   readonly caption: Caption
   readonly isTabStop: boolean
+  /** The card is outside the namespaces that the user chose. */
+  readonly isNeighbor: boolean
   readonly letters: readonly string[]
   readonly onSelect: (id: string) => void
 }
 
-export function CardShape({ card, box, state, caption, isTabStop, letters, onSelect }: CardProps): ReactNode {
-  const Icon = workloadIcons.get(card.detail) ?? kindIcons[card.kind]
+export function CardShape({
+  card,
+  box,
+  state,
+  caption,
+  isTabStop,
+  isNeighbor,
+  letters,
+  onSelect,
+}: CardProps): ReactNode {
+  const Icon = card.role ? roleIcons[card.role] : (workloadIcons.get(card.detail) ?? kindIcons[card.kind])
   const name = card.namespace === null ? card.name : `${card.namespace}/${card.name}`
   const label = `${name}, ${card.detail}${card.failure === undefined ? '' : failureTexts[card.failure]}`
   return (
     <g
-      className={`card ${card.kind === 'group' ? 'bundle' : card.kind} ${state}`}
+      className={`card ${card.kind === 'group' ? 'bundle' : card.kind} ${card.role ?? ''} ${isNeighbor ? 'neighbor' : ''} ${state}`}
       transform={`translate(${box.x} ${box.y})`}
       {...asButton(() => onSelect(card.id), isTabStop)}
     >
@@ -143,7 +157,7 @@ export function LinkLabel({
   const text = linkLabel(link)
   const width = labelWidth(text)
   const volume = link.connections > 0 ? `, ${plural(link.connections, 'connection')}` : ''
-  const description = `${link.from} to ${link.to}: ${portsOf(link).join(', ')} ${link.verdict}${volume}`
+  const description = `${link.from} to ${link.to}: ${portsOf(link).join(', ')} ${link.edges.find(({ problem }) => problem)?.problem?.label ?? (linkStyleOf(link) === 'undeclared' ? 'undeclared' : link.verdict)}${volume}`
   return (
     <g
       className={`edge pill ${linkStyleOf(link)} ${state}`}
@@ -160,7 +174,7 @@ export function LinkLabel({
 export function Arrowheads(): ReactNode {
   return (
     <defs>
-      {['allowed', 'failing', 'earlier', 'unused', 'unknown'].map((verdict) => (
+      {['allowed', 'failing', 'earlier', 'changed', 'unused', 'undeclared', 'unknown'].map((verdict) => (
         <marker
           key={verdict}
           id={`arrow-${verdict}`}

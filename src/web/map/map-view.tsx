@@ -1,4 +1,4 @@
-/** The Map view: observed traffic, what policy allows, or what is allowed but never used. */
+/** The Map view: observed traffic, declared dependencies, what policy allows, or what is allowed but never used. */
 import { useQuery } from '@tanstack/react-query'
 import { type ReactNode, useMemo, useState } from 'react'
 import type { NetworkMap } from '#query/map/network-map'
@@ -17,13 +17,13 @@ import { IncidentStrip } from '../top/top-view'
 import { CardDetails } from './card-details'
 import { LinkDetails } from './link-details'
 import { MapDrawing } from './map-drawing'
+import { type MapMode, useMapMode } from './map-mode'
 import { MapSearch } from './map-search'
+import { useIncidents } from './use-incidents'
 
-const modes = ['observed', 'allowed', 'unused'] as const
-type Mode = (typeof modes)[number]
-
-const emptyHints: Readonly<Record<Mode, string>> = {
+const emptyHints: Readonly<Record<MapMode, string>> = {
   observed: 'No flows match. Widen the time range, remove a filter, or check under Health that agents are reporting.',
+  declared: 'No workloads match. Remove a filter, or check that the input contains workloads.',
   allowed: 'No workloads match. Remove a filter, or check that the input contains pods or workloads.',
   unused: 'No policy rule allows a connection that went unused in this time range.',
 }
@@ -31,14 +31,17 @@ const emptyHints: Readonly<Record<Mode, string>> = {
 export function MapView(): ReactNode {
   const { params, filters, range, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
-  const mode = modes.find((one) => one === params.get('mode')) ?? (hasFlows ? 'observed' : 'allowed')
+  const { mode, hasRange } = useMapMode()
   const [isLive, setLive] = useState(true)
   const query = { ...(mode === 'observed' ? filters : { namespace: filters.namespace ?? [] }), ...range, mode }
   const map = useQuery({
     queryKey: ['map', query],
     queryFn: ({ signal }) => readMap(query, signal),
     refetchInterval: ({ state }) =>
-      isLive && (mode === 'observed' && (state.data?.edges.length ?? 0) < 500 ? 3000 : 20_000),
+      isLive &&
+      ((mode === 'observed' || (mode === 'declared' && !hasFlows)) && (state.data?.edges.length ?? 0) < 500
+        ? 3000
+        : 20_000),
   })
   const reveal = (match: SearchMatch): void => {
     if (match.kind === 'namespace') {
@@ -54,6 +57,10 @@ export function MapView(): ReactNode {
       in: null,
     })
   }
+  const hasStrip = mode === 'observed' && !params.has('in')
+  const chips = [Object.keys(filters).length > 0 || params.has('focus'), params.has('in') || params.has('hide')]
+  // The height of the map in a window of 1280 × 800. The layout never depends on the real window.
+  const height = 655 - (mode === 'observed' ? 80 : 0) - (hasStrip ? 86 : 0) - 40 * chips.filter(Boolean).length
   const needsObjects = 'Start the broker with --watch-cluster or --from to evaluate policies'
   return (
     <>
@@ -68,6 +75,12 @@ export function MapView(): ReactNode {
               label: 'Observed',
               disabled: !hasFlows,
               title: hasFlows ? 'Recorded traffic' : 'Needs a broker with recorded flows',
+            },
+            {
+              value: 'declared',
+              label: 'Declared',
+              disabled: !hasObjects,
+              title: hasObjects ? 'The addresses in settings, routes and load balancers' : needsObjects,
             },
             {
               value: 'allowed',
@@ -85,19 +98,25 @@ export function MapView(): ReactNode {
         />
         <MapSearch map={map.data} onPick={reveal} />
         <FilterControls key={mode} only={mode === 'observed' ? undefined : 'namespace'} />
-        <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
-        {mode === 'observed' && (
+        {(mode !== 'declared' || hasFlows) && (
+          <Checkbox label="DNS" isOn={params.has('dns')} onChange={(isOn) => update({ dns: isOn ? '1' : null })} />
+        )}
+        {(mode === 'observed' || mode === 'declared') && (
           <Checkbox
             label="Services"
             isOn={params.has('services')}
             onChange={(isOn) => update({ services: isOn ? '1' : null })}
           />
         )}
-        {(map.data?.nodes.length ?? 0) > 30 && (
+        {((map.data?.nodes.length ?? 0) > 30 || (map.data?.edges.length ?? 0) > 30) && (
           <Checkbox label="Hubs" isOn={params.has('hubs')} onChange={(isOn) => update({ hubs: isOn ? '1' : null })} />
         )}
         <span className="spacer" />
-        {mode !== 'allowed' && <RangeSelect />}
+        {hasRange ? (
+          <RangeSelect />
+        ) : (
+          mode === 'declared' && <span className="muted">Addresses in application code are not seen.</span>
+        )}
         {mode === 'observed' && <LiveButton isOn={isLive} onChange={setLive} />}
       </div>
       <FilterChips only={mode === 'observed' ? undefined : 'namespace'} />
@@ -118,17 +137,19 @@ export function MapView(): ReactNode {
           )}
         </div>
       )}
-      {mode === 'observed' && !params.has('in') && (map.data?.nodes.length ?? 0) > 30 && <IncidentStrip />}
+      {hasStrip && <IncidentStrip />}
       {mode === 'unused' && <UnusedRulesNotice />}
       <QueryResultView query={map}>
-        {(loaded) => <MapBody key={JSON.stringify(query)} map={loaded} mode={mode} />}
+        {(loaded) => <MapBody key={JSON.stringify(query)} map={loaded} mode={mode} height={height} />}
       </QueryResultView>
       {mode === 'observed' && map.data && <Histogram isLive={isLive} />}
     </>
   )
 }
 
-function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode }): ReactNode {
+type BodyProps = { readonly map: NetworkMap; readonly mode: MapMode; readonly height: number }
+
+function MapBody({ map, mode, height }: BodyProps): ReactNode {
   const { params, update } = useUrl()
   // Serialize the options, so that a change of the selected card does not recompute the graph.
   const options = JSON.stringify({
@@ -142,7 +163,8 @@ function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode 
     showsDns: params.has('dns'),
     showsServices: params.has('services'),
   } satisfies GraphOptions)
-  const graph = useMemo(() => visibleGraph(map, JSON.parse(options)), [map, options])
+  const incidents = useIncidents(mode === 'observed' && map.nodes.length > 30)
+  const graph = useMemo(() => visibleGraph(map, JSON.parse(options), incidents), [map, options, incidents])
   const card = graph.cards.find(({ id }) => id === params.get('select'))
   const link = graph.links.find(({ id }) => id === params.get('select'))
   const address = params.get('address')
@@ -163,7 +185,13 @@ function MapBody({ map, mode }: { readonly map: NetworkMap; readonly mode: Mode 
         {graph.cards.length === 0 ? (
           <EmptyState title="Nothing to draw">{emptyHints[mode]}</EmptyState>
         ) : (
-          <MapDrawing key={options} graph={graph} selected={(card ?? link)?.id ?? null} onSelect={select} />
+          <MapDrawing
+            key={options}
+            graph={graph}
+            height={Math.max(480, height - 32 * map.notes.length)}
+            selected={(card ?? link)?.id ?? null}
+            onSelect={select}
+          />
         )}
         {address !== null ? (
           <AddressHistory address={address} />

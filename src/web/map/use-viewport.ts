@@ -2,7 +2,6 @@
 import { select } from 'd3-selection'
 import { type D3ZoomEvent, zoom, zoomIdentity, zoomTransform } from 'd3-zoom'
 import { type RefObject, useLayoutEffect, useMemo, useRef } from 'react'
-import { minScale } from './geometry'
 
 export type Viewport = {
   readonly frame: RefObject<HTMLDivElement | null>
@@ -20,16 +19,16 @@ const arrows: Readonly<Record<string, readonly [number, number]>> = {
 /** Room for the legend. */
 const footerHeight = 44
 
-/** Fits the map when `identity` changes, and on resize until the user moves it. */
-export function useViewport(identity: unknown): Viewport {
+/** Fits the map when `layout` changes, and on resize until the user moves it. */
+export function useViewport(layout: { readonly minScale: number }): Viewport {
   const frame = useRef<HTMLDivElement>(null)
   const sheet = useRef<HTMLDivElement>(null)
   const controls = useRef<Controls>(undefined)
   useLayoutEffect(() => {
-    if (frame.current === null || sheet.current === null || identity === undefined) return undefined
-    controls.current = attach(frame.current, sheet.current)
+    if (frame.current === null || sheet.current === null) return undefined
+    controls.current = attach(frame.current, sheet.current, layout.minScale)
     return controls.current.detach
-  }, [identity])
+  }, [layout])
   return useMemo(
     () => ({
       frame,
@@ -43,7 +42,7 @@ export function useViewport(identity: unknown): Viewport {
 
 type Controls = Pick<Viewport, 'zoomBy' | 'showAll'> & { readonly detach: () => void }
 
-function attach(frame: HTMLDivElement, sheet: HTMLDivElement): Controls {
+function attach(frame: HTMLDivElement, sheet: HTMLDivElement, minScale: number): Controls {
   const target = select(frame)
   let isMoved = false
   const behavior = zoom<HTMLDivElement, unknown>()

@@ -93,7 +93,7 @@ export function FilterControls({ only }: { readonly only?: string | undefined })
       </details>
       {!only && (
         <Checkbox
-          label="Dropped only"
+          label="Failed only"
           isOn={filters.verdict?.join() === 'DROP'}
           onChange={(isOn) => update({ verdict: isOn ? 'DROP' : null })}
         />
@@ -114,7 +114,13 @@ export function FilterChips({ only }: { readonly only?: string | undefined }): R
         values.map((value) => (
           <span className="chip" key={`${name}=${value}`}>
             {labelOf(name)} {name.startsWith('not.') ? 'is not' : 'is'}{' '}
-            <b>{name === 'focus' ? value.replace(/^(group|domain|external):/, '') : value}</b>
+            <b>
+              {name === 'focus'
+                ? value.replace(/^(group|domain|external):/, '')
+                : name.endsWith('verdict') && value === 'DROP'
+                  ? 'failed'
+                  : value}
+            </b>
             <IconButton
               label={`Remove filter ${value}`}
               icon={X}

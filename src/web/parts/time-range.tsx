@@ -2,7 +2,7 @@
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
 import { type ReactNode, useRef, useState } from 'react'
 import { api, bodyOf } from '../api/client'
-import { useUrl } from '../shell/use-url'
+import { type TimeRange, useUrl } from '../shell/use-url'
 import { plural, printTime, timeZone } from './format'
 
 const presets = new Map([
@@ -167,6 +167,15 @@ export function TrafficSparkline({
       </div>
     </section>
   )
+}
+
+/** The range with absolute times. */
+export function fixedRange({ since, until }: TimeRange): Required<TimeRange> {
+  const fix = (text: string): string => {
+    const time = text === 'now' ? Date.now() : timeOf(text)
+    return Number.isNaN(time) ? text : new Date(time).toISOString()
+  }
+  return { since: fix(since), until: fix(until ?? 'now') }
 }
 
 function timeOf(text: string): number {

@@ -1,0 +1,75 @@
+/** Compares the declared map with recorded traffic: what is declared but unused, and what is used but undeclared. */
+import { groupBy } from '#base/group-by'
+import type { DeclaredMap } from './declared-map'
+import type { MapEdge, MapNode, NetworkMap } from './network-map'
+
+const proxyName = /ingress|gateway|traefik|envoy|contour|haproxy|kong|konnectivity|kube-apiserver/
+
+/** `isComplete` is false if the observed map lacks some flows, which then proves nothing unused. */
+export function joinUsage(declared: DeclaredMap, observed: NetworkMap, isComplete: boolean): NetworkMap {
+  const nodes = new Map(declared.nodes.map((node) => [node.id, node]))
+  const seen = new Map(observed.nodes.map((node) => [node.id, node]))
+  const byPair = groupBy(observed.edges, ({ from, to }) => `${from}>${to}`)
+  const byTarget = groupBy(observed.edges, ({ to }) => to)
+  /** The flows of an entry point come from its proxy, or from outside the cluster. */
+  const entersAt = (entry: MapNode, from: MapNode | undefined): boolean => {
+    const proxies = declared.proxies.get(entry.id)
+    if (from === undefined) return false
+    if (proxies !== undefined && proxies.length > 0) return proxies.includes(from.id)
+    if (from.namespace === null) return from.kind !== 'unattributed'
+    return (proxies !== undefined || entry.namespace === null) && proxyName.test(from.name)
+  }
+  const flowsOf = ({ from, to, port, service, servicePort }: MapEdge): readonly MapEdge[] => {
+    const source = nodes.get(from)
+    const toward = (id = ''): readonly MapEdge[] =>
+      source?.role === 'entry'
+        ? (byTarget.get(id) ?? []).filter((one) => entersAt(source, seen.get(one.from)))
+        : (byPair.get(`${from}>${id}`) ?? [])
+    return [
+      ...toward(to).filter((one) => one.port === port || port === 'any port'),
+      ...(service === to ? [] : toward(service).filter((one) => one.port === servicePort)),
+    ]
+  }
+  const matched = declared.edges.map((edge) => ({ edge, flows: flowsOf(edge) }))
+  const usedFields = new Set(matched.flatMap(({ edge, flows }) => (flows.length > 0 ? fieldsOf(edge) : [])))
+  const edges = matched.flatMap(({ edge, flows }): readonly MapEdge[] => {
+    if (flows.length > 0) return [withFlows(edge, flows)]
+    // An address without a port stands for every port of its Service, and the flows show which one it means.
+    if (edge.problem === undefined && fieldsOf(edge).every((field) => usedFields.has(field))) return []
+    if (!isComplete) return [edge]
+    return [{ ...edge, usage: 'unused', verdict: edge.problem === undefined ? 'unused' : edge.verdict }]
+  })
+  const used = new Set(matched.flatMap(({ flows }) => flows))
+  for (const edge of observed.edges.filter((one) => !used.has(one))) {
+    for (const node of [edge.from, edge.to].flatMap((id) => seen.get(id) ?? []))
+      nodes.set(node.id, nodes.get(node.id) ?? node)
+    // Nobody declares DNS queries or the probes of a node.
+    const isImplied = edge.port.startsWith('53/') || seen.get(edge.from)?.kind === 'node'
+    edges.push(isImplied ? edge : { ...edge, usage: 'undeclared' })
+  }
+  const withAddresses = (node: MapNode): MapNode => ({ ...node, addresses: (seen.get(node.id) ?? node).addresses })
+  return { nodes: [...nodes.values()].map(withAddresses), edges, notes: observed.notes }
+}
+
+const fieldsOf = ({ from, to, declaredBy = [] }: MapEdge): readonly string[] =>
+  declaredBy.map((field) => `${from}>${to} ${field}`)
+
+function withFlows(edge: MapEdge, flows: readonly MapEdge[]): MapEdge {
+  const sum = (count: (one: MapEdge) => number): number => flows.reduce((total, one) => total + count(one), 0)
+  const [connections, dropped] = [sum((one) => one.connections), sum((one) => one.dropped)]
+  const main = flows.find((one) => one.isFailing) ?? flows.find((one) => one.dropped > 0) ?? flows[0]
+  const recorded = dropped === 0 ? 'allowed' : dropped === connections ? 'dropped' : 'mixed'
+  const { reasons: _doubt, ...rest } = edge
+  return {
+    ...rest,
+    ...main,
+    from: edge.from,
+    to: edge.to,
+    ...(edge.port !== 'any port' && { port: edge.port }),
+    verdict: edge.verdict === 'dropped' ? 'dropped' : recorded,
+    connections,
+    dropped,
+    bytes: flows.every(({ bytes }) => bytes === null) ? null : sum(({ bytes }) => bytes ?? 0),
+    usage: 'used',
+  }
+}
