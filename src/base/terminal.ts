@@ -89,9 +89,17 @@ export function printTable(header: Row, rows: readonly Row[], style: TableStyle 
 
 const gap = '  '
 
+/** In these columns, a cell is colored by its first word. */
+const statusColumns = /^(VERDICT|CAUSE|STATUS|HEALTH)$/
+const wordColors: readonly (readonly [RegExp, TextColor])[] = [
+  [/^(allow(ed)?|ok)\b/i, 'good'],
+  [/^(drop(ped)?|denied|refused|rejected|unanswered|closed|timeout|reset|stalled|unresolved|silent)\b/i, 'bad'],
+  [/^(audit|unknown|slow|lossy|degraded)\b/i, 'unsure'],
+]
+
 /** Lays out a table whose rows arrive over time. The rows in `samples` decide the column widths. */
 export function tableLayout(header: Row, samples: readonly Row[], style: TableStyle): TableLayout {
-  const { indent = 0, secondary = [], width = maxWidth } = style
+  const { indent = 0, secondary = [], width = maxWidth, hasColor = false } = style
   const available = style.isTerminal === true ? width - indent : Number.POSITIVE_INFINITY
   const columns = header.map((title, at) => ({
     title,
@@ -119,8 +127,15 @@ export function tableLayout(header: Row, samples: readonly Row[], style: TableSt
             (text, at) => gap.repeat(at === 0 ? 1 : 2) + text,
           ),
     )
-    return [...(first === '' && under.length > 0 ? [] : [first]), ...under]
-      .map((line) => `${' '.repeat(indent)}${line}\n`)
+    const painted = kept.map(({ title }, index) => {
+      const cell = cells[index] ?? ''
+      const tone =
+        row === header ? 'head' : statusColumns.test(title) && wordColors.find(([word]) => word.test(cell))?.[1]
+      return tone ? cell.replace(/.*\S/, (text) => colorize({ hasColor }, tone, text)) : cell
+    })
+    const line = hasColor && first === aligned ? painted.join(gap).trimEnd() : first
+    return [...(first === '' && under.length > 0 ? [] : [line]), ...under]
+      .map((text) => `${' '.repeat(indent)}${text}\n`)
       .join('')
   }
   return {

@@ -1,4 +1,5 @@
-/** The exit codes and examples that `--help` prints after the options. */
+/** The options that `--help` shows first, and the exit codes and examples that it prints after them. */
+import type { Command } from 'commander'
 
 /** Two examples per command. Each runs unchanged in a checkout. */
 const examples: Readonly<Record<string, readonly [string, string]>> = {
@@ -6,10 +7,7 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
   collect: ['portolan collect cluster.tar.gz --broker http://127.0.0.1:8090', 'portolan collect node.tar.gz --local'],
   backup: ['portolan backup portolan.backup', 'portolan backup portolan.backup --token-file admin.token'],
   restore: ['portolan restore portolan.backup --data flows', 'portolan restore portolan.backup --data flows --replace'],
-  check: [
-    'portolan check --from samples/shop',
-    'portolan check --from samples/shop --apply samples/changes/rename-port.yaml',
-  ],
+  check: ['portolan check samples/shop', 'portolan check --from samples/shop --apply samples/changes/rename-port.yaml'],
   endpoints: [
     'portolan endpoints shop/web --from samples/shop',
     'portolan endpoints --from cluster.yaml --slices diff',
@@ -26,22 +24,22 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan trace --ruleset node.save --to 10.96.0.20:80',
     'portolan trace --all --from samples/shop --node node-a',
   ],
-  explain: ['portolan explain shop/web --from samples/shop', 'portolan explain web -n shop --context staging'],
+  explain: [
+    'portolan explain shop/web --from samples/shop',
+    'portolan explain https://shop.example.com/reports --from samples/demo',
+  ],
   dns: ['portolan dns web.shop --from samples/shop', 'portolan dns web.shop --pod shop/client --from samples/shop'],
   'resolv-conf': [
     'portolan resolv-conf --pod shop/client --from samples/shop',
     'portolan resolv-conf -n shop --context staging',
   ],
-  top: ['portolan top --since 1h', 'portolan top --failing -n shop -o json'],
+  top: ['portolan top shop/db --since 1h', 'portolan top --failing -n shop -o json'],
   'policy list': ['portolan policy list --from samples/demo', 'portolan policy list shop/db --from samples/demo'],
   status: ['portolan status', 'portolan status --broker https://portolan.example.com -o json'],
   completion: ['source <(portolan completion bash)', 'portolan completion fish | source'],
-  ui: ['portolan ui --from samples/demo', 'portolan ui --context staging'],
+  ui: ['portolan ui samples/demo', 'portolan ui --context staging'],
   broker: ['portolan broker --data flows', 'portolan broker --database postgres://portolan@db/flows'],
-  flows: [
-    'portolan flows --to-namespace shop --not verdict=ALLOW --since 1h',
-    'portolan flows --from-pod shop/web --port 443 --follow',
-  ],
+  flows: ['portolan flows --to-namespace shop --not verdict=ALLOW --since 1h', 'portolan flows shop/db'],
   who: ['portolan who 10.244.1.5 --at 2026-07-23T10:00:00Z', 'portolan who 10.244.1.5 --at 15m -o wide'],
   agent: [
     'portolan agent --node node-a --from policies/ --status status/ --mode enforce',
@@ -110,6 +108,39 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan generate ciliumnetworkpolicy shop/db --broker http://127.0.0.1:8090',
   ],
   demo: ['portolan demo --once', 'portolan demo --listen 127.0.0.1:9000 --data demo-data'],
+}
+
+/** For commands with many options. `portolan help COMMAND` prints the others. */
+const commonOptions: Readonly<Record<string, string>> = {
+  check: 'from context namespace broker base apply download values ignore fail-on output',
+  explain: 'from context namespace broker method header output',
+  path: 'from context namespace broker port proto reply probe output',
+  trace: 'ruleset from context to source port proto all node output',
+  dns: 'from context pod namespace type output',
+  flows: 'from-workload to-workload namespace name port verdict not since limit follow broker output',
+  iptables: 'from context node family format',
+  nftables: 'from context node family format',
+  maps: 'from context node explain output',
+  'policy eval': 'from context namespace port proto output',
+  'policy matrix': 'from context namespace focus explain output',
+  'policy diff': 'context namespace output',
+  'policy lint': 'from context namespace output',
+  'policy list': 'from context namespace output',
+  'policy audit': 'from context namespace policies broker flows since output',
+  'generate networkpolicy': 'declared from context namespace all-namespaces broker flows since allow-dns output-dir',
+  'generate ciliumnetworkpolicy':
+    'declared from context namespace all-namespaces broker flows since allow-dns output-dir',
+}
+
+export function shortenHelp(parent: Command, path: readonly string[] = []): void {
+  for (const command of parent.commands) {
+    const name = [...path, command.name()].join(' ')
+    const common = commonOptions[name]?.split(' ')
+    const others = command.options.filter((one) => !one.hidden && common?.includes(one.name()) === false)
+    for (const option of others) option.hideHelp()
+    if (others.length > 0) command.addHelpText('after', `For ${others.length} more options, run: portolan help ${name}`)
+    shortenHelp(command, [...path, command.name()])
+  }
 }
 
 const exitCodes = `

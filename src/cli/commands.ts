@@ -132,7 +132,7 @@ const commands = Object.entries(groups).flatMap(([group, members]) =>
 /** Loads only the command that `argv` names. Without one, the result only lists the commands, for help and errors. */
 export async function loadCommands(argv: readonly string[]): Promise<readonly AddCommand[]> {
   const [first, second] = argv.filter((word) => !word.startsWith('-'))
-  if (first === 'completion') return loadAllCommands()
+  if (first === 'completion' && !argv.includes('--names')) return loadAllCommands()
   const called = commands.find(({ name }) => name === (first === 'help' ? second : first))
   if (called !== undefined) return [await called.load()]
   return commands.map(({ heading, name, summary }) => (program) => {

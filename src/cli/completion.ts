@@ -1,6 +1,8 @@
-/** `portolan completion SHELL`: a static completion script, so that pressing Tab starts no process. */
-import { Argument, type Command } from 'commander'
+/** `portolan completion SHELL`: a completion script. It starts a process only to list contexts, namespaces and Services. */
+
+import { Argument, type Command, Option } from 'commander'
 import type { CommandContext } from './command'
+import type { NameKind } from './complete-names'
 
 /** `path` is the words that call a command, such as `portolan policy eval`. */
 type Entry = { readonly path: string; readonly command: Command }
@@ -16,7 +18,31 @@ export function addCompletion(program: Command, { io }: CommandContext): void {
     .command('completion')
     .description('Print a shell completion script')
     .addArgument(new Argument('<shell>', 'Shell').choices(Object.keys(printers)))
-    .action((shell: keyof typeof printers) => io.out(printers[shell](listCommands(program))))
+    .argument('[words...]', 'The command line, which the script passes to list names')
+    .addOption(
+      new Option('--names <kind>', 'List these names for the script')
+        .choices(['contexts', 'namespaces', 'services'])
+        .hideHelp(),
+    )
+    .action(
+      async (shell: keyof typeof printers, words: readonly string[], { names }: { readonly names?: NameKind }) => {
+        if (names === undefined) return io.out(printers[shell](listCommands(program)))
+        // A cluster that does not answer must not block the shell.
+        const timer = setTimeout(() => process.exit(0), maxWaitMs)
+        const found = await (await import('./complete-names'))
+          .completeNames(names, words)
+          .finally(() => clearTimeout(timer))
+        io.out(found.map((name) => `${name}\n`).join(''))
+      },
+    )
+}
+
+const maxWaitMs = 4000
+const takesServices = /^portolan (explain|endpoints|path|top|flows|policy (eval|list))$/
+
+function namesOf({ long = '' }: Option): NameKind | undefined {
+  if (long === '--context') return 'contexts'
+  return long.endsWith('namespace') ? 'namespaces' : /^--(to|focus|.*workload)$/.test(long) ? 'services' : undefined
 }
 
 export function listCommands(command: Command, path: string = command.name()): readonly Entry[] {
@@ -30,18 +56,28 @@ function wordsOf({ commands, registeredArguments }: Command): string {
   ].join(' ')
 }
 
+const bashNames = (kind: NameKind | undefined): string | undefined => kind && `$(_portolan_names ${kind})`
+const fishNames = (kind: NameKind | undefined): string | undefined =>
+  kind && `(portolan completion fish --names ${kind} -- (commandline -op) 2>/dev/null)`
+
 function printBash(entries: readonly Entry[]): string {
   const cases = entries.flatMap(({ path, command }) => [
     ...command.options
       .filter(({ required }) => required)
-      .map(({ short, long, argChoices = [] }) => {
+      .map((option) => {
+        const { short, long, argChoices = [] } = option
         const patterns = [short, long].flatMap((flag) => (flag === undefined ? [] : `"${path}:${flag}:"*`))
-        return `${patterns.join('|')}) choices="${argChoices.join(' ')}"`
+        return `${patterns.join('|')}) choices="${bashNames(namesOf(option)) ?? argChoices.join(' ')}"`
       }),
-    `"${path}:"*:-*) choices="${[...command.options.map(({ long }) => long), '--help'].join(' ')}"`,
-    `"${path}:"*) choices="${wordsOf(command)}"`,
+    `"${path}:"*:-*) choices="${[...command.options.map(({ long }) => long).filter((long) => long !== '--names'), '--help'].join(' ')}"`,
+    `"${path}:"*) choices="${takesServices.test(path) ? bashNames('services') : wordsOf(command)}"`,
   ])
-  return `_portolan() {
+  return `_portolan_names() {
+  local words
+  read -ra words <<< "\${COMP_LINE-\${COMP_WORDS[*]}}"
+  "\${COMP_WORDS[0]}" completion bash --names "$1" -- "\${words[@]}" 2>/dev/null </dev/null
+}
+_portolan() {
   local called=portolan current=\${COMP_WORDS[COMP_CWORD]} choices word
   for word in "\${COMP_WORDS[@]:0:$COMP_CWORD}"; do
     case "$called $word" in ${entries.map(({ path }) => `"${path}"`).join('|')}) called="$called $word" ;; esac
@@ -56,17 +92,14 @@ complete -o default -F _portolan portolan
 
 function printFish(entries: readonly Entry[]): string {
   const lines = entries.flatMap(({ path, command }) => {
-    const options = command.options.map(({ short, long = '', required, argChoices }) =>
-      [
-        `-l ${long.slice(2)}`,
-        short && `-s ${short.slice(1)}`,
-        required && '-r',
-        argChoices && `-f -a '${argChoices.join(' ')}'`,
-      ]
+    const options = command.options.map((option) => {
+      const { short, long = '', required, argChoices } = option
+      const values = fishNames(namesOf(option)) ?? argChoices?.join(' ')
+      return [`-l ${long.slice(2)}`, short && `-s ${short.slice(1)}`, required && '-r', values && `-f -a '${values}'`]
         .filter(Boolean)
-        .join(' '),
-    )
-    const words = wordsOf(command)
+        .join(' ')
+    })
+    const words = takesServices.test(path) ? fishNames('services') : wordsOf(command)
     return [...(words === '' ? [] : [`-f -a '${words}'`]), ...options].map(
       (rest) => `complete -c portolan -n '__portolan_is "${path}"' ${rest}\n`,
     )

@@ -31,8 +31,15 @@ test('the list of commands loads none of them, and help loads only the one that 
   expect(listed.map((command) => command.name())).toEqual(names)
   expect(listed.flatMap(({ options }) => options).filter(({ hidden }) => !hidden)).toEqual([])
   expect(await loadCommands(['help', 'check'])).toHaveLength(1)
-  expect((await run('help', 'check')).out).toBe((await run('check', '--help')).out)
   expect((await run('chek')).err).toContain('Did you mean check?')
+})
+
+test.each(['path', 'policy eval'])('%s --help has the common options, and help has all', async (name) => {
+  const [short, full] = [(await run(...name.split(' '), '--help')).out, (await run('help', ...name.split(' '))).out]
+  const count = (text: string): number => text.match(/^ {2}-/gm)?.length ?? 0
+  expect(count(short)).toBeLessThan(12)
+  expect(short).toContain(`For ${count(full) - count(short)} more options, run: portolan help ${name}`)
+  expect(full).not.toContain('more options')
 })
 
 test('help for an unknown command is an error', async () => {

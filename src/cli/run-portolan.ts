@@ -3,7 +3,7 @@ import { Command, CommanderError, Option } from 'commander'
 import { Failure, failureCodes } from '#base/failure'
 import { expandBareBroker } from './bare-broker'
 import type { AddCommand, ExitCode } from './command'
-import { commandHelp } from './command-help'
+import { commandHelp, shortenHelp } from './command-help'
 import { loadCommands } from './commands'
 import { type Io, wrapProse } from './io'
 import { version } from './version'
@@ -16,9 +16,9 @@ export async function runPortolan(argv: readonly string[], streams: Io): Promise
     const program = buildProgram(await loadCommands(argv), io, (ended) => {
       code = ended
     })
-    await program.parseAsync(withoutIdleHelp(program, expandBareBroker(argv)).map(withKubectlSpelling), {
-      from: 'user',
-    })
+    const words = withoutIdleHelp(program, expandBareBroker(argv)).map(withKubectlSpelling)
+    if (words[0] !== 'help') shortenHelp(program)
+    await program.parseAsync(expandHelp(words), { from: 'user' })
     return code
   } catch (error) {
     return explainError(error, io)
@@ -43,7 +43,7 @@ export function buildProgram(commands: readonly AddCommand[], io: Io, end: (code
   const runOn = (other: Io, argv: readonly string[]): Promise<ExitCode> => runPortolan(argv, other)
   for (const add of commands) add(program, { io, end, runOn })
   for (const command of program.commands) settle(command, program, command.name())
-  return program.helpCommand('help [command]', 'Show help for a command')
+  return program.helpCommand('help [command]', 'Show every option of a command')
 }
 
 /** `name` is the command's full name, such as `policy eval`. */
@@ -51,7 +51,16 @@ function settle(command: Command, above: Command, name: string): void {
   command.copyInheritedSettings(above).addHelpText('after', commandHelp(name))
   acceptAllNamespaces(command)
   refuseRepeats(command)
+  if (name === 'policy explain')
+    command.showHelpAfterError(
+      '(add --help for all options; for policies other than TrafficPolicy, use portolan policy eval)',
+    )
   for (const one of command.commands) settle(one, command, `${name} ${one.name()}`)
+}
+
+/** `help policy eval` names a nested command, which Commander's own `help` does not follow. */
+function expandHelp(words: readonly string[]): readonly string[] {
+  return words[0] === 'help' && words.length > 2 ? [...words.slice(1), '--help'] : words
 }
 
 function withKubectlSpelling(word: string): string {

@@ -37,6 +37,8 @@ export type FlowCondition =
   | { readonly field: 'protocol'; readonly protocol: string }
   | { readonly field: 'decision'; readonly decision: string }
   | { readonly field: 'direction'; readonly direction: Direction }
+  /** The name that the client resolved to the destination, or failed to resolve. */
+  | { readonly field: 'dns-name'; readonly name: string }
   | { readonly field: 'peer-kind'; readonly peerKind: PeerKind | 'none' }
 
 export type FilterTerm = { readonly anyOf: readonly FlowCondition[]; readonly isNegated?: boolean }

@@ -42,6 +42,8 @@ function fits(condition: FlowCondition, flow: StoredFlow): boolean {
       return flow.decision.toUpperCase() === condition.decision.toUpperCase()
     case 'direction':
       return flow.direction === condition.direction
+    case 'dns-name':
+      return (flow.detail?.lookup ?? flow.detail?.dnsName) === condition.name
     case 'peer-kind':
       return (flow.peer?.kind ?? 'none') === condition.peerKind
     case 'workload': {

@@ -34,6 +34,10 @@ const endWords: Readonly<Record<string, FilterWord>> = {
 
 /** Filters on the connection as a whole. */
 const flowWords: Readonly<Record<string, FilterWord>> = {
+  name: {
+    meaning: 'The DNS name that the client resolved',
+    read: (name) => ({ field: 'dns-name', name: name.toLowerCase().replace(/\.$/, '') }),
+  },
   port: { meaning: 'Destination port', read: readPort },
   protocol: { meaning: 'Protocol, such as TCP or UDP', read: (protocol) => ({ field: 'protocol', protocol }) },
   verdict: { meaning: 'ALLOW, DROP or AUDIT', read: (decision) => ({ field: 'decision', decision }) },

@@ -161,7 +161,7 @@ test('--tour prints the broker URL and runs until it is interrupted', async () =
   process.off('exit', stop)
 }, 120_000)
 
-test('check --broker names the five problems of the live demo once each, whatever the kubeconfig says', async () => {
+test('check --broker names the five problems of the live demo once each, and top and flows take every name', async () => {
   buildProgram()
   const { child, ended } = startDemo(['--listen', '127.0.0.1:0'])
   onTestFinished(async () => void (child.kill('SIGINT') && (await ended)))
@@ -190,6 +190,28 @@ test('check --broker names the five problems of the live demo once each, whateve
   }
   rmSync(dirname(kubeconfig), { recursive: true })
   expect((await runWords(['explain', 'https://shop.example.com/reports', '--broker', url])).out).toContain('HTTP 503')
+
+  const run = (line: string, io = {}) => runWords([...line.split(' '), '--broker', url], io)
+  const rowsOf = ({ out }) =>
+    out
+      .match(/^20.*/gm)
+      .map((row) => row.split(/ +/).slice(1, 5).join(' '))
+      .sort()
+  for (const name of ['shop/cache', 'shop/sts/cache', 'shop/svc/cache:6379', 'cache.shop.svc.cluster.local']) {
+    expect(rowsOf(await run(`flows ${name}`))).toEqual(['shop/catalog shop/cache 6379/TCP ALLOW'])
+    expect((await run(`flows --to-workload ${name}`)).out).toContain('shop/cache-0')
+    expect((await run(`top ${name}`)).out).toMatch(/Largest by bytes \(1\)\n.*\nshop\/catalog +shop\/cache/)
+  }
+  expect(rowsOf(await run('flows shop/db --verdict DROP'))).toEqual(['analytics/report shop/db 5432/TCP DENIED'])
+  expect(rowsOf(await run('flows https://api.bank.example/v1'))).toEqual([
+    'payments/gateway api.bank.example 443/TCP ALLOW',
+  ])
+  expect((await run('top api.bank.example')).out).toMatch(/\(1\)\n.*\npayments\/gateway +api.bank.example/)
+  expect((await run('top https://shop.example.com/')).out).toMatch(/ingress-nginx\/controller +shop\/web/)
+  expect((await run('top shop/db', { isTerminal: true })).out).toContain('\u001b[31mdenied\u001b[0m')
+  for (const line of ['top shop/cahce', 'flows shop/cahce', 'flows --to-workload shop/cahce', 'flows -n shpo'])
+    expect(await run(line)).toMatchObject({ code: 2, out: '', err: expect.stringMatching(/did you mean shop/) })
+  expect((await run('who shop/db')).err).toContain('portolan flows shop/db')
 }, 120_000)
 
 test('an invalid port is rejected before any output', async () => {

@@ -71,6 +71,7 @@ afterAll(() => broker?.stop())
 
 const examples: Record<string, string> = {
   '/api/v1/path': '/api/v1/path?source=shop/deploy/web&to=shop/svc/catalog:80',
+  '/api/v1/targets/filter': '/api/v1/targets/filter?name=shop/db',
   '/api/v1/dependency': '/api/v1/dependency?source=shop/web&to=shop/catalog',
   '/api/v1/dependency/rule': '/api/v1/dependency/rule?source=analytics/report&to=shop/db',
   '/api/v1/builder/draft': '/api/v1/builder/draft?target=shop/StatefulSet/db&kind=networkpolicy',

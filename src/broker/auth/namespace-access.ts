@@ -3,9 +3,18 @@ import type { FastifyRequest } from 'fastify'
 
 /** The routes that a namespaced user may call. Each filters its response by `caller.namespaces`, or has no namespaced data. */
 const filteredRoutes = new Set([
-  ...['flows', 'flows/stream', 'edges', 'timeline', 'top', 'pods', 'services', 'targets', 'server'].map(
-    (path) => `/api/v1/${path}`,
-  ),
+  ...[
+    'flows',
+    'flows/stream',
+    'edges',
+    'timeline',
+    'top',
+    'pods',
+    'services',
+    'targets',
+    'targets/filter',
+    'server',
+  ].map((path) => `/api/v1/${path}`),
   ...[
     '/pod/traffic',
     '/pod/traffic/:name',

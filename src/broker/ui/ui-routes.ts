@@ -1,10 +1,14 @@
 /** Registers the web UI's pages and API routes. */
 
+import Type from 'typebox'
+import { createContext } from '#context/context'
+import { resolveFlowTarget } from '#query/map/flow-target'
 import { listTargets } from '#query/map/list-targets'
+import { FlowTarget } from '#wire/flow-target-record'
 import { ServerRecord, TargetList } from '#wire/map-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
-import { readAccessConfig } from '../routes/v1-parameters'
+import { readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
 import { addBuilderRoutes } from './builder-routes'
 import { readCaptureGaps } from './capture-gaps'
 import { addChecksRoute } from './checks-route'
@@ -61,6 +65,32 @@ export function addUiRoutes(app: App, parts: UiDependencies): void {
   addPoliciesRoute(app, backend)
   addBuilderRoutes(app, backend)
   if (broker === undefined) return
+  app.get(
+    '/api/v1/targets/filter',
+    {
+      config: readAccessConfig,
+      schema: {
+        tags: ['v1'],
+        summary: 'Find the flow filter for a workload, pod, Service, node, DNS name or URL',
+        querystring: strictQuerySchema({ name: Type.String({ minLength: 1, maxLength: 2048 }) }),
+        response: { 200: FlowTarget },
+      },
+    },
+    async ({ query, caller }) => {
+      const all = await backend.directory()
+      const allowed = caller?.namespaces
+      if (allowed === undefined) return resolveFlowTarget(backend.current().context, all, query.name)
+      const visible = <Item extends { readonly namespace: string }>(items: readonly Item[]): Item[] =>
+        items.filter(({ namespace }) => allowed.includes(namespace))
+      const own = {
+        pods: visible(all.pods),
+        services: visible(all.services),
+        workloads: visible(all.workloads),
+        nodes: [],
+      }
+      return resolveFlowTarget(createContext({}), own, query.name)
+    },
+  )
   addObjectsRoute(app, backend)
   addTopRoute(app, backend, broker)
   addTrafficMetrics(app, backend, broker)

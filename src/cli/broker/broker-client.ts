@@ -64,6 +64,16 @@ export function openBrokerClient(flags: BrokerFlags): BrokerClient {
   }
 }
 
+/** Returns undefined if the broker is too old to have the route. */
+export async function unlessOld<Body>(response: Promise<Body>): Promise<Body | undefined> {
+  try {
+    return await response
+  } catch (error) {
+    if (error instanceof Failure && error.cause instanceof Response && error.cause.status === 404) return undefined
+    throw error
+  }
+}
+
 async function* emptyStream(): AsyncGenerator<Uint8Array> {}
 
 async function* readBody(base: string, body: NonNullable<Response['body']>): AsyncGenerator<Uint8Array> {

@@ -7,12 +7,15 @@ import { flowFailures } from '#flows/flow-detail'
 import { microsPerSecond } from '#flows/instant'
 import { filterNames, parseFlowQuery, type QueryParameters } from '#wire/flow-query'
 import type { FlowRecord } from '#wire/flow-record'
+import type { FlowTarget } from '#wire/flow-target-record'
 import type { CommandContext, ExitCode } from '../command'
 import { followFlows, readFlows } from '../input/read-flows'
 import { type Io, terminalStyle, wrapProse } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { printConnections } from './print-connections'
 import { createDuplicateFlowDetector, createFlowTablePrinter } from './print-flows'
+import { readFlowTarget, requireKnownNames } from './read-flow-target'
 
 export type FlowsFlags = BrokerFlags & {
   readonly not?: readonly string[]
@@ -29,7 +32,7 @@ export function addFlows(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('flows')
     .description('List recorded flows')
-    .argument('[WORKLOAD]', 'The same as --workload')
+    .argument('[TARGET]', 'List the callers and dependencies of this workload, pod, Service, IP, DNS name or URL')
   for (const { name, meaning } of filters) {
     command.option(`${letters[name] ?? ''}--${flagOf(name)} <value>`, `${meaning}; may repeat`, gather)
   }
@@ -37,13 +40,12 @@ export function addFlows(program: Command, { io, end }: CommandContext): void {
     .option('--not <filter=value>', 'Exclude flows that match a filter, such as --not port=53; may repeat', gather)
     .option('--since <time>', 'Start time, or an age such as 15m')
     .option('--until <time>', 'Only flows first seen before this time')
-    .option('--limit <number>', 'Maximum number of stored flows, newest first by first seen', asLimit, 50)
+    .option('--limit <number>', 'Maximum number of rows, newest first', asLimit, 50)
     .option('-f, --follow', 'Stream new flows until interrupted')
   addBrokerOptions(command)
     .addOption(outputOption(['wide'], 'Output format; json prints one flow per line'))
     .action(async (target: string | undefined, flags: FlowsFlags) => {
-      const workload = [flags.workload ?? [], target ?? []].flat()
-      end(await runFlows(io, { ...flags, workload }))
+      end(await runFlows(io, flags, target))
     })
 }
 
@@ -66,11 +68,32 @@ function asLimit(text: string): number {
 const bothSidesNote =
   'note: both pods record a connection, the client as EGRESS and the server as INGRESS; --direction shows one side\n'
 
-async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
-  const query = queryOf(flags)
-  refuseBadQuery(query)
-  for (const hint of filterHints(query)) io.err(wrapProse(io, `${hint}\n`))
+async function runFlows(io: Io, flags: FlowsFlags, name: string | undefined): Promise<ExitCode> {
+  const given = queryOf(flags)
   const client = openBrokerClient(flags)
+  refuseBadQuery(Object.fromEntries(Object.entries(given).filter(([key]) => !key.endsWith('workload'))))
+  for (const hint of filterHints(given)) io.err(wrapProse(io, `${hint}\n`))
+  const { query, targets } = await withTargets(client, given, name)
+  refuseBadQuery(query)
+  const reportEmpty = async (): Promise<void> => {
+    await requireKnownNames(
+      client,
+      targets,
+      ['namespace', 'from.namespace', 'to.namespace'].flatMap((key) => query[key] ?? []),
+    )
+    io.err('no matching flows\n')
+  }
+  // In a pipe, the filters keep printing stored flows, because scripts read the pod names.
+  if (
+    flags.output === 'text' &&
+    flags.follow !== true &&
+    (name !== undefined || (io.isTerminal && targets.length > 0))
+  ) {
+    const table = await printConnections(client, query, { ...terminalStyle(io), limit: flags.limit })
+    if (table === '') await reportEmpty()
+    io.out(table)
+    return 0
+  }
   const print = printerOf(io, flags)
   if (flags.follow === true) {
     await followFlows(client, { query, limit: flags.limit, print: (flow) => print([flow]), note: io.err })
@@ -84,9 +107,36 @@ async function runFlows(io: Io, flags: FlowsFlags): Promise<ExitCode> {
     count += page.length
     hasBothSides = !isDataFormat(flags.output) && detectBothSides(page)
   }
-  if (count === 0) io.err('no matching flows\n')
+  if (count === 0) await reportEmpty()
   if (hasBothSides) io.err(wrapProse(io, bothSidesNote))
   return 0
+}
+
+/** A workload filter also takes any other name of the workload. The argument can select a pod, an IP or a DNS name instead. */
+async function withTargets(
+  client: BrokerClient,
+  given: QueryParameters,
+  name: string | undefined,
+): Promise<{ readonly query: QueryParameters; readonly targets: readonly FlowTarget[] }> {
+  const query = { ...given }
+  const targets: FlowTarget[] = []
+  for (const key of ['workload', 'from.workload', 'to.workload']) {
+    const values: string[] = []
+    for (const value of [given[key] ?? []].flat()) {
+      // A workload that no longer runs is unknown to the broker, so a plain name always stays in the filter.
+      const isPlain = /^[\w.-]+(\/[\w.-]+){0,2}$/.test(value)
+      const target = value.trim() === '' ? undefined : await readFlowTarget(client, value)
+      values.push(...(isPlain || !target?.workloads.length ? [value] : []), ...(target?.workloads ?? []))
+      if (target !== undefined) targets.push(target)
+    }
+    if (values.length > 0) query[key] = [...new Set(values)]
+  }
+  if (name === undefined) return { query, targets }
+  const target = await readFlowTarget(client, name)
+  return {
+    query: { ...query, [target.filter]: [query[target.filter] ?? [], target.values].flat() },
+    targets: [...targets, target],
+  }
 }
 
 function printerOf(io: Io, { output, follow }: FlowsFlags): (flows: readonly FlowRecord[]) => void {

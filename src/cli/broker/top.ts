@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { printTable } from '#base/terminal'
+import { colorize, printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { currentFailureMicros } from '#flows/assess-health'
 import { printShare } from '#flows/health-text'
@@ -10,9 +10,10 @@ import { printAge, printBytes, printCause, printMapNode, printRate } from '#quer
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
 import type { CommandContext, ExitCode } from '../command'
-import { type Io, wrapProse } from '../io'
+import { type Io, terminalStyle, wrapProse } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
+import { readFlowTarget, requireKnownNames } from './read-flow-target'
 
 type TopFlags = BrokerFlags &
   Readonly<Partial<Record<'failing' | 'new' | 'gone', true>>> &
@@ -26,7 +27,7 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('top')
     .description('Show failing, new, stopped and largest connections')
-    .argument('[WORKLOAD]', 'Only connections with this workload at one end, as NS/NAME or NS/KIND/NAME')
+    .argument('[TARGET]', 'Only the callers and dependencies of this workload, Service, DNS name or URL')
     .addOption(new Option('--failing', 'Show only failing connections').conflicts(['new', 'gone']))
     .addOption(new Option('--new', 'Show only new connections').conflicts('gone'))
     .option('--gone', 'Show only connections that stopped')
@@ -37,22 +38,59 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
     .option('--limit <count>', 'Rows per list', '10')
   addBrokerOptions(command)
     .addOption(outputOption())
-    .action(async (workload: string | undefined, flags: TopFlags) => {
-      const query = new URLSearchParams(workload === undefined ? {} : { workload })
-      for (const name of ['since', 'until', 'by', 'namespace', 'limit'] as const) {
-        const value = flags[name]
+    .action(async (name: string | undefined, flags: TopFlags) => {
+      const query = new URLSearchParams()
+      for (const flag of ['since', 'until', 'by', 'namespace', 'limit'] as const) {
+        const value = flags[flag]
         if (value === undefined) continue
-        if ((name === 'since' || name === 'until') && parseTimeOrAge(value, Date.now() * 1000) === undefined)
+        if ((flag === 'since' || flag === 'until') && parseTimeOrAge(value, Date.now() * 1000) === undefined)
           throw new Failure(
             'usage.bad-argument',
-            `--${name} ${value}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`,
+            `--${flag} ${value}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`,
           )
-        query.set(name, value)
+        query.set(flag, value)
       }
-      const top = await openBrokerClient(flags).getJson(`/api/v1/top?${query}`, TopRecord)
+      const top = await readTop(openBrokerClient(flags), query, name)
       io.out(isDataFormat(flags.output) ? printData(top, flags.output) : printTop(io, top, flags))
       end(statusOf(top))
     })
+}
+
+async function readTop(client: BrokerClient, query: URLSearchParams, name: string | undefined): Promise<TopRecord> {
+  const target = name === undefined ? undefined : await readFlowTarget(client, name)
+  const workloads = target?.error === undefined ? (target?.workloads ?? []) : target.values
+  for (const workload of workloads) query.append('workload', workload)
+  // The broker filters by workload, so any other peer is picked from the longest lists.
+  const isPeer = target !== undefined && workloads.length === 0
+  const limit = Number(query.get('limit'))
+  if (isPeer && limit >= 1) query.set('limit', '1000')
+  const all = await client.getJson(`/api/v1/top?${query}`, TopRecord)
+  const names = [name?.replace(/^node\//, '').replace(/\/(?:svc|Service)\//, '/') ?? '', ...(target?.values ?? [])].map(
+    (one) => one.toLowerCase(),
+  )
+  const pick = <Item extends TopConnection>({
+    items,
+  }: {
+    readonly items: Item[]
+  }): { items: Item[]; total: number } => {
+    const own = items.filter(({ from, to }) =>
+      [from, to].some((end) => names.includes(printMapNode(end).toLowerCase())),
+    )
+    return { items: own.slice(0, limit), total: own.length }
+  }
+  const current = pick({ items: all.failing.items.filter(({ isCurrent }) => isCurrent) }).total
+  const top = isPeer
+    ? {
+        ...all,
+        failing: { ...pick(all.failing), current },
+        new: pick(all.new),
+        gone: pick(all.gone),
+        largest: pick(all.largest),
+      }
+    : all
+  if (top.largest.total + top.gone.total === 0)
+    await requireKnownNames(client, target ? [target] : [], query.getAll('namespace'))
+  return top
 }
 
 /** Whether the newest flow is old. The range ends on a bucket boundary, which can be in the future, so the current time caps it. */
@@ -73,6 +111,7 @@ const volume = (one: TopConnection): string[] => [
 
 function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
   const { failing, largest } = top
+  const style = terminalStyle(io)
   const only = (['failing', 'new', 'gone'] as const).find((name) => flags[name]) ?? (flags.by && 'largest')
   const section = (
     name: 'failing' | 'new' | 'gone' | 'largest',
@@ -87,6 +126,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       `${title} (${count})\n${printTable(
         ['SOURCE', 'DESTINATION', 'PORT', ...header],
         rows.map((row) => row.map(escapeControlCharacters)),
+        { hasColor: style.hasColor },
       )}`,
     ]
   }
@@ -110,7 +150,10 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),
   ]
   return [
-    wrapProse(io, [...new Set(head)].map((line) => `${escapeControlCharacters(line)}\n`).join('')),
+    wrapProse(io, [...new Set(head)].map((line) => `${escapeControlCharacters(line)}\n`).join('')).replace(
+      /^\w+/,
+      (word) => colorize(style, word === 'FAIL' ? 'bad' : word === 'OK' ? 'good' : 'unsure', word),
+    ),
     ...section(
       'failing',
       'Failed connections',

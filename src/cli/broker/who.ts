@@ -72,6 +72,11 @@ function parseAddressArgument(text: string): { readonly address: string; readonl
   const parts = /^(?:\[([^\]]*)\]|([^:/]*)):(\d+)(?:\/([A-Za-z]+))?$/.exec(text)
   const [ip = '', port = '', protocol = 'TCP'] = [parts?.[1] ?? parts?.[2], parts?.[3], parts?.[4]]
   const address = canonicalIp(canonicalAddress(ip))
+  if (parts === null && /^[a-z][\w.-]*(\/|$)/i.test(text))
+    throw new Failure(
+      'usage.bad-argument',
+      `who takes an IP address; for the callers of ${text}, run portolan flows ${text}`,
+    )
   if (parts === null) throw new Failure('usage.bad-argument', explainBadIp(text))
   if (address === undefined) throw new Failure('usage.bad-argument', explainBadIp(ip))
   if ((parsePort(port) ?? 0) === 0) {

@@ -2,6 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { Failure } from '#base/failure'
+import { hostOfTarget, withSlashes } from '#context/targets/target-syntax'
 import { printResolution } from '#dns/print-resolution'
 import type { Libc } from '#dns/resolver/resolver-settings'
 import type { DnsReport } from '#query/service/dns'
@@ -36,8 +37,15 @@ export function addDns(program: Command, { io, end }: CommandContext): void {
     .option('--serve <ip[:port]>', 'Serve the cluster zone over UDP and TCP until interrupted')
     .addOption(outputOption(['wide']))
     .action(async (name: string | undefined, options: DnsOptions) => {
-      end(await runDns(io, name, options))
+      end(await runDns(io, name && hostNameOf(name), options))
     })
+}
+
+/** Takes the host of a URL or of `HOST:PORT`, and writes a Service's `NS/NAME` as its DNS name. */
+function hostNameOf(target: string): string {
+  const [, namespace, name] =
+    /^([a-z\d-]+)\/(?:(?:svc|Service)\/)?([a-z\d-]+)(?::\w+)?$/.exec(withSlashes(target)) ?? []
+  return name === undefined ? (hostOfTarget(target)?.host ?? target) : `${name}.${namespace}.svc`
 }
 
 const types = ['A', 'AAAA', 'CNAME', 'MX', 'NS', 'PTR', 'SOA', 'SRV', 'TXT', 'HTTPS', 'SVCB']

@@ -1,5 +1,4 @@
 /** Reads node state and recorded failures from a broker. */
-import { Failure } from '#base/failure'
 import { canonicalIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import type { NodeEvidence, NodeGap } from '#context/node-evidence'
@@ -9,7 +8,7 @@ import { progressFromOptions } from '#sources/read-text'
 import { openSnapshot } from '#sources/snapshot-codec'
 import { AgentList } from '#wire/agent-report'
 import { FailureList, maxFailureDestinations, maxRequestAddresses, NodeStateRecord } from '#wire/node-state-record'
-import { type BrokerClient, type BrokerFlags, openBrokerClient } from '../broker/broker-client'
+import { type BrokerClient, type BrokerFlags, openBrokerClient, unlessOld } from '../broker/broker-client'
 import type { Io } from '../io'
 
 export type NodeSelection = SnapshotRequest & {
@@ -94,14 +93,4 @@ async function readFailures(
   })
   const list = await unlessOld(client.getJson(`/api/v1/failures?${query}`, FailureList))
   return list && [...list.items, ...(list.signals ?? [])]
-}
-
-/** Returns undefined if the broker is too old to have the route. */
-async function unlessOld<Body>(response: Promise<Body>): Promise<Body | undefined> {
-  try {
-    return await response
-  } catch (error) {
-    if (error instanceof Failure && error.cause instanceof Response && error.cause.status === 404) return undefined
-    throw error
-  }
 }

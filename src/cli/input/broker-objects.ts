@@ -7,7 +7,7 @@ import { buildCluster } from '#manifests/build-cluster'
 import type { RawObject } from '#manifests/text/raw-object'
 import type { Cluster } from '#model/cluster'
 import { ObjectsRecord } from '#wire/objects-record'
-import { type BrokerClient, type BrokerFlags, openBrokerClient } from '../broker/broker-client'
+import { type BrokerClient, type BrokerFlags, openBrokerClient, unlessOld } from '../broker/broker-client'
 
 const Server = Type.Object({ hasObjects: Type.Boolean(), isSample: Type.Boolean() })
 
@@ -17,21 +17,13 @@ export async function readBrokerObjects(
   hasKubeconfig: boolean,
 ): Promise<Parsed<Cluster> | undefined> {
   const client = openBrokerClient(flags)
-  const server = await unlessRefused(client.getJson('/api/v1/server', Server), hasKubeconfig)
+  const server = await unlessOld(client.getJson('/api/v1/server', Server)).catch((error: unknown) => {
+    // With a kubeconfig, the request for node state reports the failure.
+    if (!hasKubeconfig || !(error instanceof Failure)) throw error
+  })
   if (server?.hasObjects !== true || (hasKubeconfig && !server.isSample)) return undefined
-  const record = await unlessRefused(client.getJson('/api/v1/objects', ObjectsRecord), false)
+  const record = await unlessOld(client.getJson('/api/v1/objects', ObjectsRecord))
   return record && buildCluster(rawObjects(client, record.items), record)
-}
-
-/** An older broker lacks the route. With a kubeconfig, the request for node state reports any other failure. */
-async function unlessRefused<Body>(response: Promise<Body>, ignoresAll: boolean): Promise<Body | undefined> {
-  try {
-    return await response
-  } catch (error) {
-    const isMissing = error instanceof Failure && error.cause instanceof Response && error.cause.status === 404
-    if (isMissing || (ignoresAll && error instanceof Failure)) return undefined
-    throw error
-  }
 }
 
 function rawObjects({ url }: BrokerClient, items: readonly RawObject['value'][]): readonly RawObject[] {

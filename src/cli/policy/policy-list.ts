@@ -6,6 +6,7 @@ import { Failure } from '#base/failure'
 import { printTable } from '#base/terminal'
 import { describeWorkload, escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
 import { policyFindings } from '#context/policies'
+import { asWorkloadName } from '#context/targets/other-names'
 import { requireNamespace } from '#context/targets/require-node'
 import { listPolicies, type PolicyList } from '#query/map/list-policies'
 import { selectWorkloads } from '#query/map/select-workloads'
@@ -24,14 +25,16 @@ export function addPolicyList(policy: Command, { io, end }: CommandContext): voi
   const command = policy
     .command('list')
     .description('List the policies of a workload, or the workloads of each policy')
-    .argument('[TARGET]', 'Workload or pod, as NS/NAME or NS/KIND/NAME')
+    .argument('[TARGET]', 'Workload, pod or Service, such as NS/NAME or NS/KIND/NAME')
   addEngineOptions(addObjectOptions(command))
     .option('-n, --namespace <name>', 'Only the workloads of this namespace', asNamespace)
     .addOption(outputOption())
-    .action(async (target: string | undefined, options: ListOptions) => {
+    .action(async (given: string | undefined, options: ListOptions) => {
       const context = await readContext(io, { ...options, namespace: undefined }, { command: 'policy lint' })
       requireNamespace(context.cluster, options.namespace)
       const all = listPolicies(context)
+      const isListed = given === undefined || selectWorkloads(all, given, options.namespace).workloads.length > 0
+      const target = isListed ? given : asWorkloadName(context, given)
       const result =
         target === undefined && options.namespace === undefined ? all : selectWorkloads(all, target, options.namespace)
       if (target !== undefined && result.workloads.length === 0)

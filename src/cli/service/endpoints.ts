@@ -49,12 +49,16 @@ export function addEndpoints(program: Command, { io, end }: CommandContext): voi
 async function runEndpoints(io: Io, names: readonly string[], options: EndpointsOptions): Promise<ExitCode> {
   checkOptions(names, options)
   const mode = options.slices === 'input' ? 'input' : 'computed'
+  const arePlain = names.every((name) => /^[\w-]*(\/[\w-]*)?$/.test(name))
   const keysIn = (usual: string): readonly string[] =>
     names.map((name) => withNamespacePrefix(name, options.namespace ?? usual))
   const { context } = await readClusterInput(
     io,
     { ...options, slices: mode },
-    { command: 'endpoints', onlyNamespace: (usual) => onlyNamespace(keysIn(usual), options.namespace) },
+    {
+      command: 'endpoints',
+      onlyNamespace: (usual) => (arePlain ? onlyNamespace(keysIn(usual), options.namespace) : undefined),
+    },
   )
   const request = { services: names, namespace: options.namespace }
   if (options.slices === 'diff') {

@@ -9,15 +9,14 @@ import { explainWithNodes } from '#query/node/explain-with-nodes'
 import { queryExplainUrl, type UrlRequest, type UrlResult, type UrlStage } from '#query/service/explain-url'
 import { type ProblemStyle, problemLines } from '../check/print-problem'
 import type { ExitCode } from '../command'
-import { type ContextFlags, readContext } from '../input/read-context'
+import type { ContextFlags } from '../input/read-context'
 import { addNodeState, type NodeFlags } from '../input/read-nodes'
 import { type Io, terminalStyle } from '../io'
 import { printCoverage, printReport } from '../print-report'
 
 type Flags = ContextFlags & NodeFlags & { readonly output: string }
 
-export async function runExplainUrl(io: Io, request: UrlRequest, flags: Flags): Promise<ExitCode> {
-  const context = await readContext(io, flags, { command: 'check', broker: flags })
+export async function runExplainUrl(io: Io, context: Context, request: UrlRequest, flags: Flags): Promise<ExitCode> {
   const report = await withTraffic(io, flags, context, queryExplainUrl(context, request))
   return printReport(io, report, flags.output, () =>
     print(report, { ...terminalStyle(io), isWide: flags.output === 'wide' }),

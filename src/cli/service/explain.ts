@@ -1,11 +1,15 @@
 /** `portolan explain`: checks one Service layer by layer and reports what is wrong. */
 
 import { type Command, Option } from 'commander'
+import { parseIp } from '#base/ip'
+import type { Context } from '#context/context'
 import { badRequest } from '#context/query-error'
-import { withNamespacePrefix } from '#context/targets/service-name'
+import { asServiceName, serviceOfHost } from '#context/targets/other-names'
+import { hostOfTarget, splitPort } from '#context/targets/target-syntax'
 import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
 import { isHeadless, serviceAddresses } from '#model/service'
+import { entryUrlOf } from '#query/dependency/explain-dependency'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
 import { withPodCauses } from '#query/service/explain-causes'
 import { isUrl } from '#routes/http-request'
@@ -41,7 +45,7 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
   const command = program
     .command('explain')
     .description('Diagnose one Service or URL, from its name to its pods')
-    .argument('<NS/NAME|URL>', 'Service, as NS/NAME, NS/svc/NAME or one of its IP addresses; or an HTTP or HTTPS URL')
+    .argument('<NS/NAME|URL>', 'URL; or a Service by its name, DNS name, IP address, workload or pod')
   addProxyOptions(addEngineOptions(addNodeStateOptions(addObjectOptions(command))))
     .addOption(
       new Option('--slices <which>', 'EndpointSlices to use (default: the Service’s real ones, else computed)').choices(
@@ -70,10 +74,31 @@ export function addExplain(program: Command, { io, end }: CommandContext): void 
     .addOption(outputOption(['wide']))
     .action(async (name: string, options: ExplainOptions) => {
       const { method, header: headers } = options
-      if (isUrl(name)) return end(await runExplainUrl(io, { url: name, method, headers }, options))
-      if (method !== undefined || headers !== undefined) throw badRequest('--method and --header need a URL')
+      const host = hostOfTarget(name)
+      const objects = await readQueryObjects(io, options, {
+        ...(host === undefined ? { command: 'explain', targets: [name] } : { command: 'check' }),
+        broker: options,
+      })
+      const rules = await readNodeDumps(io, objects.cluster, options)
+      const given = await buildQueryContext(io, options, { objects, rules })
+      const url = isUrl(name) && host === undefined ? name : host && entryUrlOf(given, name)
+      if (url !== undefined) return end(await runExplainUrl(io, given, { url, method, headers }, options))
+      if (method !== undefined || headers !== undefined)
+        throw badRequest('--method and --header need a URL that a route handles')
+      if (
+        host !== undefined &&
+        serviceOfHost(given, host.host) === undefined &&
+        !given.cluster.pods.has(`${given.namespace}/${name}`)
+      )
+        throw badRequest(
+          `no Service or route has the name ${host.host}; for a call from a pod to it, run portolan path SOURCE ${name}`,
+        )
+      const port = host ? host.port : splitPort(name).port
+      const service = parseIp(splitPort(name).text)
+        ? name
+        : asServiceName(given, host ? name : splitPort(name).text) + (port ? `:${port}` : '')
       const isFamilyGiven = command.getOptionValueSource('family') !== 'default'
-      end(await runExplain(io, { name, options, isFamilyGiven }))
+      end(await runExplain(io, given, { name: service, options, isFamilyGiven }))
     })
   describeNode(command)
 }
@@ -94,13 +119,7 @@ function conntrackFile(cluster: Cluster, text: string): string {
 
 type QueryInput = { readonly name: string; readonly options: ExplainOptions; readonly isFamilyGiven: boolean }
 
-async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput): Promise<ExitCode> {
-  withNamespacePrefix(name)
-  const objects = await readQueryObjects(io, options, { command: 'explain', targets: [name], broker: options })
-  const given = await buildQueryContext(io, options, {
-    objects,
-    rules: await readNodeDumps(io, objects.cluster, options),
-  })
+async function runExplain(io: Io, given: Context, { name, options, isFamilyGiven }: QueryInput): Promise<ExitCode> {
   const { node, clusterDomain, conntrack, output } = options
   const context = await addNodeState(io, options, given, () => {
     const service = requestedService(given, name)
@@ -117,7 +136,7 @@ async function runExplain(io: Io, { name, options, isFamilyGiven }: QueryInput):
     node,
     clusterDomain,
     family: isFamilyGiven ? options.family : undefined,
-    conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrackFile(objects.cluster, conntrack)),
+    conntrack: conntrack === undefined ? undefined : await readInputText(io, conntrackFile(given.cluster, conntrack)),
   })
   const report = withPodCauses(context, explained)
   const style = { isWide: output === 'wide', ...terminalStyle(io) }

@@ -16,8 +16,10 @@ const defaultListen = '127.0.0.1:8091'
 
 export function addUi(program: Command, { io, end }: CommandContext): void {
   addObjectOptions(program.command('ui').description('Serve the web UI for manifests or a cluster'))
+    .argument('[path...]', 'A repository, a directory or files; the same as --from')
     .option('--listen <ip:port>', `Loopback address to listen on (default: ${defaultListen}, or a free port)`)
-    .action(async (flags: ObjectFlags & { readonly listen?: string }) => {
+    .action(async (paths: readonly string[], given: ObjectFlags & { readonly listen?: string }) => {
+      const flags = paths.length === 0 ? given : { ...given, from: [...(given.from ?? []), ...paths] }
       const { address, port } = parseListenAddress(flags.listen ?? defaultListen)
       if (!isLoopbackAddress(address)) {
         throw new Failure(

@@ -21,7 +21,7 @@ import { familiesOf, isTerminated } from '#policy/evaluate/endpoint-facts'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 import { type PolicyEngine, policyEngines } from '../environment/policy-engines'
 import { badRequest, QueryError } from '../query-error'
-import { internetAddresses, isInternet } from './target-syntax'
+import { internetAddresses, isInternet, withSlashes } from './target-syntax'
 
 /** `family` is set when the endpoint was given as an address. */
 export type NamedEndpoint = { readonly name: string; readonly endpoint: Endpoint; readonly family?: Family }
@@ -57,7 +57,8 @@ export type TargetOptions = {
 
 const forms = 'NS/POD, NS/KIND/NAME, NS/svc/NAME, node/NAME, an IP address or internet'
 
-export function parseTarget(text: string, setting: TargetOptions): PolicyTarget {
+export function parseTarget(given: string, setting: TargetOptions): PolicyTarget {
+  const text = withSlashes(given)
   const parts = text.split('/')
   if (parts.some((part) => part === '') || parts.length > 3) {
     throw badRequest(`${setting.flag} ${text === '' ? 'is empty; write one' : `${text} is not one`} of ${forms}`)

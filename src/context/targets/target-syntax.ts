@@ -26,6 +26,21 @@ export function targetAndPort(
   return { text, port }
 }
 
+/** Rewrites `Deployment shop/web` and `shop/web[Deployment]`, as findings and matrices print them, to `shop/Deployment/web`. */
+export function withSlashes(text: string): string {
+  return text
+    .replace(/^([A-Za-z]+) ([^/ ]+)\/([^/ ]+)$/, '$2/$1/$3')
+    .replace(/^([^/ ]+)\/([^/ ]+)\[(\w+)\]$/, '$1/$3/$2')
+    .replace(/^Node (?=\S+$)/, 'node/')
+}
+
+/** The host of a URL, or of a name with a dot, which may have a port and a path. */
+export function hostOfTarget(text: string): { readonly host: string; readonly port: string | undefined } | undefined {
+  const [, scheme, host, port] =
+    /^([a-z][a-z\d+]*:\/\/)?(?:[^/@]*@)?([a-z\d][\w.-]*)(?::(\d+))?(?:[/?].*)?$/i.exec(text) ?? []
+  return host !== undefined && (scheme !== undefined || /\.[a-z][\w-]*\.?$/i.test(host)) ? { host, port } : undefined
+}
+
 /** An IPv6 address needs brackets before a port. */
 export function splitPort(text: string): { readonly text: string; readonly port?: string } {
   if (parseIp(text) !== undefined) return { text }

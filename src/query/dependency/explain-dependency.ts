@@ -1,21 +1,17 @@
 /** One dependency or URL: its stages from name to response, and the one that fails. */
+
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#context/context'
-import { isInternet, splitPort } from '#context/targets/target-syntax'
+import { serviceOfHost } from '#context/targets/other-names'
+import { hostOfTarget, isInternet, splitPort } from '#context/targets/target-syntax'
 import { resolutionsTo } from '#dependencies/resolve-dependency'
 import { resolveRequest } from '#dependencies/resolve-request'
 import { workloadIdOfPod } from '#flows/pod-workload'
 import { isUrl } from '#routes/http-request'
 import { parseUrlRequest, queryExplainUrl } from '../service/explain-url'
 import { objectStages, type Stage, type StageInput, withEvidence } from './dependency-stages'
-import {
-  type DependencyRequest,
-  isHostName,
-  type SelectedDependency,
-  selectDependency,
-  serviceOfHost,
-} from './select-dependency'
+import { type DependencyRequest, isHostName, type SelectedDependency, selectDependency } from './select-dependency'
 
 /** For a URL, `selected` is the hop from the proxy to the backend. It is absent if no route leads to a Service. */
 export type Question =
@@ -46,7 +42,8 @@ export function parseQuestion(context: Context, request: DependencyRequest): Que
 }
 
 /** A bare host name is a URL only if a route has that host. */
-function entryUrlOf(context: Context, to: string): string | undefined {
+export function entryUrlOf(context: Context, to: string): string | undefined {
+  if (isUrl(to) && !/^http/i.test(to) && hostOfTarget(to) !== undefined) return undefined
   const url = isUrl(to) ? to : isHostName(context, splitPort(to.split('/')[0] ?? '').text) ? `https://${to}` : undefined
   if (url === undefined) return undefined
   const request = parseUrlRequest({ url })

@@ -1,11 +1,13 @@
 /** Finds the client, the Service, the pods and the port that a source and a target mean. */
+
 import { selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
 import type { Context } from '#context/context'
 import { badRequest } from '#context/query-error'
+import { serviceOfHost } from '#context/targets/other-names'
 import { parseTarget } from '#context/targets/resolve-target'
-import { isInternet, targetAndPort } from '#context/targets/target-syntax'
+import { hostOfTarget, isInternet, targetAndPort } from '#context/targets/target-syntax'
 import type { Client, Resolution } from '#dependencies/dependency'
 import { podSetsOf } from '#dependencies/pod-sets'
 import { resolutionsOf, resolveDependency } from '#dependencies/resolve-dependency'
@@ -100,6 +102,8 @@ const shortName = ({ meta }: Pod): string => `${meta.namespace}/${workloadOfPod(
 
 function splitTarget({ to, port }: DependencyRequest): { readonly text: string; readonly port: string | undefined } {
   if (!isUrl(to)) return targetAndPort(to, port)
+  const other = /^http/i.test(to) ? undefined : hostOfTarget(to)
+  if (other !== undefined) return { text: other.host, port: other.port ?? port }
   const http = parseRequest(to)
   if (typeof http === 'string') throw badRequest(http)
   return { text: http.host, port: String(http.port) }
@@ -123,12 +127,6 @@ function isOf({ dependency, name }: Resolution, wanted: Name | undefined): boole
 export function isHostName({ cluster, namespace }: Context, text: string): boolean {
   const isName = /^[a-z\d][a-z\d.-]*\.[a-z][a-z\d-]*\.?$/i.test(text)
   return isName && !cluster.pods.has(`${namespace}/${text}`) && !cluster.nodes.has(text)
-}
-
-/** The Service that `NAME.NAMESPACE`, with or without its DNS suffix, names. */
-export function serviceOfHost({ cluster }: Context, host: string): Service | undefined {
-  const [name, namespace, suffix = 'svc'] = host.toLowerCase().split('.')
-  return suffix === 'svc' ? cluster.services.get(`${namespace}/${name}`) : undefined
 }
 
 function targetOf(context: Context, asked: Asked, declared: readonly Resolution[]): Target {

@@ -17,7 +17,9 @@ import { slicesOf } from '#context/environment/endpoint-slices'
 import { evaluateConnection, policyFindings, preparedPoliciesOf } from '#context/policies'
 import { QueryError } from '#context/query-error'
 import type { Report } from '#context/report'
+import { asWorkloadName } from '#context/targets/other-names'
 import { parseTarget } from '#context/targets/resolve-target'
+import { hostOfTarget } from '#context/targets/target-syntax'
 import type { Gap } from '#model/gap'
 import { gapMayHideKinds } from '#model/gap'
 import { kindOfAlias } from '#model/kind-aliases'
@@ -135,7 +137,12 @@ function endpointsOf({ cluster }: Context, end: MatrixEndpoint): readonly Endpoi
 }
 
 /** Translates the target syntax to a name in the matrix. */
-function rowName({ cluster, namespace }: Context, focus: string): string {
+function rowName(context: Context, given: string): string {
+  const { cluster, namespace } = context
+  const isOwnedPod = !cluster.services.has(given) && (cluster.pods.get(given)?.meta.ownerReferences.length ?? 0) > 0
+  const isOtherName =
+    hostOfTarget(given) !== undefined || (/[: ]/.test(given) && parseIp(given) === undefined) || isOwnedPod
+  const focus = isOtherName ? asWorkloadName(context, given) : given
   const [first = '', , third] = focus.split('/')
   if (third === undefined && kindOfAlias(first) === undefined && parseIp(focus) === undefined) return focus
   const end = parseTarget(focus, { cluster, namespace, semantics: 'k8s', flag: '--focus', isTarget: true })

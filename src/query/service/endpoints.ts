@@ -1,9 +1,11 @@
 /** The `endpoints` query: the EndpointSlices of Services, and how the real ones differ from the computed ones. */
+
 import type { Finding } from '#base/finding'
 import { compareText, joinWithLimit } from '#base/text'
 import type { Context } from '#context/context'
 import { slicesOf } from '#context/environment/endpoint-slices'
 import type { Report } from '#context/report'
+import { asServiceName } from '#context/targets/other-names'
 import { requireService, withNamespacePrefix } from '#context/targets/service-name'
 import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
@@ -28,7 +30,7 @@ export type EndpointsReport = Report<EndpointsResult> & {
 }
 
 export function queryEndpoints(context: Context, { services = [], namespace }: EndpointsRequest): EndpointsReport {
-  const keys = services.map((name) => withNamespacePrefix(name, namespace ?? context.namespace))
+  const keys = services.map((name) => serviceKey(context, name, namespace))
   for (const key of keys) requireService(context.cluster, key)
   const all = slicesOf(context)
   const slices = all.value.filter((slice) => isOf(slice, keys, namespace))
@@ -46,7 +48,7 @@ export function queryEndpoints(context: Context, { services = [], namespace }: E
 export function queryEndpointsDiff(context: Context, request: EndpointsRequest): Report<readonly SliceDifference[]> {
   const { slices, findings } = queryEndpoints(context, request)
   const { services = [], namespace } = request
-  const keys = services.map((name) => withNamespacePrefix(name, namespace ?? context.namespace))
+  const keys = services.map((name) => serviceKey(context, name, namespace))
   const real = selectSlices(context.cluster, 'input').value.filter((slice) => isOf(slice, keys, namespace))
   const result = diffSlices(slices, real)
   return { result, status: result.length === 0 ? 'ok' : 'failed', findings }
@@ -100,4 +102,8 @@ function sliceObject(slice: EndpointSlice): object {
   if (assumed.length === 0) return printEndpointSlice(slice)
   const marked = { ...annotations, 'portolan.dev/assumed': assumed.join(',') }
   return printEndpointSlice({ ...slice, meta: { ...slice.meta, annotations: marked } })
+}
+
+function serviceKey(context: Context, name: string, namespace = context.namespace): string {
+  return withNamespacePrefix(asServiceName({ ...context, namespace }, name), namespace)
 }

@@ -68,6 +68,14 @@ export async function chooseCluster(
   return ownCluster(environment, accountDirectory)
 }
 
+export async function listContexts(
+  kubeconfig: string | undefined,
+  environment: EnvironmentVariables,
+): Promise<readonly string[]> {
+  const files = filesOf(kubeconfig === undefined ? {} : { kubeconfig }, environment)
+  return [...mergeFiles(await Promise.all(files.map(readConfig)), joinWithLimit(files)).sections.contexts.keys()]
+}
+
 /** Rejects an empty flag. It usually comes from an unset shell variable, and falling back would read the wrong cluster. */
 function refuseEmpty({ kubeconfig, context }: ClusterOptions): void {
   if (kubeconfig !== '' && context !== '') return

@@ -118,6 +118,8 @@ function conditionSql(on: SqlConditions, condition: FlowCondition): string {
       return `f.decision = ${on.parameter(condition.decision.toUpperCase())}`
     case 'direction':
       return `f.direction = ${on.parameter(condition.direction)}`
+    case 'dns-name':
+      return `coalesce(f.detail ->> 'lookup', f.detail ->> 'dnsName') = ${on.parameter(condition.name)}`
     case 'peer-kind':
       return condition.peerKind === 'none' ? 'f.peer_kind is null' : `f.peer_kind = ${on.parameter(condition.peerKind)}`
     case 'workload': {

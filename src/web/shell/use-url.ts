@@ -17,7 +17,7 @@ export type UrlState = {
 }
 
 export const isFilterName = (name: string): boolean =>
-  /^(not\.)?(((from|to)\.)?(pod|namespace|label|workload|ip)|port|protocol|verdict|direction|peer)$/.test(name)
+  /^(not\.)?(((from|to)\.)?(pod|namespace|label|workload|ip)|name|port|protocol|verdict|direction|peer)$/.test(name)
 
 export function useUrl(): UrlState {
   const search = useSearch()

@@ -1,0 +1,53 @@
+/** Lists the contexts, namespaces or Services that a completion script offers for a command line. */
+import { Failure } from '#base/failure'
+import { keyOf } from '#model/meta'
+import { readFrom } from '#sources/read-from'
+import { findCluster } from './input/read-inputs-objects'
+
+export type NameKind = 'contexts' | 'namespaces' | 'services'
+
+/** Uses the files, the cluster or the broker that `words` name. An unreadable source has no names. */
+export async function completeNames(kind: NameKind, words: readonly string[]): Promise<readonly string[]> {
+  try {
+    return [...new Set(await readNames(kind, words))].filter((name) => /^[\w./:@-]+$/.test(name)).sort()
+  } catch (error) {
+    if (error instanceof Failure) return []
+    throw error
+  }
+}
+
+async function readNames(kind: NameKind, words: readonly string[]): Promise<readonly string[]> {
+  const valuesOf = (...flags: readonly string[]): readonly string[] =>
+    words.flatMap((word, at) => (flags.includes(words[at - 1] ?? '') && word !== '-' && word !== '' ? word : []))
+  const [[kubeconfig], [context], from] = [valuesOf('--kubeconfig'), valuesOf('--context'), valuesOf('--from', '-f')]
+  if (kind === 'contexts') return (await import('#sources/cluster/kubeconfig')).listContexts(kubeconfig, process.env)
+  const pick = (services: readonly string[]): readonly string[] =>
+    kind === 'services' ? services : services.map((key) => key.split('/')[0] ?? '')
+  if (words.includes('top') || words.includes('flows')) {
+    const [{ openBrokerClient }, { TargetList }] = await Promise.all([
+      import('./broker/broker-client'),
+      import('#wire/map-record'),
+    ])
+    const [broker = process.env.PORTOLAN_BROKER ?? 'http://127.0.0.1:8090'] = valuesOf('--broker')
+    const { services, workloads } = await openBrokerClient({ broker }).getJson('/api/v1/targets', TargetList)
+    return pick(
+      [...services, ...workloads].map((id) => id.replace(/\/.*\/|:\d+$/g, (part) => (part.startsWith('/') ? '/' : ''))),
+    )
+  }
+  const chosen =
+    from.length > 0 ? undefined : await findCluster({ ...(kubeconfig && { kubeconfig }), ...(context && { context }) })
+  const cluster = chosen
+    ? (
+        await (
+          await import('#sources/cluster/read-cluster')
+        ).readLiveCluster(
+          chosen,
+          { kinds: [kind === 'services' ? 'Service' : 'Namespace'], fallbackNamespaces: [chosen.namespace] },
+          { environment: process.env, say: () => {} },
+        )
+      ).cluster
+    : (await readFrom(from)).value
+  return kind === 'services'
+    ? [...cluster.services.values()].map(({ meta }) => keyOf(meta))
+    : [...cluster.namespaces.keys()]
+}

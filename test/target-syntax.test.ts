@@ -1,0 +1,43 @@
+/** Every command accepts every name of a target. */
+import { expect, test } from 'vitest'
+import { runWords } from './run-words'
+
+const names = [
+  'shop/StatefulSet/db',
+  'StatefulSet shop/db',
+  'shop/db[StatefulSet]',
+  'shop/db-0',
+  'shop/svc/db:5432',
+  'Service shop/db',
+  'db.shop',
+  'db.shop.svc.cluster.local:5432',
+  'postgres://user@db.shop:5432/orders',
+]
+
+test.each(['explain', 'endpoints', 'policy list', 'policy matrix --focus'])(
+  '%s gives one result for all names of a database',
+  async (command) => {
+    const run = async (name: string) => {
+      const { out, code } = await runWords([...command.split(' '), name, '--from', 'samples/demo'])
+      return [name, out, code]
+    }
+    const [, ...expected] = await run('shop/db')
+    expect(expected[0]).toContain('db')
+    for (const name of names) expect(await run(name)).toEqual([name, ...expected])
+  },
+)
+
+test.each([
+  ['path analytics/report shop/db', 1, 'db-access'],
+  ['path shop/Deployment/web shop/catalog', 0, 'ALLOWED'],
+  ['explain shop.example.com/reports', 1, 'HTTP 503'],
+  ['explain http://catalog.shop/items', 0, 'shop/catalog'],
+  ['explain api.bank.example', 2, 'portolan path SOURCE api.bank.example'],
+  ['explain shop/CronJob/db-backup', 2, 'no Service selects'],
+  ['dns shop/db', 0, '10.96.0.50'],
+  ['dns https://catalog.shop:443/x', 0, '10.96.0.40'],
+  ['policy explain analytics/report shop/db', 2, 'portolan policy eval'],
+])('%s exits with %i', async (line, expected, text) => {
+  const { out, err, code } = await runWords([...line.split(' '), '--from', 'samples/demo'])
+  expect([code, (out + err).replaceAll(/\s+/g, ' ')]).toEqual([expected, expect.stringContaining(text)])
+})
