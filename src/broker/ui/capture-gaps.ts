@@ -33,7 +33,10 @@ export async function readAgentConditions(broker: Broker): Promise<readonly Agen
 
 /** Lists the gaps in flow capture. Node names are omitted for a caller that may read only some namespaces. */
 export async function readCaptureGaps(broker: Broker, namesNodes: boolean): Promise<string[]> {
-  const agents = await readAgentConditions(broker)
+  return captureGapsOf(await readAgentConditions(broker), namesNodes)
+}
+
+export function captureGapsOf(agents: readonly AgentCondition[], namesNodes: boolean): string[] {
   const gap = (some: readonly AgentCondition[], problem: string): string[] => {
     const names = namesNodes
       ? ` (${joinWithLimit(

@@ -12,7 +12,7 @@ import type { App } from '../app'
 import type { Broker } from '../broker'
 import { readDependenciesOfRange } from '../nodes/read-dependencies'
 import { flowParameters, readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
-import { readAgentConditions, readCaptureGaps } from './capture-gaps'
+import { captureGapsOf, readAgentConditions } from './capture-gaps'
 import { directoryFor } from './map-route'
 import { readTrafficFilter } from './traffic-filter'
 import type { UiBackend } from './ui-backend'
@@ -40,11 +40,10 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const filter = readTrafficFilter(others, broker, reply)
     if (filter === undefined) return reply
     const visible = caller?.namespaces
-    const [activity, dependencies, agents, captureGaps] = await Promise.all([
+    const [activity, dependencies, agents] = await Promise.all([
       broker.store.traffic.activity(filter, broker.clock.now()),
       readDependenciesOfRange(broker, filter, backend.current().context),
       readAgentConditions(broker),
-      readCaptureGaps(broker, visible === undefined),
     ])
     // A namespaced caller gets no cluster objects, because causes would reveal the policies of other namespaces.
     const context = visible === undefined ? backend.current().context : createContext({})
@@ -61,6 +60,7 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
       (text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`,
     )
     const items = top.failing.items.map((one) => ({ ...one, ...causeFields(one.cause) }))
+    const captureGaps = captureGapsOf(agents, visible === undefined)
     return { ...top, failing: { ...top.failing, items }, notes: [...top.notes, ...notes], captureGaps }
   })
 }
