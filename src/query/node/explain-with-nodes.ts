@@ -31,6 +31,7 @@ import { parseConntrackLines } from '#netfilter/trace/hooks/conntrack-entry'
 
 /** Every node is compared, but the tables show at most this many, those with findings first. */
 const maxShownNodes = 6
+const payloadNote = 'the agents read no payload, so error responses and TLS errors are not seen'
 
 export function requestedService(context: Context, target: string): Service {
   return lookUpOrReportGap(context, [target], () => findService(context, target))
@@ -147,7 +148,7 @@ function withRecordedFailures(
         : buildExplainLayer(layer.layer, { ...layer, findings: layer.findings.map(linked) }),
     ),
     buildExplainLayer('recorded-failures', {
-      facts: [fact, ...partial, ...listeners.facts],
+      facts: [fact, ...(failed === 0 ? [payloadNote] : []), ...partial, ...listeners.facts],
       findings: [...findings, ...listeners.findings],
     }),
   ]
