@@ -1,30 +1,41 @@
 /** Records the npm packages whose code is copied into dist/, for their licenses and for the SBOM of a release. */
-import { copyFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /**
- * A bundler plugin that writes dist/licenses/NAME@VERSION/ with each package's license files and a summary.
+ * A bundler plugin that writes dist/licenses/NAME@VERSION.json for each package.
  *
  * @param {readonly string[]} others Bundled packages that the bundler does not list as modules
- * @returns {{ name: string, generateBundle: (options: unknown, bundle: Record<string, object>) => void }}
  */
 export function listBundledPackages(others = []) {
   return {
     name: 'list-bundled-packages',
     generateBundle(_, bundle) {
       const modules = Object.values(bundle).flatMap(({ moduleIds = [] }) => moduleIds)
-      const packages = modules.flatMap((id) => /^.*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(id) ?? [])
-      for (const directory of new Set([...packages, ...others.map((name) => join('node_modules', name))]))
-        copyLicense(directory, join('dist', 'licenses'))
+      const packages = modules.flatMap((id) => /^[^\0]*node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/.exec(id) ?? [])
+      mkdirSync('dist/licenses', { recursive: true })
+      for (const directory of new Set([...packages, ...others.map((name) => join('node_modules', name))])) {
+        const component = readComponent(directory)
+        const name = `${component.name.replace('/', '+')}@${component.version}.json`
+        writeFileSync(join('dist/licenses', name), `${JSON.stringify(component, undefined, 2)}\n`)
+      }
     },
   }
 }
 
-export function copyLicense(directory, licenses) {
+/**
+ * Reads a package's license files, or else the License section of its README.
+ *
+ * @param {string} directory
+ * @returns {{ name: string, version: string, license: string, text: string }}
+ */
+export function readComponent(directory) {
   const { name, version, license } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8'))
-  const target = join(licenses, `${name.replace('/', '+')}@${version}`)
-  mkdirSync(target, { recursive: true })
-  writeFileSync(join(target, 'component.json'), `${JSON.stringify({ name, version, license })}\n`)
-  for (const file of readdirSync(directory).filter((one) => /^(?:licen[cs]e|notice|copying)/i.test(one)))
-    copyFileSync(join(directory, file), join(target, `${file.replace(/\.(?:md|txt)$/i, '')}.txt`))
+  const read = (pattern) =>
+    readdirSync(directory, { withFileTypes: true })
+      .filter((entry) => entry.isFile() && pattern.test(entry.name))
+      .map((entry) => readFileSync(join(directory, entry.name), 'utf8'))
+      .join('\n')
+  const text = read(/^(?:licen[cs]e|notice|copying)/i) || (read(/^readme/i).split(/^#+ licen[cs]e\s*$/im)[1] ?? '')
+  return { name, version, license, text }
 }

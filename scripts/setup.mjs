@@ -7,6 +7,9 @@ import { fileURLToPath } from 'node:url'
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)))
 
+/** On Windows, npm is a .cmd file. */
+const npmNeedsShell = process.platform === 'win32'
+
 /** The Debian packages that the kernel, database and cluster tests need. */
 const systemPackages = [
   'bind9-dnsutils',
@@ -39,7 +42,12 @@ export function say(text) {
 
 /** Runs a command in the checkout and returns its exit code, or 127 if it could not start. */
 export function runShown(command, args, env = {}) {
-  const done = spawnSync(command, args, { cwd: root, stdio: 'inherit', env: { ...process.env, ...env } })
+  const done = spawnSync(command, args, {
+    cwd: root,
+    stdio: 'inherit',
+    env: { ...process.env, ...env },
+    shell: command === 'npm' && npmNeedsShell,
+  })
   if (done.error) say(`${command} could not be started: ${done.error.message}`)
   return done.status ?? 127
 }
@@ -71,9 +79,9 @@ export function buildProgram() {
     (name) => join(root, name),
   )
   if (built > Math.max(...sources.map(newestChange))) return
-  say('building dist/main.js (a few seconds) …')
+  say('building dist/main.js (about a minute) …')
   const started = new Date()
-  const done = spawnSync('npm', ['run', '--silent', 'build'], { cwd: root, encoding: 'utf8' })
+  const done = spawnSync('npm', ['run', '--silent', 'build'], { cwd: root, encoding: 'utf8', shell: npmNeedsShell })
   if (done.status !== 0 || !existsSync(output)) {
     stop(`${done.stdout ?? ''}${done.stderr ?? ''}\nThe build failed. Fix the errors above, then run this again.`)
   }

@@ -6,6 +6,7 @@ import type { AddCommand, ExitCode } from './command'
 import { commandHelp, shortenHelp } from './command-help'
 import { loadCommands } from './commands'
 import { type Io, wrapProse } from './io'
+import { withSamplesNote } from './sample-directory'
 import { version } from './version'
 
 /** Returns the exit code. `argv` excludes the program name. */
@@ -48,7 +49,7 @@ export function buildProgram(commands: readonly AddCommand[], io: Io, end: (code
 
 /** `name` is the command's full name, such as `policy eval`. */
 function settle(command: Command, above: Command, name: string): void {
-  command.copyInheritedSettings(above).addHelpText('after', commandHelp(name))
+  command.copyInheritedSettings(above).addHelpText('after', () => withSamplesNote(commandHelp(name)))
   acceptAllNamespaces(command)
   refuseRepeats(command)
   if (name === 'policy explain')
