@@ -1,0 +1,58 @@
+name: Portolan
+description: Find the Kubernetes network faults that a pull request introduces in manifests, kustomizations and Helm charts
+branding: { icon: compass, color: blue }
+
+inputs:
+  path:
+    description: The directory to check
+    default: .
+  base:
+    description: The commit or branch to compare with. Empty means the base of the pull request or merge group, and `none` checks the whole directory.
+    default: ""
+  fail-on:
+    description: The lowest severity that fails the job, `error` or `warning`
+    default: error
+  fail-on-unknown:
+    description: Fail the job if the change cannot be checked (exit status 3)
+    default: "true"
+  download:
+    description: Download remote charts and bases from the `allowedHosts` of .portolan.yaml
+    default: "false"
+  upload-sarif:
+    description: Upload the findings to code scanning. The job needs the permission `security-events` with write access.
+    default: "false"
+
+outputs:
+  status:
+    description: The exit status of `portolan check`
+    value: ${{ steps.check.outputs.status }}
+  sarif-file:
+    description: The path of the SARIF file
+    value: ${{ steps.check.outputs.sarif-file }}
+
+runs:
+  using: composite
+  steps:
+    - name: Install Portolan
+      shell: bash
+      env:
+        ACTION_REPOSITORY: ${{ github.action_repository }}
+        ACTION_REF: ${{ github.action_ref }}
+      run: bash "$GITHUB_ACTION_PATH/scripts/action/install.sh"
+    - name: Check the manifests
+      id: check
+      shell: bash
+      env:
+        INPUT_PATH: ${{ inputs.path }}
+        INPUT_BASE: ${{ inputs.base }}
+        INPUT_FAIL_ON: ${{ inputs.fail-on }}
+        INPUT_FAIL_ON_UNKNOWN: ${{ inputs.fail-on-unknown }}
+        INPUT_DOWNLOAD: ${{ inputs.download }}
+        EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+      run: bash "$GITHUB_ACTION_PATH/scripts/action/check.sh"
+    - name: Upload the findings
+      if: ${{ !cancelled() && inputs.upload-sarif == 'true' && steps.check.outputs.sarif-file != '' }}
+      uses: github/codeql-action/upload-sarif@v4
+      with:
+        sarif_file: ${{ steps.check.outputs.sarif-file }}
+        category: portolan/${{ inputs.path }}

@@ -1,0 +1,56 @@
+/** Runs the GitHub Action on repositories that have only manifests. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { buildProgram } from '../broker/broker-process'
+import { application, git, openPullRequest, runAction } from './run-action'
+
+const directory = mkdtempSync(join(tmpdir(), 'portolan-action-'))
+beforeAll(buildProgram)
+afterAll(() => rmSync(directory, { recursive: true }))
+
+const base = { 'my apps/web.yaml': application('web'), 'my apps/cart.yaml': application('cart') }
+
+test('a pull request that breaks a selector fails, with a summary and a SARIF result in its file', async () => {
+  const pull = openPullRequest(directory, { base, change: { 'my apps/web.yaml': application('web', 'wbe') } })
+  const { code, log, summary, outputs } = await runAction(pull, { inputs: { path: 'my apps' } })
+  expect([code, outputs.status], log).toEqual([1, '1'])
+  expect(summary).toContain('shop/web')
+  expect(JSON.parse(readFileSync(outputs['sarif-file'] ?? '', 'utf8')).runs[0].results).toMatchObject([
+    { level: 'error', locations: [{ physicalLocation: { artifactLocation: { uri: 'my%20apps/web.yaml' } } }] },
+  ])
+  expect(git(pull.workspace, 'status', '--porcelain')).toBe('')
+  expect(git(pull.workspace, 'worktree', 'list').split('\n')).toHaveLength(1)
+})
+
+test('a fault that reached the base branch later is not blamed on the pull request', async () => {
+  const later = { 'my apps/cart.yaml': application('cart', 'crat') }
+  const pull = openPullRequest(directory, { base, change: { 'my apps/api.yaml': application('api') }, later })
+  expect(await runAction(pull)).toMatchObject({ code: 0, outputs: { status: '0' } })
+  const whole = await runAction(pull, { inputs: { base: 'none' } })
+  expect(whole).toMatchObject({ code: 1, summary: expect.stringContaining('shop/cart') })
+})
+
+test('a directory that the pull request adds is checked', async () => {
+  const pull = openPullRequest(directory, { base, change: { 'new/api.yaml': application('api', 'apii') } })
+  const run = await runAction(pull, { inputs: { path: 'new', base: 'main' } })
+  expect(run).toMatchObject({ code: 1, summary: expect.stringContaining('shop/api') })
+})
+
+test('an unknown result fails the job, unless fail-on-unknown is false', async () => {
+  const pull = openPullRequest(directory, { base: { 'notes.yaml': 'a: 1\n' }, change: {} })
+  expect(await runAction(pull, { inputs: { base: 'none' } })).toMatchObject({ code: 3 })
+  const allowed = await runAction(pull, { inputs: { base: 'none', 'fail-on-unknown': 'false' } })
+  expect(allowed).toMatchObject({ code: 0, outputs: { status: '3' } })
+})
+
+test.each([
+  [{ path: 'absent' }, 'path absent is not a directory'],
+  [{ base: 'absent' }, 'the base absent cannot be fetched'],
+  [{ download: 'yes' }, 'must be true or false'],
+  [{ 'fail-on': 'note' }, 'Allowed choices are error, warning'],
+])('the inputs %j are an error', async (inputs, message) => {
+  const run = await runAction(openPullRequest(directory, { base, change: {} }), { inputs })
+  expect(run).toMatchObject({ code: 2, log: expect.stringContaining(message) })
+})
