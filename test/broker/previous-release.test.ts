@@ -1,10 +1,10 @@
-/** Opens the data that release 0.1.0 wrote, and compares the API's responses with that release's own. */
+/** Opens the data that earlier releases wrote, and compares the API's responses with each release's own. */
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
-import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { startCaptureClock } from '#capture/capture-clock'
 import { createCaptureHealth } from '#capture/capture-health'
 import { startReportSender } from '#capture/delivery/send-reports'
@@ -18,29 +18,35 @@ import { describePostgres } from '../store/describe-stores'
 import { createDatabase } from '../store/shared-postgres'
 import { openBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
 
-const recorded = (name: string): string => join('test/recordings/0.1.0', name)
-const unzip = (name: string): string => gunzipSync(readFileSync(recorded(name))).toString()
-const responses: Readonly<Record<string, object>> = JSON.parse(unzip('responses.json.gz'))
-const reports: readonly AgentReport[] = JSON.parse(`[${unzip('reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2026-12-26T05:00:00Z'
+/** `now` is shortly after the recording. */
+type Release = { readonly version: string; readonly now: string; readonly spooledFlows: number }
+const first: Release = { version: '0.1.0', now: '2026-12-26T04:50:00', spooledFlows: 16 }
+const second: Release = { version: '0.2.0', now: '2026-12-26T16:34:00', spooledFlows: 4 }
+
+const recorded = ({ version }: Release, name: string): string => join('test/recordings', version, name)
+const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
+const reportsOf = (release: Release): readonly AgentReport[] =>
+  JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
+const range = 'since=2026-12-26T00:00:00Z&until=2026-12-26T17:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
 const newDirectory = (): string => mkdtempSync(join(scratch, 'data-'))
 
-async function open(place: Pick<TestBrokerOptions, 'data' | 'database'>): Promise<TestBroker> {
-  const broker = await openBroker({ ...place, now: '2026-12-26T04:50:00' })
+async function open({ now }: Release, place: Pick<TestBrokerOptions, 'data' | 'database'>): Promise<TestBroker> {
+  const broker = await openBroker({ ...place, now })
   onTestFinished(broker.stop)
   return broker
 }
 
-async function openDump(): Promise<TestBroker> {
+async function openDump(release: Release): Promise<TestBroker> {
   const database = (await createDatabase()).url()
-  execFileSync('psql', ['--no-psqlrc', '--set=ON_ERROR_STOP=1', database], { input: unzip('postgres.sql.gz') })
-  return open({ database })
+  execFileSync('psql', ['--no-psqlrc', '--set=ON_ERROR_STOP=1', database], { input: unzip(release, 'postgres.sql.gz') })
+  return open(release, { database })
 }
 
-async function expectSameData(broker: TestBroker): Promise<void> {
+async function expectSameData(release: Release, broker: TestBroker): Promise<void> {
+  const responses: Readonly<Record<string, object>> = JSON.parse(unzip(release, 'responses.json.gz'))
   for (const [path, response] of Object.entries(responses))
     expect(await broker.read(path), path).toMatchObject(response)
   await expectFromWeb(broker, { TCP: 22, UDP: 0 })
@@ -62,70 +68,92 @@ async function expectFromWeb(broker: TestBroker, expected: Readonly<Record<strin
 }
 
 /** Sends every report twice, as after a lost acknowledgment. */
-async function expectReportsStored(broker: TestBroker): Promise<void> {
-  for (const report of reports.flatMap((one) => [one, one]))
+async function expectReportsStored(release: Release, broker: TestBroker): Promise<void> {
+  for (const report of reportsOf(release).flatMap((one) => [one, one]))
     expect(await broker.send('/api/v1/agents/a/reports', report)).toMatchObject({ rejected: 0 })
   await expectFromWeb(broker, { TCP: 27, UDP: 3 })
-  expect(await broker.read('/api/v1/agents')).toMatchObject({ items: [{ node: 'a', version: '0.1.0' }] })
+  expect(await broker.read('/api/v1/agents')).toMatchObject({ items: [{ node: 'a', version: release.version }] })
 }
 
-test('an embedded database of 0.1.0 opens with all its data, and accepts the reports of a 0.1.0 agent', async () => {
-  const data = newDirectory()
-  execFileSync('tar', ['-x', '-C', data], { input: brotliDecompressSync(readFileSync(recorded('embedded.tar.br'))) })
-  const broker = await open({ data })
-  await expectSameData(broker)
-  await expectReportsStored(broker)
+describe.each([first, second])('release $version', (release) => {
+  test('its embedded database opens with all its data, and accepts the reports of its agent', async () => {
+    const data = newDirectory()
+    execFileSync('tar', ['-x', '-C', data], {
+      input: brotliDecompressSync(readFileSync(recorded(release, 'embedded.tar.br'))),
+    })
+    const broker = await open(release, { data })
+    await expectSameData(release, broker)
+    await expectReportsStored(release, broker)
+  })
+
+  describePostgres('on PostgreSQL', () => {
+    test('its database opens with all its data, and accepts the reports of its agent', async () => {
+      const broker = await openDump(release)
+      await expectSameData(release, broker)
+      await expectReportsStored(release, broker)
+    })
+
+    test('its backup restores all its data', async () => {
+      const database = (await createDatabase()).url()
+      expect(await runWords(['restore', recorded(release, 'portolan.backup'), '--database', database])).toMatchObject({
+        code: 0,
+      })
+      await expectSameData(release, await open(release, { database }))
+    })
+
+    test('the current agent delivers its spool without loss', async () => {
+      const broker = await openDump(release)
+      const directory = newDirectory()
+      cpSync(recorded(release, 'spool'), directory, { recursive: true })
+      const health = createCaptureHealth({ info: vi.fn(), warn: vi.fn() })
+      const sender = startReportSender({
+        node: 'a',
+        stream: 'upgraded',
+        post: createBrokerPoster(broker.url, () => undefined),
+        spool: openSpool({ directory, maxBytes: 1 << 20 }, health),
+        clock: startCaptureClock(),
+        health,
+        state: () => (reportsOf(release)[0] as AgentReport).state,
+      })
+      onTestFinished(sender.stop)
+      await expect.poll(() => readdirSync(directory), { timeout: 60_000 }).toEqual([])
+      expect(sender.sentFlows()).toBe(release.spooledFlows)
+      expect(health.log.warn).not.toHaveBeenCalled()
+      await expectFromWeb(broker, { TCP: 27, UDP: 3 })
+    })
+  })
 })
 
-test('a backup of 0.1.0 restores all its data into the embedded database', async () => {
+async function restoreEmbedded(release: Release): Promise<TestBroker> {
   const data = newDirectory()
-  expect(await runWords(['restore', recorded('portolan.backup'), '--data', data])).toMatchObject({ code: 0 })
-  await expectSameData(await open({ data }))
-})
+  expect(await runWords(['restore', recorded(release, 'portolan.backup'), '--data', data])).toMatchObject({ code: 0 })
+  return open(release, { data })
+}
 
-test('top says that it lacks the flows from before the upgrade, but only for a range that has some', async () => {
-  const data = newDirectory()
-  await runWords(['restore', recorded('portolan.backup'), '--data', data])
-  const { url } = await open({ data })
-  const top = (day: string) =>
-    runWords(['top', '--broker', url, `--since=${day}T00:00:00Z`, `--until=${day}T05:00:00Z`])
-  const { code, out } = await top('2026-12-26')
+const top = ({ url }: TestBroker, day: string, end: string) =>
+  runWords(['top', '--broker', url, `--since=${day}T00:00:00Z`, `--until=${day}T${end}:00Z`])
+
+test('a backup of 0.1.0 restores into the embedded database, and top says which ranges it lacks', async () => {
+  const broker = await restoreEmbedded(first)
+  const { code, out } = await top(broker, '2026-12-26', '05:00')
   expect(code).toBe(3)
   expect(out.replaceAll(/\s+/g, ' ')).toMatch(/^UNKNOWN top has data only from the upgrade on .* portolan flows/)
-  expect((await top('2026-12-24')).out).toContain('No flows were recorded in this range')
+  expect((await top(broker, '2026-12-24', '05:00')).out).toContain('No flows were recorded in this range')
+  await expectSameData(first, broker)
 })
 
-describePostgres('release 0.1.0 on PostgreSQL', () => {
-  test('a 0.1.0 database opens with all its data, and accepts the reports of a 0.1.0 agent', async () => {
-    const broker = await openDump()
-    await expectSameData(broker)
-    await expectReportsStored(broker)
-  })
+test('a backup of 0.2.0 restores into the embedded database, and top shows its failures', async () => {
+  const broker = await restoreEmbedded(second)
+  await expectSameData(second, broker)
+  expect((await top(broker, '2026-12-26', '17:00')).out).toMatch(/shop\/web +shop\/api +9\/TCP +refused/)
+})
 
-  test('a 0.1.0 backup restores all its data', async () => {
-    const database = (await createDatabase()).url()
-    expect(await runWords(['restore', recorded('portolan.backup'), '--database', database])).toMatchObject({ code: 0 })
-    await expectSameData(await open({ database }))
-  })
-
-  test('the current agent delivers a 0.1.0 spool without loss', async () => {
-    const broker = await openDump()
-    const directory = newDirectory()
-    cpSync(recorded('spool'), directory, { recursive: true })
-    const health = createCaptureHealth({ info: vi.fn(), warn: vi.fn() })
-    const sender = startReportSender({
-      node: 'a',
-      stream: 'upgraded',
-      post: createBrokerPoster(broker.url, () => undefined),
-      spool: openSpool({ directory, maxBytes: 1 << 20 }, health),
-      clock: startCaptureClock(),
-      health,
-      state: () => (reports[0] as AgentReport).state,
-    })
-    onTestFinished(sender.stop)
-    await expect.poll(() => readdirSync(directory), { timeout: 60_000 }).toEqual([])
-    expect(sender.sentFlows()).toBe(16)
-    expect(health.log.warn).not.toHaveBeenCalled()
-    await expectFromWeb(broker, { TCP: 27, UDP: 3 })
-  })
+test('a collect archive of 0.2.0 supplies its objects, node state and recorded failures', async () => {
+  const from = ['--from', recorded(second, 'cluster.tar.gz')]
+  const { code, out } = await runWords(['check', ...from])
+  expect(code).toBe(0)
+  expect(out).toContain('2 Services, 3 pods')
+  expect(out).toContain('the state of 1 of 1 node, and 1 recorded failure')
+  const path = await runWords(['path', 'shop/deploy/web', '10.244.1.60:9', ...from])
+  expect(path.out.replaceAll(/\s+/g, ' ')).toMatch(/Observed: refused 1 time.* dev vethf1da43f3/)
 })
