@@ -4,7 +4,7 @@ import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect } from 'vitest'
-import { button, details, edgesOf, link, patiently, startServer, test, textOf, withBrowser } from './steps'
+import { button, details, downloaded, edgesOf, link, patiently, startServer, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
 const directory = mkdtempSync(join(tmpdir(), 'portolan-ui-'))
@@ -42,11 +42,17 @@ test('the map of what policy allows follows changes to the files', async () => {
   await textOf(details(page)).toContain('Ingress: NetworkPolicy shop/db-access spec.ingress[')
   await button(page, /^shop\/db,/).press('Enter')
   await link(page, 'Build policy').click()
+  await textOf(page.getByRole('region', { name: 'Rules' })).toMatch(/app=catalog.*declared by DATABASE_URL/s)
+  await button(page, 'Remove ingress rule app=catalog').click()
+  await textOf(page.locator('.summary h2')).toBe('A declared dependency would be denied')
+  await page.getByLabel('Declared dependencies').click()
   await button(page, 'Remove ingress rule app=web').click()
   await button(page, 'Diff with current').click()
   await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
     /No longer allowed from shop\/Deployment\/web/,
   )
+  await link(page, 'Policies').click()
+  expect(String(await downloaded(page, 'Draft and download shop')).match(/^kind: NetworkPolicy$/gm)).toHaveLength(6)
   await link(page, 'Map').click()
   await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))
@@ -71,7 +77,7 @@ test('dropped manifests are analyzed without an API request', async () => {
   await page.dispatchEvent('main', 'drop', { dataTransfer })
   await page.getByLabel('Source').fill('analytics/deploy/report')
   await page.getByLabel('Target').fill('shop/svc/db:5432')
-  await button(page, 'Trace').click()
+  await button(page, 'Explain').click()
   await textOf(page.getByRole('region', { name: 'Verdict' })).toMatch(/^(Denied|Dropped).*db-access/s)
   expect(requests.filter((url) => /\/api\/v1\/(?!server|targets)/.test(url))).toEqual([])
 })
@@ -110,9 +116,9 @@ test('the command listens only on loopback', () => {
 test('the Path page lets the user choose a datapath, and its errors name form fields instead of flags', async () => {
   const { page } = await open(`${ui.url}/path?source=shop/deploy/web&target=shop/svc/catalog:80`)
   await page.getByLabel('Datapath').selectOption('nftables')
-  await button(page, 'Trace').click()
+  await button(page, 'Explain').click()
   await textOf(page.getByRole('region', { name: 'Verdict' })).toContain('for the nftables datapath')
   await page.getByLabel('Source').fill('shop/missing')
-  await button(page, 'Trace').click()
+  await button(page, 'Explain').click()
   await textOf(page.getByRole('alert')).toContain('Source shop/missing')
 })

@@ -52,13 +52,19 @@ export function chooseTargets(
   collector: FlowCollector,
   inventory: PodInventory,
   choice: WorkloadFilter,
+  isDeclared = false,
 ): ChosenTargets {
   const candidates = findCandidates(collector, inventory.index)
   const isNamed = choice.name !== undefined
   const wanted = candidates.some((one) => isWorkloadSelected(one, choice))
     ? choice
     : workloadOfPod(inventory.index, choice)
-  const chosen = candidates.filter((one) => isWorkloadSelected(one, wanted) && (isNamed || one.isRecorded))
+  // The components of Kubernetes declare few of their connections, so they get a draft only on request.
+  const isCovered = ({ namespace, isHostNetwork }: Candidate): boolean =>
+    isDeclared && !isHostNetwork && (choice.namespace !== undefined || !namespace.startsWith('kube-'))
+  const chosen = candidates.filter(
+    (one) => isWorkloadSelected(one, wanted) && (isNamed || one.isRecorded || isCovered(one)),
+  )
   const findings: Finding[] = []
   const targets = chosen.flatMap((one): readonly TargetWorkload[] => {
     const selector = selectorOf(inventory, one, candidates)
@@ -81,7 +87,13 @@ export function chooseTargets(
       },
     ]
   })
-  findings.push(...targets.flatMap(reportTarget), ...reportSilent(candidates, choice))
+  findings.push(
+    ...targets.flatMap(reportTarget),
+    ...reportSilent(
+      candidates.filter((one) => !isCovered(one)),
+      choice,
+    ),
+  )
   return { targets, findings, known: candidates.map(({ namespace, kind, name }) => `${namespace}/${kind}/${name}`) }
 }
 

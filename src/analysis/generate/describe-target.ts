@@ -2,6 +2,7 @@
 import { compareText, joinWithLimit, pluralize } from '#base/text'
 import { printInstant, printWithoutZone } from '#flows/instant'
 import type { TargetWorkload } from './choose-targets'
+import { unseenAddresses } from './declared-rules'
 import type { WorkloadRuleDrafts } from './draft-rules-for-workload'
 import { policyName } from './policy-name'
 
@@ -29,12 +30,13 @@ const maxRefused = 20
 export function policyHeaderComments(rules: WorkloadRuleDrafts, isCilium: boolean): readonly string[] {
   const { target, refused } = rules
   const lines = [...(target.isHostNetwork ? hostWarning(target, isCilium) : [])]
+  if (rules.isDeclared) lines.push(`WARNING: ${unseenAddresses}`)
   if (target.alsoSelects.length > 0) {
     lines.push(`its selector matches the pods of ${joinWithLimit(target.alsoSelects)} too, which have the same labels`)
   }
   if (rules.ingress.size + rules.egress.size === 0) {
     lines.push('no successful connection was recorded, so everything is denied')
-  } else if (!target.isRecorded && rules.firstSeen !== undefined) {
+  } else if (!target.isRecorded && !rules.isDeclared && rules.firstSeen !== undefined) {
     lines.push('nothing was recorded at its own pods: the rules are what its peers recorded')
   }
   const shown = [...refused.values()].sort((a, b) => compareText(a.text, b.text))

@@ -49,6 +49,8 @@ export type WorkloadRuleDrafts = {
   /** The time range of the flows that became rules. */
   firstSeen?: Instant
   lastSeen?: Instant
+  /** Set if the rules include the declared dependencies. */
+  isDeclared?: boolean
 }
 
 type Collecting = {

@@ -95,6 +95,40 @@ export const generateFindings = {
       'The policies can block recorded traffic that got no rule: pings, or flows of a pod that was not verified.',
     fix: 'Add rules for this traffic by hand, or generate a CiliumNetworkPolicy for pings.',
   },
+  'generate.declared-only': {
+    severity: 'warning',
+    meaning:
+      'The policies come from declared dependencies, which leave out addresses in code and calls to the Kubernetes API.',
+    fix: 'Add rules for those connections, or record flows and pass them too.',
+  },
+  'generate.declared-without-rule': {
+    severity: 'warning',
+    meaning:
+      'A declared address gets no rule, because it has no port, is only a URL in a file, or names a Service that its namespace lacks.',
+    fix: 'Add a rule if the workload connects to it.',
+  },
+  'generate.declared-wide-rule': {
+    severity: 'warning',
+    meaning:
+      'A rule allows more than one peer on a port, because a NetworkPolicy cannot match DNS names or the peer is not in the input.',
+    fix: 'Add the peer with --from, narrow the rule, or generate a ciliumnetworkpolicy for DNS names.',
+  },
+  'generate.declared-but-denied': {
+    severity: 'warning',
+    meaning: 'A rule allows a declared dependency that current policies deny.',
+    fix: 'Remove the rule and the setting if the denial is intended.',
+  },
+  'generate.no-declared-client': {
+    severity: 'warning',
+    meaning:
+      'Nothing declares a client of a Service port, so the draft allows every pod of its namespace on that port.',
+    fix: 'Narrow the rule to the real clients, or record flows and pass them too.',
+  },
+  'generate.denies-declared': {
+    severity: 'warning',
+    meaning: 'The draft denies a declared dependency.',
+    fix: 'Add a rule for it, or remove the setting.',
+  },
   'generate.not-recorded': {
     severity: 'info',
     meaning: 'A workload without recorded flows gets a policy only if you name it.',

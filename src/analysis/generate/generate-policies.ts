@@ -6,6 +6,7 @@ import type { NodeResolver } from '#dns/cluster-nameservers'
 import { dnsPort } from '#flows/identify-peer'
 import { chooseTargets, isWorkloadSelected, type TargetWorkload, type WorkloadFilter } from './choose-targets'
 import { contradictionFindings } from './contradicted-peers'
+import { addDeclaredRules, type DeclaredTraffic, unseenAddresses } from './declared-rules'
 import { draftRulesForWorkload, type WorkloadRuleDrafts } from './draft-rules-for-workload'
 import { markDroppedDatagrams } from './dropped-datagrams'
 import { generateFinding } from './findings'
@@ -38,6 +39,8 @@ export type { PolicyKind } from './policy-name'
 export type GenerateOptions = {
   readonly kind: PolicyKind
   readonly choice: WorkloadFilter
+  /** Also allows these connections, and gives every chosen workload a policy. */
+  readonly declared?: readonly DeclaredTraffic[] | undefined
   /** Adds a cluster DNS rule to every policy. */
   readonly allowsDns?: boolean
   /** Allows external peers by their recorded DNS names. Only CiliumNetworkPolicy can express this. */
@@ -75,25 +78,37 @@ export type GenerationResult = {
 /** The result does not depend on the order of the flows. */
 export function generatePolicies(
   collector: FlowCollector,
-  { kind, choice, allowsDns, usesFqdns, merge, captureGaps = [], ...options }: GenerateOptions,
+  { kind, choice, allowsDns, usesFqdns, merge, captureGaps = [], declared, ...options }: GenerateOptions,
 ): GenerationResult {
   const buildInventory = (): PodInventory => buildPodInventory(indexObservedPods(collector), kind)
   const recycled = settleRecycledIps(collector, buildInventory, options.recycledIps ?? 'all')
   markDroppedDatagrams(collectedConnections(collector))
   const inventory = buildInventory()
-  const { targets: chosen, findings, known } = chooseTargets(collector, inventory, choice)
+  const { targets: chosen, findings, known } = chooseTargets(collector, inventory, choice, declared !== undefined)
   const gaps = new Map(captureGaps.flatMap((gap) => (gap.object === undefined ? [] : [[printRef(gap.object), gap]])))
   const gapOf = (target: TargetWorkload): Finding | undefined => gaps.get(printRef(target))
   // A workload that was not captured gets no policy, because its lack of flows proves nothing.
-  const isWithheld = (target: TargetWorkload): boolean => !target.isRecorded && gapOf(target) !== undefined
+  const isWithheld = (target: TargetWorkload): boolean =>
+    declared === undefined && !target.isRecorded && gapOf(target) !== undefined
   const targets = chosen.filter((target) => !isWithheld(target))
   const incomplete = [
     ...captureGaps.filter(({ object }) => object !== undefined && isWorkloadSelected(object, choice)),
     ...chosen.filter(isWithheld).map(reportWithheld),
   ]
   const all = draftRulesForWorkload(collector, inventory, targets, usesFqdns === true && kind === 'ciliumnetworkpolicy')
+  const publicClients = new Map(all.map((rules) => [rules, mergePublicClients(rules)]))
+  const ofDeclared =
+    declared === undefined || all.length === 0
+      ? []
+      : [
+          generateFinding('generate.declared-only', {
+            message: `the draft is based on declared dependencies: ${unseenAddresses}`,
+            hint: 'add rules for such connections before you apply the draft',
+          }),
+          ...addDeclaredRules(inventory, all, declared),
+        ]
   const ownFindings = all.flatMap((rules) => [
-    ...mergePublicClients(rules),
+    ...(publicClients.get(rules) ?? []),
     ...(merge === undefined ? [] : mergeRules(rules, merge)),
     ...publicClientFindings(rules),
     ...recycled.filter(({ object }) => object !== undefined && printRef(object) === printRef(rules.target)),
@@ -103,7 +118,9 @@ export function generatePolicies(
   const istiod = rulesForIstiod(inventory)
   for (const { target, egress } of all) for (const rule of target.hasSidecar ? istiod : []) addRule(egress, rule)
   allowDns(
-    rulesForDns(inventory, options.resolver),
+    rulesForDns(inventory, options.resolver).map((rule) =>
+      declared === undefined ? rule : { ...rule, comments: rule.comments?.length ? rule.comments : ['cluster DNS'] },
+    ),
     all.filter(
       ({ target, egress, dnsPorts }) =>
         allowsDns === true || target.hasSidecar || (hasFqdns(egress) && dnsPorts.size === 0),
@@ -131,6 +148,7 @@ export function generatePolicies(
     findings: [
       ...incomplete,
       ...findings,
+      ...ofDeclared,
       ...ownFindings,
       ...unheld,
       ...contradicted,
@@ -156,7 +174,7 @@ function reportUnselected(target: TargetWorkload, { held }: PolicyVerification):
 }
 
 function reportRules(
-  { target, ingress, egress, unknownBackends: unknown, partlyKnown, unattributed }: WorkloadRuleDrafts,
+  { target, ingress, egress, unknownBackends: unknown, partlyKnown, unattributed, isDeclared }: WorkloadRuleDrafts,
   allowsDns: boolean,
 ): readonly Finding[] {
   const { kind, namespace, name, isRecorded } = target
@@ -169,10 +187,10 @@ function reportRules(
   ]
   if (ingress.size + egress.size === 0) {
     const rest = allowsDns ? 'everything except DNS' : 'everything'
-    const message = `it has no successful flows, so its policy denies ${rest}`
+    const message = `it has no ${isDeclared ? 'known connection' : 'successful flows'}, so its policy denies ${rest}`
     return [generateFinding('generate.nothing-seen', { message, object })]
   }
-  if (isRecorded) return notes
+  if (isRecorded || isDeclared) return notes
   const message = 'nothing was recorded at its own pods: its egress is unknown, so its policy denies all egress'
   return [generateFinding('generate.only-peers-told', { message, object }), ...notes]
 }

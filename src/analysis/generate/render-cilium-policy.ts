@@ -23,7 +23,7 @@ export function renderCiliumPolicy(rules: WorkloadRuleDrafts): CommentedPolicy {
     kind: 'CiliumNetworkPolicy',
     metadata: policyMetadata(rules),
     spec: {
-      description: `Recorded traffic of ${target.kind} ${target.namespace}/${target.name}`,
+      description: `${rules.isDeclared ? 'Dependencies' : 'Recorded traffic'} of ${target.kind} ${target.namespace}/${target.name}`,
       endpointSelector: renderSelector(target.selector),
       enableDefaultDeny: { ingress: true, egress: true },
       ...renderDenials(rules.ingress),
@@ -133,7 +133,8 @@ function renderPeers(
     case 'pods': {
       if (first.namespace === anyNamespace) {
         const matchExpressions = [{ key: 'k8s:io.kubernetes.pod.namespace', operator: 'Exists' }]
-        return { [`${side}Endpoints`]: [{ matchExpressions }] }
+        const labels = Object.keys(first.labels).length > 0 && { matchLabels: ofKubernetes(first.labels) }
+        return { [`${side}Endpoints`]: [{ ...labels, matchExpressions }] }
       }
       const place = first.namespace === namespace ? {} : { 'k8s:io.kubernetes.pod.namespace': first.namespace }
       const absent = first.without.map((key) => ({ key: `k8s:${key}`, operator: 'DoesNotExist' }))
@@ -144,7 +145,9 @@ function renderPeers(
       return { [`${side}Endpoints`]: [endpoint] }
     }
     case 'world':
-      return { fromEntities: ['world'] }
+      return { [`${side}Entities`]: ['world'] }
+    case 'anywhere':
+      return { [`${side}Entities`]: first.entities }
     case 'fqdn':
       return { toFQDNs: [{ matchName: first.name }] }
     case 'host':

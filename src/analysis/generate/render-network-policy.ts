@@ -41,11 +41,13 @@ function renderRules(
 type Place = { readonly direction: 'ingress' | 'egress'; readonly namespace: string }
 
 function renderRule({ peers, ports, comments }: SortedRule, { direction, namespace }: Place): CommentedRule {
-  const rendered = peers.flatMap((peer) => (peer.kind === 'world' ? renderWorld(peer) : renderPeer(peer, namespace)))
+  const rendered = peers.flatMap((peer) =>
+    peer.kind === 'anywhere' ? [] : peer.kind === 'world' ? renderWorld(peer) : renderPeer(peer, namespace),
+  )
   return {
     comments,
     rule: {
-      [direction === 'ingress' ? 'from' : 'to']: rendered,
+      ...(peers[0]?.kind !== 'anywhere' && { [direction === 'ingress' ? 'from' : 'to']: rendered }),
       ports: ports.map(({ protocol, port }) => ({ protocol, port })),
     },
   }
@@ -62,10 +64,10 @@ function renderWorld({ isPublicOnly, except }: Extract<RulePeer, { kind: 'world'
 }
 
 /** For another namespace, both selectors go in one peer entry, so that both must match. */
-function renderPeer(peer: Exclude<RulePeer, { kind: 'world' }>, namespace: string): object {
+function renderPeer(peer: Exclude<RulePeer, { kind: 'world' | 'anywhere' }>, namespace: string): object {
   if (peer.kind !== 'pods') return { ipBlock: { cidr: hostCidr(peer.address) } }
-  if (peer.namespace === anyNamespace) return { namespaceSelector: {} }
-  const namespaceSelector = { matchLabels: { 'kubernetes.io/metadata.name': peer.namespace } }
+  const namespaceSelector =
+    peer.namespace === anyNamespace ? {} : { matchLabels: { 'kubernetes.io/metadata.name': peer.namespace } }
   if (Object.keys(peer.labels).length + peer.without.length === 0)
     return peer.namespace === namespace ? { podSelector: {} } : { namespaceSelector }
   const absent = peer.without.map((key) => ({ key, operator: 'DoesNotExist' }))

@@ -26,6 +26,8 @@ export type RulePeer =
   | { readonly kind: 'unattributed'; readonly address: string }
   /** Clients outside the cluster, except the addresses that were denied. */
   | { readonly kind: 'world'; readonly isPublicOnly: boolean; readonly except: readonly string[] }
+  /** Peers that no selector or CIDR can name. A NetworkPolicy allows every peer, and Cilium allows these entities. */
+  | { readonly kind: 'anywhere'; readonly entities: readonly string[] }
   /** A DNS name. `address` is one of the IPs that the name resolved to. */
   | { readonly kind: 'fqdn'; readonly name: string; readonly address: string }
 
@@ -98,6 +100,8 @@ export function keyOfPeer(peer: RulePeer): string {
       return `cidr ${peer.address}`
     case 'world':
       return `cidr ~ ${peer.isPublicOnly} ${peer.except.join()}`
+    case 'anywhere':
+      return `anywhere ${peer.entities.join()}`
     case 'fqdn':
       return `fqdn ${peer.name}`
     case 'api-server':

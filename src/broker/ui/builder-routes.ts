@@ -17,13 +17,18 @@ const parameters = {
   target: Type.String({ description: 'The workload, as NAMESPACE/KIND/NAME' }),
   since: Type.Optional(Type.String({ description: 'A time, or an age such as -7d. Defaults to -24h' })),
   until: Type.Optional(Type.String({ description: 'Defaults to now' })),
+  declared: Type.Optional(
+    enumSchema(['true', 'false'], 'Include the dependencies and entry points that the objects declare'),
+  ),
 }
 
 export function addBuilderRoutes(app: App, backend: UiBackend): void {
   const readFlows = workloadFlowReader(backend)
+  const isDeclared = ({ declared }: { readonly declared?: string }): boolean =>
+    declared === 'true' && requireObjects(backend).context.hasObjects
   const draft = {
     tags: ['ui'],
-    summary: "Generate a policy from a workload's recorded flows",
+    summary: "Generate a policy from a workload's recorded flows or declared dependencies",
     querystring: strictQuerySchema({
       ...parameters,
       kind: enumSchema(['networkpolicy', 'ciliumnetworkpolicy'], 'The kind of policy'),
@@ -45,9 +50,11 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
   app.get('/api/v1/builder/draft', { config: readAccessConfig, schema: draft }, async ({ query }, reply) => {
     const recorded = await readFlows(query, reply, { isFresh: true })
     if (recorded === undefined) return reply
-    if (backend.broker === undefined) return draftFromManifests({ ...backend.current(), ...recorded }, query.target)
+    const declared = isDeclared(query)
+    if (backend.broker === undefined && !declared)
+      return draftFromManifests({ ...backend.current(), ...recorded }, query.target)
     const recycledIps = query.recycledIps === undefined ? undefined : query.recycledIps === 'true'
-    const options = { ...query, recycledIps, fqdn: query.fqdn !== 'false' }
+    const options = { ...query, declared, recycledIps, fqdn: query.fqdn !== 'false' }
     return draftPolicy({ ...backend.current(), ...recorded }, query.target, options)
   })
   const namespaceDraft = {
@@ -57,6 +64,7 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
       namespace: Type.String({ minLength: 1 }),
       since: parameters.since,
       until: parameters.until,
+      declared: parameters.declared,
       kind: enumSchema(['networkpolicy', 'ciliumnetworkpolicy'], 'The kind of policy'),
     }),
     response: { 200: NamespaceDraft, 404: Problem },
@@ -65,9 +73,12 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
     '/api/v1/builder/namespace',
     { config: readAccessConfig, schema: namespaceDraft },
     async ({ query }, reply) => {
-      requireBroker(backend)
+      const declared = isDeclared(query)
+      if (!declared) requireBroker(backend)
       const recorded = await readFlows({ ...query, target: `${query.namespace}/*/*` }, reply, { isFresh: true })
-      return recorded === undefined ? reply : draftNamespace(backend.current().context, recorded, query)
+      return recorded === undefined
+        ? reply
+        : draftNamespace(backend.current().context, recorded, { ...query, declared })
     },
   )
   const access = {
@@ -90,7 +101,7 @@ export function addBuilderRoutes(app: App, backend: UiBackend): void {
   app.post('/api/v1/builder/review', { config: readAccessConfig, schema: review }, async ({ query, body }, reply) => {
     const recorded = await readFlows(query, reply, { isFresh: false })
     if (recorded === undefined) return reply
-    const result = reviewPolicy(backend.current().context, recorded, body.yaml)
+    const result = reviewPolicy(backend.current().context, recorded, body.yaml, query.declared === 'true')
     const gaps = (recorded.captureGaps ?? []).filter(
       ({ object }) => `${object?.namespace}/${object?.kind}/${object?.name}` === query.target,
     )

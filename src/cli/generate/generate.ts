@@ -1,6 +1,6 @@
 /**
- * `portolan generate`: generates least-privilege policies from recorded flows and verifies them against those flows before
- * printing.
+ * `portolan generate`: generates least-privilege policies from recorded flows or declared dependencies, and verifies them
+ * before printing.
  */
 
 import { type Command, Option } from 'commander'
@@ -29,6 +29,7 @@ type GenerateFlags = FlowSourceFlags &
     readonly outputDir?: string
     readonly output: DataFormat
     readonly force?: true
+    readonly declared?: true
     readonly allowDns?: true
     readonly fqdn?: boolean
     readonly merge?: MergeMode
@@ -47,7 +48,7 @@ const aliases: Readonly<Record<PolicyKind, readonly string[]>> = {
 }
 
 export function addGenerate(program: Command, context: CommandContext): void {
-  const generate = program.command('generate').description('Generate least-privilege policies from recorded flows')
+  const generate = program.command('generate').description('Generate least-privilege policies from flows or manifests')
   for (const [kind, what] of Object.entries(kinds) as [PolicyKind, string][]) addKind(generate, context, { kind, what })
 }
 
@@ -59,10 +60,11 @@ function addKind(
   const command = generate
     .command(kind)
     .aliases([...aliases[kind]])
-    .description(`Generate ${what} from recorded flows`)
+    .description(`Generate ${what} from recorded flows or declared dependencies`)
     .argument('[NS/WORKLOAD]', 'One workload: NS/NAME, NS/KIND/NAME, or NAME with --namespace')
     .option('-n, --namespace <name>', 'Every workload in this namespace', asNamespace)
     .option('-A, --all-namespaces', 'Every workload')
+    .option('--declared', 'Allow the addresses in settings, routes and load balancers; needs no flows')
   addObjectOptions(addCoverageOption(addFlowSourceOptions(command)))
     .addOption(new Option('--output-dir <dir>', 'Write one file per policy to this directory'))
     .addOption(
@@ -91,27 +93,34 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: QueryI
     throw new Failure('usage.bad-argument', '--output-dir writes YAML files; remove it or -o json')
   const request = { ...flags, kind, workload }
   const choice = targetChoiceOf(request)
+  const hasFlows = flags.flows !== undefined || flags.broker !== undefined
+  if (!hasFlows && flags.declared === undefined)
+    throw new Failure('usage.bad-argument', '--flows FILE or --broker URL is required; without flows, use --declared')
+  if (!hasFlows && (flags.since ?? flags.until) !== undefined)
+    throw new Failure('usage.bad-argument', '--since and --until require --broker')
   // Flows already identify their peers, so Kubernetes objects are read only if a flag asks for them.
-  const hasObjects = flags.from !== undefined || selectsLiveCluster(flags)
-  const source = await openFlowSource(io, flags, {
-    objects: flags.from ?? [],
-    isAddedUp: true,
-    // The DNS rule depends on the cluster's DNS pods, which may not appear in any flow.
-    needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
-    ...(choice.namespace !== undefined && { namespace: choice.namespace }),
-  })
+  const hasObjects = flags.from !== undefined || flags.declared === true || selectsLiveCluster(flags)
+  const source = !hasFlows
+    ? undefined
+    : await openFlowSource(io, flags, {
+        objects: flags.from ?? [],
+        isAddedUp: true,
+        // The DNS rule depends on the cluster's DNS pods, which may not appear in any flow.
+        needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
+        ...(choice.namespace !== undefined && { namespace: choice.namespace }),
+      })
   const objects = hasObjects ? await readObjects(io, flags, { command: 'generate' }) : undefined
-  const query = queryGenerate(await buildQueryContext(io, flags, { objects }), request, source.directory)
-  const { result, generated, findings, status } = query.finish(await source.read(query.add))
+  const query = queryGenerate(await buildQueryContext(io, flags, { objects }), request, source?.directory)
+  const { result, generated, findings, status } = query.finish((await source?.read(query.add)) ?? [])
   printFindings(io, [...findings, ...result.findings])
   if (generated.proof.faults.length > 0) return reportFaults(io, generated)
-  rejectEmptySelection(choice, generated)
+  rejectEmptySelection(choice, generated, flags.declared)
   if (flags.outputDir === undefined) io.out(printPolicies(generated, flags.output))
   else {
     writePolicies(flags.outputDir, generated.policies, flags.force === true)
     for (const { fileName } of generated.policies) io.out(`${flags.outputDir}/${fileName}\n`)
   }
-  io.err(`${summaryOf(result)}\n`)
+  io.err(`${summaryOf(result, hasFlows)}\n`)
   return exitCodes[status]
 }
 
@@ -132,8 +141,18 @@ function reportFaults(io: Io, { proof }: GenerationResult): ExitCode {
   return 4
 }
 
-function summaryOf({ policies, proof }: GenerateResult): string {
+function summaryOf({ policies, proof, declared }: GenerateResult, hasFlows: boolean): string {
   const { connections, allowed, denied, unknown } = proof
   const open = unknown === 0 ? '' : `, ${unknown} unknown (missing labels, ports or endpoints)`
-  return `${pluralize(policies.length, 'policy', 'policies')}, checked against ${pluralize(connections, 'recorded connection')}: ${allowed} allowed, ${denied === 0 ? 'none' : denied} denied${open}`
+  const checks = [
+    ...(declared
+      ? [
+          `${pluralize(declared.connections, 'declared dependency', 'declared dependencies')}: ${declared.denied.length || 'none'} denied`,
+        ]
+      : []),
+    ...(hasFlows
+      ? [`${pluralize(connections, 'recorded connection')}: ${allowed} allowed, ${denied || 'none'} denied${open}`]
+      : []),
+  ]
+  return `${pluralize(policies.length, 'policy', 'policies')}, checked against ${checks.join('; and ')}`
 }

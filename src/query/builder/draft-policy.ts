@@ -33,11 +33,17 @@ export type DraftedPolicy = {
 export function draftPolicy(
   inputs: Inputs,
   workload: string,
-  { kind, merge, recycledIps, fqdn = true }: Pick<GenerateRequest, 'kind' | 'merge' | 'recycledIps' | 'fqdn'>,
+  {
+    kind,
+    merge,
+    recycledIps,
+    declared,
+    fqdn = true,
+  }: Pick<GenerateRequest, 'kind' | 'declared' | 'merge' | 'recycledIps' | 'fqdn'>,
 ): DraftedPolicy {
   const query = queryGenerate(
     inputs.context,
-    { kind, workload, merge, recycledIps, allowDns: true, fqdn: fqdn && kind === 'ciliumnetworkpolicy' },
+    { kind, workload, merge, recycledIps, declared, allowDns: true, fqdn: fqdn && kind === 'ciliumnetworkpolicy' },
     inputs.directory,
   )
   query.add(inputs.flows)

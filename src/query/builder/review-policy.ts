@@ -22,6 +22,8 @@ import { rulesAtPort } from '#policy/evaluate/port-match'
 import type { PolicyIndex } from '#policy/evaluate/prepare-policies'
 import { policiesSelecting, selectRules } from '#policy/evaluate/select-rules'
 import type { RuleAtPort } from '#policy/evaluate/semantics'
+import { verifyDeclared } from '#query/policy/declared-traffic'
+import { deniedDeclaredFindings } from '#query/policy/generate'
 import { equivalenceKey } from './equivalence'
 import type { FlowGroup, FlowSummary, GroupedFlow, RecordedFlows } from './recorded-flows'
 
@@ -41,7 +43,13 @@ type Evaluation = { readonly verdict: AuditVerdict; readonly isSelected: boolean
 
 const maxItems = 50
 
-export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: string): DraftReview {
+/** With `checksDeclared`, each declared dependency that the draft denies is a finding. */
+export function reviewPolicy(
+  context: Context,
+  recorded: RecordedFlows,
+  yaml: string,
+  checksDeclared = false,
+): DraftReview {
   const text = parseManifestText(yaml, 'draft')
   const { value: draft, findings: objectFindings } = buildCluster(text.value)
   const parseFindings = [...text.findings, ...objectFindings]
@@ -63,6 +71,7 @@ export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: st
     networkPolicies: draft.networkPolicies,
     ciliumPolicies: draft.ciliumPolicies,
     tierPolicies: draft.tierPolicies,
+    calicoPolicies: draft.calicoPolicies,
     gaps: draft.gaps,
   }
   const alone = createContext(
@@ -81,7 +90,12 @@ export function reviewPolicy(context: Context, recorded: RecordedFlows, yaml: st
     result.notes.push(
       'Lint checks only the syntax. Start the broker with --watch-cluster to check selectors and ports.',
     )
-  return { policy: { kind, namespace, name }, findings: [...warnIfDraftUnenforced(context), ...findings], ...result }
+  const denied = checksDeclared ? deniedDeclaredFindings(verifyDeclared(context, alone)) : []
+  return {
+    policy: { kind, namespace, name },
+    findings: [...warnIfDraftUnenforced(context), ...denied, ...findings],
+    ...result,
+  }
 }
 
 /** Builds a substitute for Cilium's FQDN cache from the names that the pods resolved. Without it, a `toFQDNs` rule is unknown. */

@@ -9,9 +9,9 @@ import { queryGenerate } from '#query/policy/generate'
 export function draftNamespace(
   context: Context,
   { flows, directory, captureGaps = [] }: RecordedFlows & { readonly captureGaps?: readonly Finding[] },
-  { kind, namespace }: { readonly kind: PolicyKind; readonly namespace: string },
+  { kind, namespace, declared }: { readonly kind: PolicyKind; readonly namespace: string; readonly declared?: boolean },
 ): { readonly policies: { readonly name: string; readonly yaml: string }[]; readonly warnings: string[] } {
-  const query = queryGenerate(context, { kind, namespace, allowDns: true }, directory)
+  const query = queryGenerate(context, { kind, namespace, declared, allowDns: true }, directory)
   query.add(flows)
   const { result, findings } = query.finish(captureGaps)
   if (result.policies.length === 0) {

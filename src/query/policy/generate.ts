@@ -1,6 +1,7 @@
-/** The `generate` query: least-privilege policies from recorded flows, checked against those flows. */
+/** The `generate` query: least-privilege policies from recorded flows and declared dependencies, checked against both. */
 
 import type { WorkloadFilter } from '#analysis/generate/choose-targets'
+import { generateFinding } from '#analysis/generate/findings'
 import type { FlowCollector } from '#analysis/generate/gather-flows'
 import { addFlowsToCollector, createFlowCollector, indexObservedPods } from '#analysis/generate/gather-flows'
 import type { GeneratedPolicy, GenerationResult } from '#analysis/generate/generate-policies'
@@ -14,7 +15,7 @@ import type { Finding } from '#base/finding'
 import { printIp } from '#base/ip'
 import { joinWithLimit, pluralize } from '#base/text'
 import { ciliumSemantics } from '#cilium/policy/semantics'
-import type { Context } from '#context/context'
+import { type Context, createContext } from '#context/context'
 import type { Coverage } from '#context/coverage/coverage'
 import { coverageOf, gapFinding } from '#context/coverage/coverage'
 import { gapMayHidePods } from '#context/coverage/object-gaps'
@@ -37,6 +38,7 @@ import { gapMayHideKinds } from '#model/gap'
 import { kindOfAlias } from '#model/kind-aliases'
 import { preparePolicies } from '#policy/evaluate/prepare-policies'
 import type { Decision } from '#policy/evaluate/result'
+import { type DeclaredVerification, declaredTraffic, verifyDeclared } from './declared-traffic'
 import type { FlowQuery } from './flow-query'
 
 export type GenerateRequest = {
@@ -45,6 +47,8 @@ export type GenerateRequest = {
   readonly workload?: string | undefined
   readonly namespace?: string | undefined
   readonly allNamespaces?: boolean | undefined
+  /** Also allows the dependencies and entry points that the objects declare, and cluster DNS. */
+  readonly declared?: boolean | undefined
   readonly allowDns?: boolean | undefined
   /** Allows external peers by their recorded DNS names. Requires the kind `ciliumnetworkpolicy`, where it is the default. */
   readonly fqdn?: boolean | undefined
@@ -61,6 +65,8 @@ export type GenerateResult = {
   /** The generated policies. Empty if they failed verification against the recorded flows. */
   readonly policies: readonly GeneratedPolicy[]
   readonly proof: Omit<PolicyVerification, 'held'> & { readonly denied: number }
+  /** Set if the request has `declared`. */
+  readonly declared?: DeclaredVerification
   readonly findings: readonly Finding[]
   readonly coverage: Coverage
 }
@@ -76,16 +82,20 @@ export function queryGenerate(
   }
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
   const collector = createFlowCollector(known, request.recycledIps !== true)
+  const usesFqdns = request.fqdn ?? request.kind === 'ciliumnetworkpolicy'
+  let hasFlows = false
   return {
     add: (flows) => {
+      hasFlows ||= flows.length > 0
       addFlowsToCollector(collector, flows)
     },
     finish: (parseFindings) => {
       const generated = generatePolicies(collector, {
         kind: request.kind,
         choice,
-        allowsDns: request.allowDns === true,
-        usesFqdns: request.fqdn ?? request.kind === 'ciliumnetworkpolicy',
+        declared: request.declared ? declaredTraffic(context, { usesFqdns, hasFlows }) : undefined,
+        allowsDns: request.allowDns === true || request.declared === true,
+        usesFqdns,
         merge: request.merge,
         captureGaps: parseFindings.filter(isCaptureGap),
         recycledIps: request.recycledIps === false ? 'all' : deniedToday(context, collector),
@@ -99,7 +109,9 @@ export function queryGenerate(
       const isOtherEngine =
         request.kind === 'networkpolicy' && policyEngines[context.environment.policyEngine.value].usesCiliumSettings
       const counts = isOtherEngine ? proveUnderCilium(context, collector, generated) : { denied: 0 }
+      const declared = request.declared ? proveDeclared(context, generated) : undefined
       const findings = [
+        ...deniedDeclaredFindings(declared),
         // The generator reports the capture gaps of the chosen workloads.
         ...parseFindings.filter((finding) => !isCaptureGap(finding) || finding.object === undefined),
         ...generated.findings,
@@ -124,8 +136,19 @@ export function queryGenerate(
       )
       const isBlind = findings.some(({ code }) => code === 'flows.not-captured')
       return {
-        result: { policies, proof: { ...proof, ...counts }, findings, coverage: coverageOf(context, gaps) },
-        status: counts.denied > 0 || proof.faults.length > 0 ? 'failed' : gaps.length > 0 || isBlind ? 'unknown' : 'ok',
+        result: {
+          policies,
+          proof: { ...proof, ...counts },
+          ...(declared && { declared }),
+          findings,
+          coverage: coverageOf(context, gaps),
+        },
+        status:
+          counts.denied + (declared?.denied.length ?? 0) > 0 || proof.faults.length > 0
+            ? 'failed'
+            : gaps.length > 0 || isBlind
+              ? 'unknown'
+              : 'ok',
         findings: [
           ...context.findings.filter(({ severity }) => severity === 'error'),
           ...warnIfDraftUnenforced(context),
@@ -135,6 +158,22 @@ export function queryGenerate(
       }
     },
   }
+}
+
+function proveDeclared(context: Context, { policies }: GenerationResult): DeclaredVerification {
+  const { networkPolicies, ciliumPolicies } = parseCluster(policies.map(({ text }) => text).join('---\n')).value
+  const others = { tierPolicies: new Map(), calicoPolicies: new Map(), gaps: new Map() }
+  const drafted = createContext(
+    { cluster: { ...context.cluster, ...others, networkPolicies, ciliumPolicies } },
+    { semantics: ciliumPolicies.size > 0 ? 'cilium' : context.environment.policyEngine.value },
+  )
+  return verifyDeclared(context, drafted)
+}
+
+export function deniedDeclaredFindings(verification: DeclaredVerification | undefined): readonly Finding[] {
+  return (verification?.denied ?? [])
+    .slice(0, 20)
+    .map((text) => generateFinding('generate.denies-declared', { message: `the draft denies ${text}` }))
 }
 
 function deniedToday(context: Context, { ends }: FlowCollector): (flow: ObservedFlow) => boolean {
@@ -194,6 +233,7 @@ function orderOf(parts: readonly string[], namespace: string | undefined): reado
 export function rejectEmptySelection(
   { namespace, kind, name }: WorkloadFilter,
   { policies, known, findings }: GenerationResult,
+  isDeclared = false,
 ): void {
   if (policies.length > 0) return
   const request = [namespace, kind, name].filter((part) => part !== undefined).join('/')
@@ -208,10 +248,13 @@ export function rejectEmptySelection(
   const names = near.length > 0 ? near : known
   const response =
     names.length === 0
-      ? 'the flows include no workload; use other flows or a longer time range'
+      ? isDeclared
+        ? 'the input has no workload'
+        : 'the flows include no workload; use other flows or a longer time range'
       : `there are ${joinWithLimit(names)}; name one of them`
-  const whom =
-    name === undefined
+  const whom = isDeclared
+    ? `no workload matches ${request || '--all-namespaces'}`
+    : name === undefined
       ? `no workload${request === '' ? '' : ` of namespace ${request}`} has recorded flows`
       : `no recorded workload matches ${request}`
   throw new QueryError(

@@ -7,11 +7,12 @@ type Policy = { readonly kind: string; readonly namespace: string; readonly name
 
 const route = '/api/v1/audit/policies/{namespace}/{name}'
 
-export function useAuditSummary() {
+export function useAuditSummary(isEnabled = true) {
   return useQuery({
     queryKey: ['audit'],
     queryFn: () => bodyOf(api.GET('/api/v1/audit/summary')),
     refetchInterval: 3000,
+    enabled: isEnabled,
   })
 }
 

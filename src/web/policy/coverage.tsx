@@ -9,6 +9,7 @@ import { plural, printTime } from '../parts/format'
 import { Notice } from '../parts/states'
 import { type TimeRange, useUrl } from '../shell/use-url'
 import { startAudit, stopAudit, useAuditSummary } from './audit-requests'
+import { useDeclared } from './use-declared'
 
 type Namespace = Pick<PolicyList['namespaces'][number], 'name'> & Partial<PolicyList['namespaces'][number]>
 
@@ -31,7 +32,7 @@ export function Coverage({
             <th>Namespace</th>
             <th>Ingress isolated</th>
             <th>Egress isolated</th>
-            {hasFlows && <th className="w-draft">Drafts</th>}
+            <th className="w-draft">Drafts</th>
           </tr>
         </thead>
         <tbody>
@@ -42,7 +43,7 @@ export function Coverage({
               </td>
               <td>{workloads === undefined ? 'unknown' : `${ingress} of ${workloads}`}</td>
               <td>{workloads === undefined ? 'unknown' : `${egress} of ${workloads}`}</td>
-              {hasFlows && <Drafts namespace={name} />}
+              <Drafts namespace={name} hasFlows={hasFlows} />
             </tr>
           ))}
         </tbody>
@@ -51,11 +52,16 @@ export function Coverage({
   )
 }
 
-function Drafts({ namespace }: { readonly namespace: string }): ReactNode {
+function Drafts({ namespace, hasFlows }: { readonly namespace: string; readonly hasFlows: boolean }): ReactNode {
   const { range } = useUrl()
-  const summary = useAuditSummary()
+  const declared = useDeclared() === 'true' || !hasFlows ? 'true' : 'false'
+  const action = hasFlows ? 'Draft, audit and download' : 'Draft and download'
+  const summary = useAuditSummary(hasFlows)
   const audited = summary.data?.policies.filter((one) => one.namespace === namespace) ?? []
-  const draft = useMutation({ mutationFn: () => draftNamespace(namespace, range), onSettled: () => summary.refetch() })
+  const draft = useMutation({
+    mutationFn: () => draftNamespace({ namespace, declared, ...range }, hasFlows),
+    onSettled: () => hasFlows && summary.refetch(),
+  })
   const stop = useMutation({
     mutationFn: async () => {
       draft.reset()
@@ -73,10 +79,10 @@ function Drafts({ namespace }: { readonly namespace: string }): ReactNode {
             type="button"
             className="link"
             disabled={draft.isPending}
-            aria-label={`Draft, audit and download ${namespace}`}
+            aria-label={`${action} ${namespace}`}
             onClick={() => draft.mutate()}
           >
-            {draft.isPending ? 'Drafting…' : 'Draft, audit and download'}
+            {draft.isPending ? 'Drafting…' : action}
           </button>
           {audited.length > 0 && (
             <>
@@ -113,7 +119,7 @@ function Drafts({ namespace }: { readonly namespace: string }): ReactNode {
         {draft.data && <small role="status">{draft.data.summary}</small>}
         {draft.data && draft.data.warnings.length > 0 && (
           <Notice>
-            <details open={draft.data.warnings.length <= 2}>
+            <details open={draft.data.warnings.length <= 3}>
               <summary>{plural(draft.data.warnings.length, 'warning')} to read before you apply the file</summary>
               {draft.data.warnings.map((text) => (
                 <p key={text}>{text}</p>
@@ -128,16 +134,17 @@ function Drafts({ namespace }: { readonly namespace: string }): ReactNode {
 
 /** Drafts and audits a namespace's policies. The download works even if the audit, which needs write access, fails. */
 async function draftNamespace(
-  namespace: string,
-  range: TimeRange,
+  selection: TimeRange & { readonly namespace: string; readonly declared: 'true' | 'false' },
+  audits: boolean,
 ): Promise<{ readonly summary: string; readonly warnings: readonly string[] }> {
-  const query = { namespace, kind: 'networkpolicy', ...range } as const
+  const { namespace } = selection
+  const query = { ...selection, kind: 'networkpolicy' } as const
   const { policies, warnings } = await bodyOf(api.GET('/api/v1/builder/namespace', { params: { query } }))
   const file = `${namespace}-policies.yaml`
   download(file, policies.map(({ yaml }) => yaml).join('---\n'))
   const summary = `Downloaded ${file} with ${plural(policies.length, 'draft')}.`
   try {
-    for (const { yaml } of policies) {
+    for (const { yaml } of audits ? policies : []) {
       const document = parseDocument(yaml)
       await startAudit(
         { kind: String(document.get('kind')), namespace, name: String(document.getIn(['metadata', 'name'])) },

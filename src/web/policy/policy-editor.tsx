@@ -17,6 +17,7 @@ import { PolicyDiff } from './policy-diff'
 import { addRule, copyRule, rulesOf, type Span, spanOf } from './policy-document'
 import { type AllowFlowAction, PolicyImpact } from './policy-impact'
 import { RuleList } from './rule-list'
+import { useDeclared } from './use-declared'
 import { YamlEditor } from './yaml-editor'
 
 /** Each `variant` of a draft keeps its own edits. */
@@ -29,10 +30,13 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
   const [selection, setSelection] = useState<Span>()
   // One review runs at a time. The next one takes the newest text.
   const [reviewed, setReviewed] = useState(text)
+  const hasFlows = useServer().data?.hasFlows === true
+  // Without flows, the declared dependencies are all that an edit can be checked against.
+  const declared = useDeclared() === 'true' || !hasFlows ? 'true' : 'false'
   const reviewOf = (yaml: string) => ({
-    queryKey: ['review', target, range, yaml],
+    queryKey: ['review', target, range, declared, yaml],
     queryFn: (): Promise<PolicyReview> =>
-      bodyOf(api.POST('/api/v1/builder/review', { params: { query: { target, ...range } }, body: { yaml } })),
+      bodyOf(api.POST('/api/v1/builder/review', { params: { query: { target, declared, ...range } }, body: { yaml } })),
     // Skip the deep comparison with the previous review: it has thousands of flows, and the comparison saves no rendering.
     structuralSharing: false,
   })
@@ -48,7 +52,6 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
       ),
     )
   }, [draft.yaml, generated])
-  const hasFlows = useServer().data?.hasFlows === true
   // To allow a denied flow, copy its rule from the generated draft. A peer without a rule there is allowed by IP address.
   const allower: AllowFlowAction = ({ source, destination, port }) => {
     const rule = generatedRules.get(`${source} ${destination} ${port}`)
@@ -123,7 +126,9 @@ export function PolicyEditor({ draft, target, variant }: Props): ReactNode {
                 allower={allower}
                 findings={[
                   ...loaded.findings,
-                  ...draft.findings.filter(({ code }) => text === draft.yaml || code === 'coverage.gap'),
+                  ...draft.findings.filter(
+                    ({ code }) => text === draft.yaml || code === 'coverage.gap' || code === 'generate.declared-only',
+                  ),
                 ]}
               />
               {loaded.policy && hasFlows && <AuditMode policy={loaded.policy} text={text} />}

@@ -23,7 +23,13 @@ export function PolicyImpact({
   const hasFlows = useServer().data?.hasFlows === true
   const distinct = [...new Map(findings.map((one) => [`${one.code} ${one.path} ${one.message}`, one])).values()]
   const warnings = distinct.filter(({ severity }) => severity !== 'info').length + Number(unblocked.count > 0)
-  const [tone, headline] = policy && !hasFlows ? ['good', 'The policy is valid'] : summarize(review)
+  const blocksDeclared = distinct.some(({ code }) => code === 'generate.denies-declared')
+  const [tone, headline] =
+    blocksDeclared && denied.count === 0
+      ? ['bad', 'A declared dependency would be denied']
+      : policy && !hasFlows
+        ? ['good', 'No declared dependency would be denied']
+        : summarize(review)
   return (
     <>
       <div className={`summary ${tone === 'good' && warnings > 0 ? 'warn' : tone}`} role="status">

@@ -9,8 +9,9 @@ import { useUrl } from '../shell/use-url'
 import { Coverage } from './coverage'
 import { usePolicies } from './current-policies'
 import { PolicyTable } from './policy-table'
+import { DeclaredCheckbox } from './use-declared'
 
-const maxChoices = 10
+const maxChoices = 15
 
 export function PolicyOverview(): ReactNode {
   const { link, params, range, update } = useUrl()
@@ -34,7 +35,7 @@ export function PolicyOverview(): ReactNode {
             ? 'Each policy is listed with its rules and the workloads that it selects.'
             : hasFlows
               ? "Portolan drafts a policy that allows the workload's recorded traffic."
-              : "Edit a workload's policy and see who gains or loses access. Drafts from recorded traffic need a broker."}{' '}
+              : 'Portolan drafts a policy that allows the addresses in settings, routes and load balancers.'}{' '}
           Nothing is written to your cluster.
         </p>
       </div>
@@ -57,6 +58,7 @@ export function PolicyOverview(): ReactNode {
           onChange={(event) => setSearch(event.target.value)}
         />
         <span className="spacer" />
+        {hasFlows && tab === 'workloads' && <DeclaredCheckbox />}
         {hasFlows && <RangeSelect />}
       </div>
       {policies.data?.gaps.map((text) => (
@@ -82,7 +84,11 @@ export function PolicyOverview(): ReactNode {
                   {found.slice(0, maxChoices).map((target) => {
                     const [namespace, kind, name] = target.split('/')
                     return (
-                      <Link key={target} className="box item" href={link('/policy', { target })}>
+                      <Link
+                        key={target}
+                        className="box item"
+                        href={link('/policy', { target, declared: params.get('declared') })}
+                      >
                         <b>{name}</b>
                         <small>
                           {kind} in {namespace}

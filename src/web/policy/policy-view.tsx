@@ -1,4 +1,4 @@
-/** The Policy builder view: picks a workload and generates its policy from recorded flows. */
+/** The Policy builder view: picks a workload and generates its policy from recorded flows or declared dependencies. */
 import { useQuery } from '@tanstack/react-query'
 import { ArrowLeft } from 'lucide-react'
 import type { ReactNode } from 'react'
@@ -12,6 +12,7 @@ import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
 import { PolicyEditor } from './policy-editor'
 import { PolicyOverview } from './policy-overview'
+import { DeclaredCheckbox, useDeclared } from './use-declared'
 
 const merges = ['namespace', 'port'] as const
 
@@ -27,7 +28,10 @@ function Builder({ target }: { readonly target: string }): ReactNode {
   const fqdn = params.get('fqdn') === 'false' ? 'false' : 'true'
   const merge = merges.find((one) => one === params.get('merge'))
   const recycledIps = params.get('recycledIps') === 'true'
+  const declared = useDeclared()
+  const isDrafted = hasFlows || declared === 'true'
   const query = {
+    declared,
     target,
     kind,
     fqdn,
@@ -50,7 +54,7 @@ function Builder({ target }: { readonly target: string }): ReactNode {
         <span className="muted">
           {workloadKind} in {namespace}
         </span>
-        {hasFlows && (
+        {isDrafted && (
           <SegmentedControl
             label="Policy kind"
             value={kind}
@@ -61,7 +65,7 @@ function Builder({ target }: { readonly target: string }): ReactNode {
             ]}
           />
         )}
-        {hasFlows && (
+        {isDrafted && (
           <select
             aria-label="Merge rules"
             value={merge ?? ''}
@@ -89,8 +93,13 @@ function Builder({ target }: { readonly target: string }): ReactNode {
             onChange={(isOn) => update({ recycledIps: isOn ? 'true' : null })}
           />
         )}
+        <DeclaredCheckbox />
         <span className="spacer" />
-        <span className="muted">{hasFlows ? 'Flows from' : 'Based on the current manifests'}</span>
+        {!hasFlows && (
+          <span className="muted">
+            {isDrafted ? 'Drafted from the manifests' : 'The current policy, if there is one'}
+          </span>
+        )}
         {hasFlows && <RangeSelect />}
       </div>
       <QueryResultView query={draft}>
@@ -99,7 +108,7 @@ function Builder({ target }: { readonly target: string }): ReactNode {
             key={JSON.stringify(query)}
             draft={loaded}
             target={target}
-            variant={`${merge} ${fqdn} ${recycledIps}`}
+            variant={`${merge} ${fqdn} ${recycledIps} ${declared}`}
           />
         )}
       </QueryResultView>

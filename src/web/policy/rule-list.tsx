@@ -101,7 +101,7 @@ function RuleCard({ rule, review, hasFlows, onShow, onRemove }: CardProps): Reac
       )}
       {rule.comment !== '' && (
         <small>
-          <i>{rule.comment}</i>
+          <i className="origin">{rule.comment.replaceAll('\n ', '\n')}</i>
         </small>
       )}
       {allowsDropped && <span className="badge warn">Allows dropped traffic</span>}

@@ -142,6 +142,7 @@ function isReserved({ requirements }: EndpointSelector): boolean {
 }
 
 function lintPeer({ policyIndex }: LintContext, policy: CompiledPolicy, peer: PeerMatch): readonly Finding[] {
+  if (peer.kind === 'pods' && isUnseenClusterDns(policyIndex.cluster, peer)) return []
   const unlabelled = peer.kind === 'pods' ? lintNamespaces(policyIndex.cluster, policy, peer) : []
   if (unlabelled.length > 0) return unlabelled
   const expected = expectedMiss(policyIndex.cluster, policy, peer, 'policy.peer-matches-nothing')
@@ -149,6 +150,13 @@ function lintPeer({ policyIndex }: LintContext, policy: CompiledPolicy, peer: Pe
   const message = `${describePeer(peer)}, so the peer matches nothing`
   const hint = 'correct the selector, or add the intended peers to the input'
   return [lintFinding('policy.peer-matches-nothing', policy.source, { message, path: peer.path, hint })]
+}
+
+/** Every cluster has kube-system and its DNS pods, although the manifests of an application do not. */
+function isUnseenClusterDns(cluster: Cluster, { namespaces, pods }: Extract<PeerMatch, { kind: 'pods' }>): boolean {
+  if ('name' in namespaces || namespaces.selector.matchLabels['kubernetes.io/metadata.name'] !== 'kube-system')
+    return false
+  return matchesSelector(pods, { 'k8s-app': 'kube-dns' }) && !cluster.namespaces.has('kube-system')
 }
 
 function describePeer(peer: PeerMatch): string {
