@@ -1,14 +1,18 @@
 /** The web UI in headless Chromium with software rendering, served by a real broker on the embedded database. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Browser, Page } from 'playwright-core'
 import type { NetworkMap } from '#query/map/network-map'
 import { type BrokerProcess, startProcess } from '../test/broker/broker-process'
 import { chromiumPath, launchChromium, visit } from '../test/browser/chromium'
-import { connectionCount, fillDatabase, podManifests, putCallers, putMapEdges } from './big-map'
+import { applicationManifests, connectionCount, fillDatabase, podManifests, putCallers, putMapEdges } from './big-map'
 
 type Row = readonly string[]
 type MapRound = Readonly<Record<'firstMapMs' | 'stepMs' | 'kilobytes' | 'framesPerSecond' | 'megabytes', number>>
+
+type Steps = Pick<MapRound, 'firstMapMs' | 'stepMs'> & { readonly bytes: number }
 
 const viewport = { width: 1280, height: 800 }
 const median = (values: readonly number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1] ?? Number.NaN
@@ -36,11 +40,16 @@ export async function benchWeb(
     await broker.end('SIGTERM')
     broker = await startWith(directory, putCallers)
     const editMs = await measureEdits(browser, broker.url)
+    const declared: Steps[] = []
+    for (let round = 1; round <= rounds; round++) declared.push(await measureDeclared(browser, directory))
+    const ofDeclared = (name: keyof Steps): number => Math.round(median(declared.map((round) => round[name])))
     const of = (name: keyof MapRound): number => Math.round(median(ours.map((round) => round[name])))
     const size = `${map.nodes.length} workloads, ${map.edges.length} edges`
     return [
       [`first readable view (${size})`, `${of('firstMapMs')} ms`, '', '', '2000 ms', ''],
       ['step into a namespace', `${of('stepMs')} ms`, '', '', '500 ms', ''],
+      ['first view of the same edges, declared in manifests', `${ofDeclared('firstMapMs')} ms`, '', '', '2000 ms', ''],
+      ['step into a namespace of the declared map', `${ofDeclared('stepMs')} ms`, '', '', '500 ms', ''],
       ['pan and zoom, inside a namespace', `${of('framesPerSecond')} frames/s`, '', '', '30 frames/s', ''],
       [`policy edit to denied flows, ${connectionCount} connections`, `${Math.round(editMs)} ms`, '', '', '200 ms', ''],
       ['first load, compressed, without API responses', `${of('kilobytes')} kB`, '', '', '400 kB', ''],
@@ -60,9 +69,34 @@ async function startWith(directory: string, put: typeof putMapEdges): Promise<Br
   return startProcess(['--data', data, '--from', pods])
 }
 
-/** From navigation with an empty cache to the painted map, including the database query. */
+/** Each round has a new server, so the first view includes resolving and checking the dependencies. */
+async function measureDeclared(browser: Browser, directory: string): Promise<Steps> {
+  const file = join(directory, 'web-application.json')
+  writeFileSync(file, applicationManifests())
+  const server = spawn(process.execPath, ['bin/portolan.js', 'ui', '--from', file, '--listen', '127.0.0.1:0'])
+  try {
+    const [banner] = await once(server.stdout, 'data', { signal: AbortSignal.timeout(120_000) })
+    const { page } = await visit(browser, /http:\S+/.exec(String(banner))?.[0] ?? '', { viewport })
+    const steps = await measureSteps(page)
+    await page.close()
+    return steps
+  } finally {
+    server.kill()
+  }
+}
+
 async function measureMap(browser: Browser, url: string): Promise<MapRound> {
   const { page } = await visit(browser, url, { viewport })
+  const { bytes, ...steps } = await measureSteps(page)
+  await page.locator('.bars button').first().waitFor()
+  const framesPerSecond = await panAndZoom(page)
+  const megabytes = await rendererMegabytes(browser)
+  await page.close()
+  return { ...steps, kilobytes: bytes / 1000, framesPerSecond, megabytes }
+}
+
+/** From navigation with an empty cache to the painted map, including the server's work. */
+async function measureSteps(page: Page): Promise<Steps> {
   const firstMapMs = await page.evaluate<number>(
     `(async () => { while (!document.querySelector('.card, .matrix')) { ${nextFrame} } ${nextFrame} return performance.now() })()`,
   )
@@ -76,11 +110,7 @@ async function measureMap(browser: Browser, url: string): Promise<MapRound> {
     ${nextFrame}
     return performance.now() - start
   })()`)
-  await page.locator('.bars button').first().waitFor()
-  const framesPerSecond = await panAndZoom(page)
-  const megabytes = await rendererMegabytes(browser)
-  await page.close()
-  return { firstMapMs, stepMs, kilobytes: bytes / 1000, framesPerSecond, megabytes }
+  return { firstMapMs, stepMs, bytes }
 }
 
 /** Sends one input event per frame. Returns the frame rate of the slower gesture. */

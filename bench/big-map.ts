@@ -63,12 +63,33 @@ export function podManifests(): string {
   return JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
 }
 
+/** The same workloads as Deployments and Services, whose variables declare the edges of `putMapEdges`. */
+export function applicationManifests(): string {
+  const items = Array.from({ length: workloads }, (_, index) => {
+    const { namespace, name } = podOf(index)
+    const [metadata, labels] = [{ namespace, name }, { app: name }]
+    const rounds = [0, 1, 2, 3].filter((round) => round * workloads + index < connectionCount)
+    const env = rounds.map((round) => {
+      const to = podOf(calleeOf(index, round))
+      return { name: `PEER_${round}_URL`, value: `http://${to.name}.${to.namespace}:8080` }
+    })
+    const template = { metadata: { labels }, spec: { containers: [{ name, env, ports: [{ containerPort: 8080 }] }] } }
+    return [
+      { apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec: { selector: { matchLabels: labels }, template } },
+      { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector: labels, ports: [{ port: 8080 }] } },
+    ]
+  })
+  return JSON.stringify({ apiVersion: 'v1', kind: 'List', items: items.flat() })
+}
+
+function calleeOf(from: number, round: number): number {
+  return round < 2 ? from - (from % 30) + ((from + 1 + round * 6) % 30) : (from * 37 + round * 502 + 1) % workloads
+}
+
 /** Two of each workload's edges stay in its namespace. The others go anywhere. */
 export function putMapEdges(store: Store, now: Instant): Promise<void> {
   return putFlows(store, now, (from, round) => {
-    const to =
-      round < 2 ? from - (from % 30) + ((from + 1 + round * 6) % 30) : (from * 37 + round * 502 + 1) % workloads
-    return { to, port: 8080 + round, isDropped: round === 2 && from % 300 === 7 }
+    return { to: calleeOf(from, round), port: 8080 + round, isDropped: round === 2 && from % 300 === 7 }
   })
 }
 

@@ -47,7 +47,7 @@ const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
       load: async () => (await import('./policy/policy')).addPolicy,
     },
     generate: {
-      summary: 'Generate least-privilege policies from recorded flows',
+      summary: 'Generate least-privilege policies from flows or manifests',
       load: async () => (await import('./generate/generate')).addGenerate,
     },
   },

@@ -28,6 +28,8 @@ export async function startUi({
     { settings: readSettings({}).settings, guard, log, version, allowedOrigins: [] },
     (routes) => addUiRoutes(routes, { objects, version, clock: systemClock }),
   )
+  // The first page needs the whole check, which takes seconds for thousands of workloads.
+  await app.inject('/api/v1/map?mode=declared')
   const port = await openPort(app, listen)
   return { url: `http://${printEndpoint(listen.address, port)}`, stop: () => closeServer(app) }
 }

@@ -63,9 +63,10 @@ function targetOf(context: Context, { client, from, target }: Dependency): Named
   // Search domains do not apply to the target of a CNAME.
   if (client.kind !== 'workload') return fullName(context, target) ?? {}
   const dnsConfig = client.workload.template.spec.dnsConfig
-  // Most names are a Service of the pod's namespace or a full name, and need no search.
+  // Most names are a Service of the pod's namespace, `SERVICE.NAMESPACE` or a full name, and need no search.
   const direct = target.includes('.')
-    ? fullName(context, target)
+    ? (fullName(context, target) ??
+      (dnsConfig === undefined ? withNamespace(context.cluster, target, from.namespace) : undefined))
     : { name: { namespace: from.namespace, name: target } }
   if (direct !== undefined && exists(context.cluster, direct)) return direct
   const key = `${from.namespace} ${target} ${dnsConfig?.searches}`
@@ -79,6 +80,12 @@ function targetOf(context: Context, { client, from, target }: Dependency): Named
   const named = known.get(key) ?? lookUp(context, dns, target)
   known.set(key, named)
   return named
+}
+
+/** The first search domain would make the name a pod of a Service that is named like the namespace. */
+function withNamespace({ services }: Cluster, host: string, own: string): Named | undefined {
+  const [name = '', namespace = '', ...rest] = host.split('.')
+  return rest.length > 0 || services.has(`${own}/${namespace}`) ? undefined : { name: { namespace, name } }
 }
 
 function lookUp(context: Context, dns: PodDns, host: string): Named {

@@ -2,6 +2,7 @@
 import { type FindingWithRelated, severityRank } from '#analysis/service/group-by-cause'
 import { printOrigin } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { serverPorts } from '#checks/rules/missing-services'
 import type { Context } from '#context/context'
 import {
@@ -106,11 +107,11 @@ function mergeEdges(edges: readonly MapEdge[]): MapEdge[] {
   }))
 }
 
-function workloadNode({ meta, pods, template }: PodSet): MapNode {
+const workloadNode = memoize(({ meta, pods, template }: PodSet): MapNode => {
   const node = pods[0] === undefined ? objectNode(meta.namespace, meta) : podNode(pods[0])
   const addresses = pods.flatMap((pod) => (isFromManifest(pod) ? [] : pod.podIPs)).slice(0, maxAddressesPerNode)
   return { ...node, addresses, ...(isDatabase(template.spec) && { role: 'database' }) }
-}
+})
 
 function isDatabase({ containers }: Pick<Pod, 'containers'>): boolean {
   return containers[0]?.ports.some(({ containerPort }) => serverPorts.has(containerPort)) === true

@@ -10,7 +10,14 @@ export function ProblemBadge({ problem }: { readonly problem: EdgeProblem }): Re
   return <Badge tone={tones[problem.severity]}>{capitalized(problem.label)}</Badge>
 }
 
-export function ProblemSection({ problem }: { readonly problem: EdgeProblem }): ReactNode {
+/** With `hasRule`, the rule that allows the connection follows and replaces the fix. */
+export function ProblemSection({
+  problem,
+  hasRule,
+}: {
+  readonly problem: EdgeProblem
+  readonly hasRule: boolean
+}): ReactNode {
   const { severity, object, message, hint } = problem
   return (
     <section className="stack tight" aria-label="Problem">
@@ -21,7 +28,7 @@ export function ProblemSection({ problem }: { readonly problem: EdgeProblem }): 
         {object === undefined ? capitalized(message) : `${object}: ${message}`}.
         {severity === 'info' && ' The input does not prove that this is a fault.'}
       </p>
-      {hint && (
+      {hint && !hasRule && (
         <p className="fix wraps">
           <b>Fix:</b> {hint}
         </p>

@@ -79,7 +79,11 @@ export function LinkDetails({ link: selected, cards }: Props): ReactNode {
         )}
       </div>
       {[...problems.values()].slice(0, 5).map((problem) => (
-        <ProblemSection key={problem.message} problem={problem} />
+        <ProblemSection
+          key={problem.message}
+          problem={problem}
+          hasRule={problem === edge.problem && isDenied && question?.source !== undefined}
+        />
       ))}
       {selected.connections > 0 && <LinkIncidents edges={selected.edges.filter((one) => !one.problem)} />}
       {isDenied && question && <AllowRule question={question} />}

@@ -57,7 +57,7 @@ export function MapView(): ReactNode {
       in: null,
     })
   }
-  const hasStrip = mode === 'observed' && !params.has('in')
+  const hasStrip = mode === 'observed' && !params.has('in') && !params.has('namespace')
   const chips = [Object.keys(filters).length > 0 || params.has('focus'), params.has('in') || params.has('hide')]
   // The height of the map in a window of 1280 × 800. The layout never depends on the real window.
   const height = 655 - (mode === 'observed' ? 80 : 0) - (hasStrip ? 86 : 0) - 40 * chips.filter(Boolean).length

@@ -15,6 +15,7 @@ const endFields = [
 ] as const
 const examples = new Map<string, string>([
   ...endFields,
+  ['name', 'api.example.com'],
   ['port', '5432'],
   ['protocol', 'UDP'],
   ['direction', 'ingress'],
@@ -23,7 +24,12 @@ const examples = new Map<string, string>([
 ])
 
 const labelOf = (name: string): string =>
-  name.replace('not.', '').replace('from.', 'source ').replace('to.', 'destination ').replace(/\bip$/, 'IP')
+  name
+    .replace('not.', '')
+    .replace('from.', 'source ')
+    .replace('to.', 'destination ')
+    .replace(/\bip$/, 'IP')
+    .replace(/^name$/, 'DNS name')
 
 const fixedValues: Readonly<Record<string, readonly string[]>> = {
   protocol: ['TCP', 'UDP', 'SCTP', 'ICMP'],

@@ -21,7 +21,9 @@ export function PolicyImpact({
 }): ReactNode {
   const { policy, allowed, denied, unknown, unblocked, notes } = review
   const hasFlows = useServer().data?.hasFlows === true
-  const distinct = [...new Map(findings.map((one) => [`${one.code} ${one.path} ${one.message}`, one])).values()]
+  const distinct = [...new Map(findings.map((one) => [`${one.code} ${one.path} ${one.message}`, one])).values()].sort(
+    (a, b) => Number(a.severity === 'info') - Number(b.severity === 'info'),
+  )
   const warnings = distinct.filter(({ severity }) => severity !== 'info').length + Number(unblocked.count > 0)
   const blocksDeclared = distinct.some(({ code }) => code === 'generate.denies-declared')
   const [tone, headline] =
