@@ -97,12 +97,10 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
   ],
   generate: [
     'portolan generate networkpolicy -n shop --declared --from samples/demo',
-    'portolan generate networkpolicy shop/db --flows samples/flows/shop.jsonl --from samples/flows/cluster.yaml',
     'portolan generate ciliumnetworkpolicy -A --broker http://127.0.0.1:8090 --output-dir policies',
   ],
   'generate networkpolicy': [
     'portolan generate networkpolicy -n shop --declared --from samples/demo',
-    'portolan generate networkpolicy shop/db --flows samples/flows/shop.jsonl',
     'portolan generate networkpolicy -n shop --broker http://127.0.0.1:8090 --since 14d --output-dir policies',
   ],
   'generate ciliumnetworkpolicy': [

@@ -109,7 +109,9 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: QueryI
         needsOnlyRelatedPods: !hasObjects && !flags.allowDns,
         ...(choice.namespace !== undefined && { namespace: choice.namespace }),
       })
-  const objects = hasObjects ? await readObjects(io, flags, { command: 'generate' }) : undefined
+  // Dependencies are declared in the kinds that `check` reads.
+  const wanted = flags.declared ? ({ command: 'check', broker: flags } as const) : ({ command: 'generate' } as const)
+  const objects = hasObjects ? await readObjects(io, flags, wanted) : undefined
   const query = queryGenerate(await buildQueryContext(io, flags, { objects }), request, source?.directory)
   const { result, generated, findings, status } = query.finish((await source?.read(query.add)) ?? [])
   printFindings(io, [...findings, ...result.findings])
