@@ -5,12 +5,14 @@ import loader from '../bin/load-chunk.js'
 import { root } from './setup.mjs'
 
 const { cacheDirectory, chunks, loadChunk } = loader
+/** `completion` loads every command, so it caches at least the code that runs when one starts. */
 const commands = [
   '--help',
   'check --from samples/shop',
   'explain shop/web --from samples/shop',
   'path shop/client shop/svc/web --from samples/shop',
   'policy matrix --from samples/policies',
+  'completion bash',
 ]
 
 process.chdir(root)
