@@ -23,6 +23,7 @@ export default defineConfig({
           name: 'store',
           include: ['test/{store,broker,cluster,package}/**/*.test.ts'],
           globalSetup: 'test/store/shared-postgres.ts',
+          setupFiles: 'test/store/keep-compiled-pglite.ts',
           testTimeout: 120_000,
           hookTimeout: 120_000,
         },

@@ -22,6 +22,15 @@ const fuzzFilters = {
   '--fuzz-iptables': ['iptables-property', 'nftables-property', 'rulesets-property'],
   '--fuzz-policy': ['policies-property'],
 }
+/** The pure tests that `--fast` leaves out: random input, large input, and the archives of real clusters. */
+const slowTests = [
+  '**/*.property.*',
+  'test/agent/agent-random.test.ts',
+  '**/large-input.*',
+  'test/inputs.test.ts',
+  'test/recorded-*',
+  'test/collect.test.ts',
+]
 const given = process.argv.slice(2)
 const flags = new Set(given.filter((arg) => own.has(arg)))
 const filters = given.filter((arg) => !own.has(arg))
@@ -62,7 +71,7 @@ function chosenRuns() {
     ]
   }
   if (flags.has('--fast')) {
-    const slow = ['**/*.property.*', '**/large-input.*'].map((pattern) => `--exclude=${pattern}`)
+    const slow = slowTests.map((pattern) => `--exclude=${pattern}`)
     return [{ project: 'pure', filters: [...slow, ...filters], env: {} }]
   }
   if (flags.has('--fuzz-model')) {

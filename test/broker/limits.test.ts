@@ -1,13 +1,13 @@
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
-import { buildProgram, startProcess } from './broker-process'
+import { buildProgram, shortLived, startProcess } from './broker-process'
 import { flowPost } from './messages'
-import { openBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
+import { openHttpBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
 
 let broker: TestBroker | undefined
 const open = async (options: TestBrokerOptions): Promise<TestBroker> => {
-  broker = await openBroker(options)
+  broker = await openHttpBroker(options)
   return broker
 }
 afterEach(async () => {
@@ -72,7 +72,7 @@ test('too many requests get 429 with the time to wait, and health is still answe
 test('10,000 idle connections do not block other requests, and are closed', async () => {
   // Use a separate process, because both ends of the connections would exceed one process's file limit.
   buildProgram()
-  const process = await startProcess(['--data', ':memory:', '--header-timeout', '30'])
+  const process = await startProcess(['--data', ':memory:', '--header-timeout', '30'], {}, shortLived)
   const { get, post } = process
   const port = Number(new URL(process.url).port)
   const sockets: Socket[] = []

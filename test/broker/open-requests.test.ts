@@ -4,7 +4,7 @@ import { request } from 'node:http'
 import { expect, test, vi } from 'vitest'
 import type { ClusterClient } from '#sources/cluster/client'
 import { flowPost } from './messages'
-import { openBroker } from './running-broker'
+import { openBroker, openHttpBroker } from './running-broker'
 
 test('a live stream closes when its token or its permission is revoked', async ({ onTestFinished }) => {
   const names = ['deleted', 'demoted', 'unchanged']
@@ -17,7 +17,7 @@ test('a live stream closes when its token or its permission is revoked', async (
       allowed: readers.has(spec.user) && spec.resourceAttributes?.verb === 'list',
     },
   })
-  const broker = await openBroker({
+  const broker = await openHttpBroker({
     authCluster: { create, signal: AbortSignal.abort() } as unknown as ClusterClient,
     tokens: [{ source: 'test', value: 'a-static-ingest-token', scopes: ['ingest'] }],
   })

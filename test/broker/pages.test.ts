@@ -9,7 +9,7 @@ import { filterNames } from '../../src/wire/flow-query'
 import { runWords } from '../run-words'
 import { buildProgram, startProcess } from './broker-process'
 import { flowPost, podPost } from './messages'
-import { openBroker } from './running-broker'
+import { openHttpBroker } from './running-broker'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
 const page = ['configuration', 'http-api']
@@ -33,7 +33,7 @@ test('the reference names every token variable and every filter', () => {
 })
 
 test('the reference names every route, and the OpenAPI document describes each request and answer', async () => {
-  const broker = await openBroker()
+  const broker = await openHttpBroker()
   type Operation = { summary?: string; responses: object; requestBody?: object; parameters?: object[] }
   const { openapi, paths } = await broker.read<{ openapi: string; paths: Record<string, Record<string, Operation>> }>(
     '/openapi.json',

@@ -9,6 +9,7 @@ import { type BrokerOptions, type RunningBroker, startBroker } from '../../src/b
 import type { ObjectFeed } from '../../src/sources/object-feed'
 import { openStore } from '../../src/store/open-store'
 import type { Store } from '../../src/store/store'
+import { createDatabase } from '../store/shared-postgres'
 import { type ManualClock, manualClock } from './manual-clock'
 
 export type TestBroker = {
@@ -67,6 +68,12 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
       if (directory !== undefined) rmSync(directory, { recursive: true, force: true })
     },
   }
+}
+
+/** For tests of the HTTP layer, which is the same on both databases. PostgreSQL opens five times faster, if it is installed. */
+export async function openHttpBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
+  if (process.env.PORTOLAN_TEST_POSTGRES_URL === undefined) return openBroker(options)
+  return openBroker({ ...options, database: (await createDatabase()).url() })
 }
 
 export function clientOf({ url }: Pick<RunningBroker, 'url'>) {

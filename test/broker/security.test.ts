@@ -6,7 +6,7 @@ import { readSettings } from '../../src/broker/settings'
 import { startBroker } from '../../src/broker/start-broker'
 import type { Problem } from '../../src/wire/problem'
 import { flowPost } from './messages'
-import { openBroker, type TestBroker } from './running-broker'
+import { openBroker, openHttpBroker, type TestBroker } from './running-broker'
 
 const secrets = { read: 'read-secret-0123456789', ingest: 'ingest-secret-0123456789', admin: 'admin-secret-0123456789' }
 const supplyChain = 'supply-chain-secret-0123456789'
@@ -159,7 +159,7 @@ describe('with tokens', () => {
 })
 
 test('a non-loopback listener needs a token unless the user opts out', async () => {
-  const broker = await openBroker()
+  const broker = await openHttpBroker()
   const options = {
     listen: { address: '0.0.0.0', port: 0 },
     store: { ...broker.store, close: async () => {} },
@@ -184,7 +184,7 @@ test('a non-loopback listener needs a token unless the user opts out', async () 
 describe('without tokens', () => {
   let broker: TestBroker
   beforeAll(async () => {
-    broker = await openBroker({ allowedOrigins: ['https://map.example'] })
+    broker = await openHttpBroker({ allowedOrigins: ['https://map.example'] })
   })
   afterAll(() => broker?.stop())
 
