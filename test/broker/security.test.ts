@@ -122,9 +122,9 @@ describe('with tokens', () => {
       }
       const [least = ''] = allowed
       expect(description, path).toBe(`A token needs the scope ${least}.`)
-      const isNodeState = path === '/api/v1/nodes/{node}/state'
+      const excludesIngest = ['/api/v1/nodes/{node}/state', '/api/v1/objects'].includes(path)
       expect(allowed, path).toEqual(
-        isNodeState ? ['read', 'admin'] : ['read', 'ingest', 'admin'].slice(3 - allowed.length),
+        excludesIngest ? ['read', 'admin'] : ['read', 'ingest', 'admin'].slice(3 - allowed.length),
       )
       found[least]?.push(`${method} ${path}`)
     }
