@@ -1,4 +1,5 @@
 /** docs/reference/cli.md is generated from the commands. `npm run cases` rewrites it. */
+import { groupBy } from '#base/group-by'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { loadAllCommands } from '../../src/cli/commands'
@@ -9,7 +10,7 @@ import { quietIo } from '../run-words'
 const path = 'docs/reference/cli.md'
 const introduction = `# Command line
 
-This page is generated from \`--help\`. Results go to stdout and diagnostics to stderr. Color follows \`NO_COLOR\`.
+This page is generated from \`portolan help COMMAND\`. Results go to stdout and diagnostics to stderr. Color follows \`NO_COLOR\`.
 
 In a terminal, text wraps to its width (or \`COLUMNS\`), and table cells that do not fit move under their row. Rules, map entries and
 commands stay on one line. In a pipe, each table row is one line.
@@ -25,19 +26,33 @@ commands stay on one line. In a pipe, each table row is one line.
 
 test('the CLI reference matches the commands', async () => {
   const [, ...commands] = listCommands(buildProgram(await loadAllCommands(), quietIo, () => {}))
-  const sections = commands.map(({ path: name, command }) => {
+  const rowsOf = ({ command }: (typeof commands)[number]): string[][] => {
     const help = command.createHelp()
-    const rows = [
+    return [
       ...command.registeredArguments.map((argument) => [argument.name(), help.argumentDescription(argument)]),
-      ...command.options
-        .filter(({ hidden }) => !hidden)
-        .map((option) => [option.flags, help.optionDescription(option)]),
-    ].map(
-      ([term, description]) =>
-        `| ${[`\`${term}\``, description].map((cell) => cell?.replaceAll('|', '\\|')).join(' | ')} |\n`,
-    )
-    return `## ${name}\n\n${command.description()}.\n${rows.length === 0 ? '' : `\n| Argument | Meaning |\n|---|---|\n${rows.join('')}`}`
+      ...command.options.filter(({ hidden }) => !hidden).map((one) => [one.flags, help.optionDescription(one)]),
+    ]
+  }
+  const printTable = (rows: string[][]): string =>
+    rows.length === 0
+      ? ''
+      : `\n| Argument | Meaning |\n|---|---|\n${rows.map(([term, text]) => `| ${[`\`${term}\``, text].map((cell) => cell?.replaceAll('|', '\\|')).join(' | ')} |\n`).join('')}`
+  // An option that several commands describe alike is listed once. If it has several such descriptions, the commonest is.
+  const repeated = [...groupBy(commands.flatMap(rowsOf), String).values()].filter(
+    (same) => same.length > 1 && same[0][0]?.startsWith('-'),
+  )
+  const longOf = ([flags = '']: string[]): string => /--[\w-]+/.exec(flags)?.[0] ?? ''
+  const shared = [...groupBy(repeated.toSorted((a, b) => b.length - a.length), ([row]) => longOf(row)).values()]
+    .map(([[row]]) => row)
+    .sort((a, b) => (longOf(a) < longOf(b) ? -1 : 1))
+  const isShared = (row: string[]): boolean => shared.some((one) => String(one) === String(row))
+  const sections = commands.map((entry) => {
+    const rows = rowsOf(entry)
+    const names = rows.filter(isShared).map((row) => `\`${longOf(row)}\``)
+    const also = names.length === 0 ? '' : `\n[Shared options](#shared-options): ${names.join(', ')}.\n`
+    return `## ${entry.path}\n\n${entry.command.description()}.\n${printTable(rows.filter((row) => !isShared(row)))}${also}`
   })
+  sections.push(`## Shared options\n${printTable(shared)}`)
   const page = [introduction, ...sections].join('\n')
   if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(path, page)
   expect(readFileSync(path, 'utf8')).toBe(page)
