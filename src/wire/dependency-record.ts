@@ -28,6 +28,7 @@ export const findingFields = {
 
 export const ProblemRecord = Type.Object({
   ...findingFields,
+  summary: Type.String({ description: 'The cause in a few words' }),
   evidence: texts('Addresses, rules and counts that show the cause'),
   command: Type.Optional(Type.String({ description: 'A shell command for the next step' })),
   also: texts('The other findings with this cause'),

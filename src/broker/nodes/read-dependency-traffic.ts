@@ -55,13 +55,19 @@ export async function readDependencyTraffic(
     direction === 'EGRESS' && workload ? `${namespace}/${workload.kind}/${workload.name}` : [],
   )
   if (flows.length + own.length === 0) return { observed, callers }
-  const [worst] = (troubled.length > 0 ? troubled : own).map(({ health }) => health).sort((a, b) => b.failed - a.failed)
+  const [first] = (troubled.length > 0 ? troubled : own).toSorted((a, b) => b.health.failed - a.health.failed)
+  const worst = first?.health
+  const { pod, direction } = first?.flow ?? {}
+  const client =
+    selected.source === '' && direction === 'EGRESS'
+      ? `From ${pod?.namespace}/${pod?.workload?.name ?? pod?.name}: `
+      : ''
   const kind = troubled.length > 0 ? worst?.kind : undefined
   const failed = flows.reduce((sum, { hits }) => sum + hits, 0) - connections
   const traffic = {
     state: worst?.state ?? (failed > 0 ? 'recovered' : 'healthy'),
     summary: worst
-      ? printShare(worst)
+      ? client + printShare(worst)
       : `${pluralize(connections, 'connection')}${failed > 0 ? `; ${failed} failed earlier` : ''}`,
     counted: kind === 'slow' ? 'slow' : kind === 'lossy' ? 'retransmitted' : 'failed',
     buckets: [

@@ -6,7 +6,7 @@ import { colorize, printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { currentFailureMicros } from '#flows/assess-health'
 import { printShare } from '#flows/health-text'
-import { printAge, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
+import { hasKnownStart, printAge, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
 import type { CommandContext, ExitCode } from '../command'
@@ -163,7 +163,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
         one.failure ?? one.cause,
         String(one.connections),
         printRate(one.perHour),
-        ago(one.firstSeen),
+        hasKnownStart(one) ? ago(one.firstSeen) : '-',
         one.state === 'intermittent' ? one.state : one.isCurrent ? 'ongoing' : ago(one.lastSeen),
       ]),
     ),

@@ -59,7 +59,7 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
       await runBackup(player, age > reportAgeHours ? recycledAddress : '10.244.1.30', time - 10 * minute)
     if (age === reportAgeHours) await recycleAddress(player, time)
     const load =
-      (0.85 + 0.4 * Math.cos((age - 3) / 3.8) + 0.06 * Math.sin(age * 5)) * (age === 0 ? (now % hour) / hour : 1)
+      (0.85 + 0.4 * Math.cos((age - 3) / 3.8) + 0.06 * Math.sin(age * 5)) * (age === 0 ? (time % hour) / hour : 1)
     const count = (perHour: number): number => Math.ceil(perHour * load)
     const pods = age > reportAgeHours ? running : directory.pods
     await store.ingest({ rows: pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count })), now: time })

@@ -225,7 +225,9 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
     }))
     .map((one) => ({ ...one, finding: raiseUnexplained(one.finding) }))
     .filter(({ finding }) => finding.severity !== 'info')
-  const share = recorded.flatMap(({ failure: { health } }) => (health ? printShare(health) : []))[0]
+  const share = recorded.flatMap(({ failure: { health, pod, source } }) =>
+    health ? `${printShare(health)}${selected.source === '' ? `, from ${pod ?? source}` : ''}` : [],
+  )[0]
   const stages: Stage[] = [
     ...given,
     nodesStage(
@@ -240,11 +242,19 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
   ]
   for (const { finding, cause, diagnosis } of recorded.toReversed()) {
     const wanted = stageOfCause[diagnosis.cause]
+    // Without a source or a DNS name, the objects predict nothing for these two stages.
+    if ((wanted === 'policy' || wanted === 'name') && !stages.some(({ stage }) => stage === wanted))
+      stages.splice(wanted === 'name' ? 0 : stages.findIndex(({ stage }) => /pods|nodes/.test(stage)), 0, {
+        stage: wanted,
+        status: 'ok',
+        text: '',
+      })
     const index = stages.findLastIndex(({ stage }) => stage === wanted)
     const { stage, status, text, findings = [] } = stages.at(index) as Stage
     const shown = (cause ?? finding) as ExplainFinding & Partial<FindingWithRelated>
     const others = findings.filter((one) => one.message !== shown.message)
-    const isFailed = status === 'failed' || finding.severity === 'error' || diagnosis.cause === 'policy'
+    const isFailed =
+      status === 'failed' || finding.severity === 'error' || (diagnosis.cause === 'policy' && selected.source !== '')
     stages.splice(index, 1, {
       stage,
       status: isFailed ? 'failed' : 'warning',

@@ -1,9 +1,11 @@
 /** A finding of `check` with the dependencies that it affects, for the web UI. */
+
 import { selectedPods } from '#analysis/service/cluster-index'
 import type { ExplainFinding } from '#analysis/service/explanation'
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { allCodes } from '#checks/all-rules'
 import { type Context, memoizePerContext } from '#context/context'
 import { type DeclaredConnection, declaredConnectionsOf } from '#dependencies/declared-connections'
 import { workloadIdOfPod } from '#flows/pod-workload'
@@ -30,6 +32,7 @@ export function describeProblem(context: Context, problem: FindingWithRelated): 
   const others = related.filter((one) => one.observation === undefined && one.severity !== 'info')
   return {
     ...finding,
+    summary: summaryOf(problem, recorded[0]?.observed),
     evidence: [...evidence],
     also: [
       ...new Set(
@@ -41,6 +44,12 @@ export function describeProblem(context: Context, problem: FindingWithRelated): 
     affects: [...affects],
     dependencies: [...groupBy(all, ({ title }) => title).values()].map(([first]) => first).slice(0, maxDependencies),
   }
+}
+
+function summaryOf({ code, object, message, staleNode }: ExplainFinding, observed: string | undefined): string {
+  if (staleNode !== undefined) return `Stale Service rules on ${staleNode}`
+  if (object?.kind === 'Node') return `Node ${object.name}: ${message}`
+  return (code.startsWith('flow.') ? observed : allCodes[code]?.meaning) ?? message
 }
 
 const shortName = (id: string): string => (id.includes('://') ? id : id.replace(/\/.*\//, '/'))

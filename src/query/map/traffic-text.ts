@@ -41,3 +41,7 @@ const causeTexts = {
 
 export const printCause = (cause: FailureCause, policies: readonly string[] = []): string =>
   policies.length > 0 ? `Denied by ${policies.join(', ')}` : causeTexts[cause]
+
+/** Slowness and loss are measured over the last seconds, so their first record is not their start. */
+export const hasKnownStart = ({ failure }: { readonly failure?: string }): boolean =>
+  failure !== 'slow' && failure !== 'lossy'

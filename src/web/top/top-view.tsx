@@ -6,7 +6,7 @@ import { Link } from 'wouter'
 import { printRef } from '#base/finding'
 import { printShare } from '#flows/health-text'
 import type { MapEdge } from '#query/map/network-map'
-import { printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
+import { hasKnownStart, printBytes, printCause, printMapNode, printRate } from '#query/map/traffic-text'
 import type { ProblemRecord } from '#wire/dependency-record'
 import type { TopConnection, TopRecord } from '#wire/top-record'
 import { api, bodyOf } from '../api/client'
@@ -63,7 +63,7 @@ function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | '
       ...(one.policies.length > 0 && {
         summary: `${printCause(one.failure ?? one.cause)} ${one.policies.map((name) => name.split(' ').at(-1)).join(', ')}`,
       }),
-      time: one.isCurrent ? `began ${ago(one.firstSeen)}` : ago(one.lastSeen),
+      time: !one.isCurrent ? ago(one.lastSeen) : hasKnownStart(one) ? `began ${ago(one.firstSeen)}` : '',
     })),
     new: top.new.items.map((one) => ({
       one,
@@ -120,7 +120,7 @@ export function IncidentStrip(): ReactNode {
   const lists = data && listsOf(data)
   const failing = lists?.failing ?? []
   const ofProblem = (problem: ProblemRecord): Card => {
-    const { severity, object, message, dependencies } = problem
+    const { severity, object, summary, dependencies } = problem
     const [first] = dependencies
     const item = failing.find((one) => problemOf(problems, one) === problem)
     const more = dependencies.length > 1 ? ` and ${dependencies.length - 1} more` : ''
@@ -129,7 +129,7 @@ export function IncidentStrip(): ReactNode {
       tone: severity === 'error' ? 'bad' : 'warn',
       time: item?.time ?? '',
       title: first ? `${first.title.replace(/^https?:\/\//, '')}${more}` : object ? printRef(object) : problem.code,
-      text: message.replace(/^connections .*?: /, ''),
+      text: item?.summary ?? summary,
       href: first ? link('/path', explainParams(first.question)) : link('/checks'),
     }
   }
@@ -185,7 +185,8 @@ export function LinkIncidents({ edges }: { readonly edges: readonly MapEdge[] })
     .slice(0, 3)
     .map((item) => (
       <p key={keyOf(item)} className={`summary ${item.tone}`}>
-        <b>{item.status}</b>, {item.time}
+        <b>{item.status}</b>
+        {item.time && `, ${item.time}`}
         <br />
         {item.text}
       </p>
