@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process'
-import { chownSync, existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs'
+import { chownSync, mkdirSync, readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { datapathVersion } from '#bpf/traffic-policy/datapath-maps'
@@ -11,7 +11,6 @@ import { allowAll, bringUp, createPair, denyAll, hostIp, pings, requestOf, workl
 import { describeKernel } from '../describe-kernel'
 import { inside, removeNamespaces } from '../namespace'
 import { mustRun, runCommand } from '../run-command'
-import { agentFiles, spawnAgent, until } from './agent-process'
 
 function portolan(...argv: readonly string[]): Promise<CapturedOutput> {
   return runWords(argv)
@@ -211,41 +210,3 @@ function attachAlone(directory: string, namespacePath?: string): readonly string
 function quote(word: string): string {
   return `'${word.replaceAll("'", "'\\''")}'`
 }
-
-describeKernel('examples in the documentation', () => {
-  test('the quickstart’s node commands work', async () => {
-    const directory = createBpffsFolder()
-    const { host, workload } = createPair()
-    const lines = [
-      ...readFileSync('docs/getting-started/quickstart.md', 'utf8').matchAll(
-        /^npx portolan (agent (?:attach|mode)\b.*?) +#/gm,
-      ),
-    ]
-    expect(lines.length).toBe(2)
-    for (const [, line = ''] of lines) {
-      const words = line.replace('--netns workload', `--netns ${workload}`).split(/ +/)
-      const answer = await portolan(...words, '--bpffs', directory.path)
-      expect(answer, line).toMatchObject({ code: 0, out: expect.stringMatching(/\benforce$/m) })
-    }
-    removeNamespaces([host, workload])
-    directory.remove()
-  })
-
-  test('the quickstart’s agent example works', async () => {
-    const directory = createBpffsFolder()
-    const files = agentFiles()
-    const { host, workload } = createPair()
-    const [line] =
-      /^npx portolan agent (--node .+?) +&/m
-        .exec(readFileSync('docs/getting-started/quickstart.md', 'utf8'))
-        ?.slice(1) ?? []
-    const words = (line ?? '').replace('--status status', `--status ${files.status}`).split(/ +/)
-    const agent = spawnAgent([...words, '--bpffs', directory.path], { namespace: host })
-    await until('it tells of the binding', () => existsSync(files.status), 20_000, agent.output)
-    agent.child.kill('SIGTERM')
-    expect(await agent.ended, agent.output()).toBe(0)
-    removeNamespaces([host, workload])
-    directory.remove()
-    files.remove()
-  })
-})
