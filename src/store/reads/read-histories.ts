@@ -21,6 +21,14 @@ export async function readHistories(
   session: Session,
   { since, until }: { readonly since: Instant; readonly until: Instant },
 ): Promise<readonly FlowHistory[]> {
+  const watchedSince = since - watchRenewalSeconds * microsPerSecond
+  // Planning the main query costs more than this one, which is all that a healthy cluster needs.
+  const watched = await session.query({
+    name: 'has-watched-dependencies',
+    text: `select 1 from watched_dependencies where last_trouble >= ${instantSql(1)} limit 1`,
+    values: [watchedSince],
+  })
+  if (watched.rows.length === 0) return []
   const { rows } = await session.query<{ key: string; slots: string }>({
     text: `with chosen as materialized (
         select ${dependencyColumns}, row_number() over (order by last_failure desc nulls last, last_trouble desc) as rank
@@ -39,7 +47,7 @@ export async function readHistories(
       select day::text || ' ' || flow_key as key, json_agg(json_build_array(${['first', 'last', 'opened'].map(microsSql)}, hits,
         ${mergeCollectedSignalsSql('collected')}))::text as slots
       from binned group by day, flow_key order by min(rank) limit ${maxFlows}`,
-    values: [since, until, since - watchRenewalSeconds * microsPerSecond],
+    values: [since, until, watchedSince],
   })
   const slots = new Map(rows.map((row) => [row.key, row.slots]))
   return (await flowRowsByKeys(session, [...slots.keys()])).map((row) => ({
