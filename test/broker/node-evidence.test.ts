@@ -87,6 +87,18 @@ describeBroker({ objects: feed }, (broker) => {
       })
   }, 30_000)
 
+  test('the findings of the web UI are those of check --broker', async () => {
+    await startAgents({
+      c: { sysctls: 'net/netfilter/nf_conntrack_count = 1000\nnet/netfilter/nf_conntrack_max = 1000\n' },
+    })
+    const messagesOf = ({ findings }) => findings.map(({ code, message }) => `${code} ${message}`)
+    const { out } = await runWords(['check', '-f', await archive({}), '--broker', broker().url, '-o', 'json'])
+    const expected = messagesOf(JSON.parse(out))
+    expect(expected).toContainEqual(expect.stringMatching(/^node.conntrack-full/))
+    expect(messagesOf(await broker().read('/api/v1/checks?nodes=true'))).toEqual(expected)
+    expect(await broker().read('/api/v1/checks')).toMatchObject({ notChecked: [expect.stringContaining('nodes')] })
+  }, 30_000)
+
   test.each(['explain shop/api', 'path shop/web shop/svc/api'])(
     '%s finds the requested connection among many newer failures, and names the rule that denied it at the destination',
     async (line) => {

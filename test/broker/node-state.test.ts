@@ -61,6 +61,10 @@ describeBroker({ tokens }, (broker) => {
     expect(await Promise.all(statuses)).toEqual([200, 200, 403, 401])
   })
 
+  test('the ingest token cannot read the cluster objects', async () => {
+    expect((await broker().get('/api/v1/objects', as('ingest'))).status).toBe(403)
+  })
+
   test('a node whose agent is too old, disabled, absent or silent is reported as a gap with the reason', async () => {
     await Promise.all([
       startAgent(broker(), 'old', null),

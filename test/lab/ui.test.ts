@@ -38,6 +38,31 @@ describeLab('portolan ui with a kubeconfig', () => {
       .toMatchObject({ verdict: expect.stringMatching(/denied|dropped/) })
   })
 
+  test('an address in a ConfigMap is a dependency, as it is for check', async () => {
+    const containers = [{ name: 'app', image: 'app', envFrom: [{ configMapRef: { name: 'settings' } }] }]
+    await lab.apply([
+      {
+        apiVersion: 'v1',
+        kind: 'ConfigMap',
+        metadata: { name: 'settings' },
+        data: { DB_URL: 'postgres://db:5433/shop' },
+      },
+      {
+        apiVersion: 'v1',
+        kind: 'Service',
+        metadata: { name: 'db' },
+        spec: { selector: { app: 'db' }, ports: [{ port: 5432 }] },
+      },
+      { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'orders' }, spec: { containers } },
+    ])
+    const read = await start(lab.kubeconfig)
+    const { stages } = await read('dependency?source=default/orders&to=default/svc/db')
+    expect(stages.slice(0, 2)).toMatchObject([
+      { text: expect.stringContaining('DB_URL') },
+      { status: 'failed', text: expect.stringContaining('no port 5433') },
+    ])
+  })
+
   test('a user who cannot list policies gets a warning and an unknown verdict', async () => {
     await lab.kubectl(['create', 'serviceaccount', 'viewer'])
     await lab.kubectl([
