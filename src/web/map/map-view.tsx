@@ -137,7 +137,7 @@ export function MapView(): ReactNode {
           )}
         </div>
       )}
-      {hasStrip && <IncidentStrip />}
+      {hasStrip && map.data && <IncidentStrip />}
       {mode === 'unused' && <UnusedRulesNotice />}
       <QueryResultView query={map}>
         {(loaded) => <MapBody key={JSON.stringify(query)} map={loaded} mode={mode} height={height} />}
