@@ -95,7 +95,8 @@ function routeCallers(cluster: Cluster, route: Route, backend: RouteBackend): re
   const named = listeners.filter(({ name }) => parents.some(({ listener = name }) => listener === name))
   const listener = named.find(({ protocol }) => protocol === 'HTTPS') ?? named[0]
   const hosts = hostnames.length > 0 && route.ingress === undefined ? hostnames : [rule?.host ?? listener?.hostnames[0]]
-  return hosts.map((host = '') => {
+  return hosts.map((given = '') => {
+    const host = given === '*' ? '' : given
     const request = rule && sampleRequest({ route, rule, host, ...(listener && { listener }) }, '')
     return { kind: 'route', route, host, url: request && printRequest(request), proxies, isOutside }
   })
@@ -123,6 +124,7 @@ function connectionsOf(context: Context, caller: Caller, resolution: Resolution)
   const { cluster } = context
   const { dependency, name, service } = resolution
   const own = { caller, resolution, protocol: 'TCP', port: dependency.port } as const
+  if (dependency.target === 'localhost.') return []
   if (name === undefined) return [{ ...own, callee: { kind: 'external', host: String(dependency.target) } }]
   if (service?.externalName !== undefined && service.type === 'ExternalName') {
     const port = dependency.port ?? service.ports[0]?.port

@@ -35,10 +35,31 @@ export const isShownAsYaml = ({ kind }: RawObject): boolean => kind === 'Service
 
 /** Throws `Failure` if the first read fails. A later failure keeps the last snapshot and sets the warning. */
 export async function feedFromFiles(paths: readonly string[], options: ReadOptions = {}): Promise<ObjectFeed> {
-  let snapshot = await readSnapshot(paths, options)
   let warning: string | undefined
+  let onFirstScan: (() => void) | undefined
+  let isStale = false
+  let reload = (): void => {
+    isStale = onFirstScan === undefined
+  }
+  const take = (): void => {
+    reload()
+    onFirstScan?.()
+    onFirstScan = undefined
+  }
+  // Standard input and pipes can be read only once.
+  const isPiped = paths.some((path) => path === '-' || /^\/(dev\/(fd|stdin)|proc\/)/.test(path))
+  const watch = isPiped ? undefined : watchFiles(paths, { quietMs: 200 })({ take, report: () => reload() })
+  // The first read follows the watch's first scan, so that it misses no change and need not be repeated.
+  if (watch !== undefined)
+    await new Promise<void>((resolve) => {
+      onFirstScan = resolve
+    })
+  let snapshot = await readSnapshot(paths, options).catch((error: unknown) => {
+    watch?.close()
+    throw error
+  })
   let reading = Promise.resolve()
-  const reload = (): void => {
+  reload = (): void => {
     reading = reading.then(async () => {
       try {
         snapshot = await readSnapshot(paths, {})
@@ -49,9 +70,7 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
       }
     })
   }
-  // Standard input and pipes can be read only once.
-  const isPiped = paths.some((path) => path === '-' || /^\/(dev\/(fd|stdin)|proc\/)/.test(path))
-  const watch = isPiped ? undefined : watchFiles(paths, { quietMs: 200 })({ take: reload, report: reload })
+  if (isStale) reload()
   return { name: paths.join(', '), read: () => snapshot, warning: () => warning, close: () => watch?.close() }
 }
 

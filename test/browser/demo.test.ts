@@ -189,6 +189,18 @@ test('the map can be filtered by time range, focused workload and view mode, als
   await textOf(page.getByRole('row', { name: /shop\/db-access/ })).toMatch(/Used\s+From/)
 })
 
+test('the declared map marks unused and undeclared edges, and its link has a fixed time range', async () => {
+  const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
+  await button(page, 'Declared').click()
+  await edgesOf(page).toContain('shop/Deployment/checkout to shop/StatefulSet/cache: 6379/TCP unused')
+  await edgesOf(page).toContainEqual(expect.stringMatching(/report to .*catalog: 8080\/TCP undeclared/))
+  await button(page, 'Copy link').click()
+  await button(page, 'Copied').waitFor()
+  const { searchParams } = new URL(await page.evaluate<string>('navigator.clipboard.readText()'))
+  const hours = (Date.parse(`${searchParams.get('until')}`) - Date.parse(`${searchParams.get('since')}`)) / 3_600_000
+  expect([searchParams.get('mode'), Math.round(hours)]).toEqual(['declared', 24])
+})
+
 test('the Health page lists findings, agents and bindings', async () => {
   const { page } = await open(`${demo.url}/checks`)
   await textOf(page.getByRole('main')).toMatch(

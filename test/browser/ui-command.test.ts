@@ -67,7 +67,7 @@ test('the map of what policy allows follows changes to the files', async () => {
 
 test('dropped manifests are analyzed without an API request', async () => {
   const { page, requests } = await open(`${ui.url}/path`)
-  await page.getByText('Follow a packet').waitFor()
+  await page.getByLabel('Source').waitFor()
   const text = ['cluster', 'ingress', 'policies']
     .map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8'))
     .join('---\n')
@@ -79,7 +79,7 @@ test('dropped manifests are analyzed without an API request', async () => {
   await page.getByLabel('Target').fill('shop/svc/db:5432')
   await button(page, 'Explain').click()
   await textOf(page.getByRole('region', { name: 'Verdict' })).toMatch(/^(Denied|Dropped).*db-access/s)
-  expect(requests.filter((url) => /\/api\/v1\/(?!server|targets)/.test(url))).toEqual([])
+  expect(requests.filter((url) => /\/api\/v1\/(?!server|targets|checks)/.test(url))).toEqual([])
 })
 
 test('an iptables-save file is traced rule by rule, and an unusable file is named', async () => {

@@ -95,7 +95,10 @@ export function declaredMap(context: Context, findings: readonly FindingWithRela
     if (node?.kind === 'workload' && serverPorts.has(Number.parseInt(port, 10)))
       nodes.set(to, { ...node, role: 'database' })
   }
-  return { nodes: [...nodes.values()], edges: mergeEdges(edges), notes: [], proxies }
+  const notes = context.findings.flatMap(({ code, message, hint }) =>
+    code === 'source.unit-skipped' ? `The map is partial: ${message}${hint === undefined ? '' : `; ${hint}`}.` : [],
+  )
+  return { nodes: [...nodes.values()], edges: mergeEdges(edges), notes, proxies }
 }
 
 /** One edge for each pair and port, with the worst problem. */

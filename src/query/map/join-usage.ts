@@ -48,7 +48,7 @@ export function joinUsage(declared: DeclaredMap, observed: NetworkMap, isComplet
     edges.push(isImplied ? edge : { ...edge, usage: 'undeclared' })
   }
   const withAddresses = (node: MapNode): MapNode => ({ ...node, addresses: (seen.get(node.id) ?? node).addresses })
-  return { nodes: [...nodes.values()].map(withAddresses), edges, notes: observed.notes }
+  return { nodes: [...nodes.values()].map(withAddresses), edges, notes: [...declared.notes, ...observed.notes] }
 }
 
 const fieldsOf = ({ from, to, declaredBy = [] }: MapEdge): readonly string[] =>

@@ -95,7 +95,7 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
                 type="button"
                 className="link mono"
                 title="Show who owned this IP"
-                onClick={() => update({ address })}
+                onClick={() => update({ address, at: card.addresses.length === 1 ? lastSeenOf(card, graph) : null })}
               >
                 {address}
               </button>
@@ -105,6 +105,15 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
       )}
     </Panel>
   )
+}
+
+/** The time of the card's newest flow, which the timeline of an IP marks. */
+function lastSeenOf({ id }: Card, { links }: Graph): string | undefined {
+  const own = links.filter(({ from, to }) => from === id || to === id)
+  return own
+    .flatMap(({ edges }) => edges.flatMap(({ lastSeen }) => lastSeen ?? []))
+    .sort()
+    .at(-1)
 }
 
 /** The domains or namespaces of a group, largest first. */

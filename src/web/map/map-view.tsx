@@ -172,7 +172,7 @@ function MapBody({ map, mode, height }: BodyProps): ReactNode {
     const picked = graph.cards.find((one) => one.id === id)
     if (picked?.kind === 'namespace') update({ in: picked.name, select: null, focus: null })
     else if (picked?.kind === 'domain') update({ focus: id, select: null })
-    else update({ select: id, address: null })
+    else update({ select: id, address: null, at: null })
   }
   return (
     <>
@@ -188,7 +188,10 @@ function MapBody({ map, mode, height }: BodyProps): ReactNode {
           <MapDrawing
             key={options}
             graph={graph}
-            height={Math.max(480, height - 32 * map.notes.length)}
+            height={Math.max(
+              480,
+              map.notes.reduce((rest, note) => rest - 12 - 20 * Math.ceil(note.length / 190), height),
+            )}
             selected={(card ?? link)?.id ?? null}
             onSelect={select}
           />

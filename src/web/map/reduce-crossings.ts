@@ -6,8 +6,8 @@ import { isFailing, labelWidth, linkLabel } from './link-label'
 type Body = { x: number; y: number; readonly width: number; readonly height: number }
 type Segment = { readonly from: Body; readonly to: Body; readonly weight: number; readonly minLength: number }
 
-/** The total number of random card moves to try. */
-const moves = 9000
+/** The number of random card moves to try. A move costs the square of the number of links, so a dense graph gets fewer. */
+const movesFor = (links: number): number => Math.round(9000 * Math.min(1, (70 / links) ** 2))
 const gap = { x: 28, y: 24 }
 /** The penalties of a layout, each expressed as pixels of link length. */
 const costs = {
@@ -31,6 +31,7 @@ export function reduceCrossings(
   const bodies = new Map([...cards].map(([id, box]): [string, Body] => [id, { ...box, ...centerOf(box) }]))
   const all = [...bodies.values()]
   const { links } = graph
+  const moves = movesFor(links.length)
   // When the map shows workloads, other namespaces and external peers go to the edge: callers on the left, the rest on the right.
   const neighbors = graph.cards.some(({ namespace }) => namespace !== null)
     ? graph.cards.filter(({ namespace }) => namespace === null)
