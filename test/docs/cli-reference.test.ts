@@ -1,12 +1,14 @@
 /** docs/reference/cli.md is generated from the commands. `npm run cases` rewrites it. */
-import { groupBy } from '#base/group-by'
+
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { groupBy } from '#base/group-by'
 import { loadAllCommands } from '../../src/cli/commands'
 import { listCommands } from '../../src/cli/completion'
 import { buildProgram } from '../../src/cli/run-portolan'
 import { quietIo } from '../run-words'
 
+const configuration = readFileSync('docs/reference/configuration.md', 'utf8')
 const path = 'docs/reference/cli.md'
 const introduction = `# Command line
 
@@ -42,15 +44,22 @@ test('the CLI reference matches the commands', async () => {
     (same) => same.length > 1 && same[0][0]?.startsWith('-'),
   )
   const longOf = ([flags = '']: string[]): string => /--[\w-]+/.exec(flags)?.[0] ?? ''
-  const shared = [...groupBy(repeated.toSorted((a, b) => b.length - a.length), ([row]) => longOf(row)).values()]
+  const shared = [
+    ...groupBy(
+      repeated.toSorted((a, b) => b.length - a.length),
+      ([row]) => longOf(row),
+    ).values(),
+  ]
     .map(([[row]]) => row)
     .sort((a, b) => (longOf(a) < longOf(b) ? -1 : 1))
   const isShared = (row: string[]): boolean => shared.some((one) => String(one) === String(row))
   const sections = commands.map((entry) => {
-    const rows = rowsOf(entry)
+    const isBroker = entry.path === 'portolan broker'
+    const rows = rowsOf(entry).filter((row) => !isBroker || !new RegExp(`\`${longOf(row)}[ \`]`).test(configuration))
+    const elsewhere = isBroker ? ' [Broker configuration](configuration.md) has the other options.' : ''
     const names = rows.filter(isShared).map((row) => `\`${longOf(row)}\``)
     const also = names.length === 0 ? '' : `\n[Shared options](#shared-options): ${names.join(', ')}.\n`
-    return `## ${entry.path}\n\n${entry.command.description()}.\n${printTable(rows.filter((row) => !isShared(row)))}${also}`
+    return `## ${entry.path}\n\n${entry.command.description()}.${elsewhere}\n${printTable(rows.filter((row) => !isShared(row)))}${also}`
   })
   sections.push(`## Shared options\n${printTable(shared)}`)
   const page = [introduction, ...sections].join('\n')
