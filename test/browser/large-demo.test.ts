@@ -90,10 +90,10 @@ test('the Flows page lists failures first, and can be sorted by bytes and search
   expect(await seriousViolations(page)).toEqual([])
 })
 
-test('clicking an incident opens its connection on the map', async () => {
+test('clicking a new connection opens it on the map', async () => {
   const { page } = await open(demo.url)
-  await page.getByRole('link', { name: /fraud-worker → orders\/postgres/ }).click()
-  await textOf(details(page)).toMatch(/fraud-worker.*postgres.*5432/s)
+  await page.getByRole('link', { name: /media-admin → paste/ }).click()
+  await textOf(details(page)).toMatch(/media-admin.*paste.unknown.example.*443/s)
 })
 
 test('a custom time range filters the Incidents page, in the browser’s time zone', async () => {
