@@ -15,6 +15,8 @@ const commands = [
   'completion bash',
 ]
 
+// A variable such as PORTOLAN_BROKER must not make the build contact a server.
+for (const name of Object.keys(process.env)) if (name.startsWith('PORTOLAN_')) delete process.env[name]
 process.chdir(root)
 rmSync(cacheDirectory, { recursive: true, force: true })
 process.stdout.write = () => true
