@@ -59,7 +59,7 @@ export type CheckResult = {
   /** The deployable units of a repository. */
   readonly units?: {
     readonly checked: readonly string[]
-    readonly skipped: readonly Omit<SkippedInput, 'digest' | 'releases'>[]
+    readonly skipped: readonly Omit<SkippedInput, 'digest' | 'releases' | 'fault'>[]
     readonly coverage: RepositoryCoverage
     /** Set if more units were skipped than examined. The result is then not `ok`. */
     readonly isMostlySkipped: boolean

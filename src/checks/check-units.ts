@@ -59,12 +59,19 @@ export function* checkUnits(
       request,
     ),
   )
+  const unbuilt = (base === undefined ? tree.skipped : newlySkipped).flatMap(({ name, fault }) => {
+    const isOld = base?.skipped.some((old) => old.name === name && old.fault !== undefined)
+    if (fault === undefined || isOld) return []
+    const scope = { context: createContext({}), units: contexts }
+    return summarizeCheck(scope, [grade(scope, fault)], request)
+  })
+  const all = [...results, ...removals, ...unbuilt]
   // Unread input makes the result unknown only in a unit that has something to examine.
   const isBlind = results.some(
     (one) => hasExamined(one) && one.findings.some((own) => isGap(own) && own.severity !== 'info'),
   )
   const findings = mergeFindings(
-    [...results, ...removals].flatMap((result, index) => {
+    all.flatMap((result, index) => {
       const title = tree.units[index]?.values?.title
       return result.findings.map(
         (one): FindingWithRelated => ({
@@ -75,7 +82,7 @@ export function* checkUnits(
       )
     }),
   )
-  const sum = (count: (result: CheckResult) => number): number => results.reduce((all, one) => all + count(one), 0)
+  const sum = (count: (result: CheckResult) => number): number => results.reduce((total, one) => total + count(one), 0)
   const count = (severity: FindingWithRelated['severity']): number =>
     findings.filter((one) => one.severity === severity).length
   const checked = {
@@ -87,14 +94,14 @@ export function* checkUnits(
   }
   const examined = results
     .map((one, index) => (hasExamined(one) ? tree.units[index]?.sources || 1 : 0))
-    .reduce((all, one) => all + one, 0)
+    .reduce((total, one) => total + one, 0)
   const isMostlySkipped = tree.skipped.length > examined
   const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length > 0 || isBlind
   const unlisted = countByNamespace(results.flatMap(({ change }) => change?.unlisted ?? [])).result()
   const urls = [
     ...new Map(results.flatMap(({ change }) => change?.urls ?? []).map((one) => [JSON.stringify(one), one])).values(),
   ]
-  const hasFailed = [...results, ...removals].some(({ status }) => status === 'failed')
+  const hasFailed = all.some(({ status }) => status === 'failed')
   return {
     status: hasFailed ? 'failed' : isUnknown ? 'unknown' : 'ok',
     findings,
@@ -102,7 +109,7 @@ export function* checkUnits(
       errors: count('error'),
       warnings: count('warning'),
       notes: count('info'),
-      suppressed: [...results, ...removals].reduce((all, { summary }) => all + summary.suppressed, 0),
+      suppressed: all.reduce((total, { summary }) => total + summary.suppressed, 0),
     },
     checked,
     completeness: request.completeness ?? 'partial',
@@ -113,7 +120,7 @@ export function* checkUnits(
     units: {
       checked: tree.units.map(({ name }) => name),
       skipped: [...new Set([...newlySkipped, ...tree.skipped])].map(
-        ({ digest: _digest, releases: _releases, ...shown }) => shown,
+        ({ digest: _digest, releases: _releases, fault: _fault, ...shown }) => shown,
       ),
       coverage: coverageOfTree(tree),
       isMostlySkipped,

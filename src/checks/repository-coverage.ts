@@ -2,6 +2,7 @@
 import { groupBy } from '#base/group-by'
 import { keyOf } from '#model/meta'
 import type { UnitContext } from './change/pair-units'
+import type { Fault } from './fault'
 
 export type SkippedInput = {
   readonly name: string
@@ -14,15 +15,20 @@ export type SkippedInput = {
   readonly releases?: number
   /** A hash of the unit's definition, to detect a change to it. */
   readonly digest?: string
+  /** Set if the reason is a mistake in the repository. */
+  readonly fault?: Fault
 }
+
+/** An input that is reported only if a change edits it. One that `isExamined` only shows that the base had the same text. */
+export type Template = SkippedInput & { readonly isExamined?: boolean }
 
 export type RepositoryTree = {
   readonly units: readonly UnitContext[]
   readonly skipped: readonly SkippedInput[]
   /** The names of the Helm releases that were rendered. */
   readonly releases?: readonly string[]
-  /** Objects and files with unresolved variables. */
-  readonly templates?: readonly SkippedInput[]
+  /** Objects and files with unresolved variables, and the optional files of charts. */
+  readonly templates?: readonly Template[]
   readonly assumptions?: readonly string[]
 }
 
@@ -42,13 +48,18 @@ export function coverageOfTree({ units, skipped, releases = [] }: RepositoryTree
 
 /** Returns the inputs that the change adds, edits or removes, and that cannot be checked. */
 export function unexaminedChanges(tree: RepositoryTree, base: RepositoryTree): readonly SkippedInput[] {
-  const unread = ({ skipped, templates = [] }: RepositoryTree): readonly SkippedInput[] => [...skipped, ...templates]
+  const unread = ({ skipped, templates = [] }: RepositoryTree): readonly Template[] => [...skipped, ...templates]
   const [before, after] = [groupBy(unread(base), ({ name }) => name), groupBy(unread(tree), ({ name }) => name)]
-  const changed = unread(tree).filter(({ name, digest }) => !before.get(name)?.some((one) => one.digest === digest))
-  // The Services of a release that was never rendered are unknown, so its removal cannot be checked either.
+  const changed = unread(tree).flatMap(({ isExamined, ...own }) =>
+    isExamined || before.get(own.name)?.some(({ digest }) => digest === own.digest) ? [] : own,
+  )
+  // The Services of a release or a remote base that was never rendered are unknown, so its removal cannot be checked either.
   const present = new Set([...(tree.releases ?? []), ...tree.units.map(({ name }) => name)])
   const removed = base.skipped
-    .filter(({ name, releases = 0 }) => releases > 0 && !after.has(name) && !present.has(name.replace(/^part of /, '')))
+    .filter(
+      ({ name, releases = 0, hosts }) =>
+        (releases > 0 || hosts !== undefined) && !after.has(name) && !present.has(name),
+    )
     .map((one) => ({ ...one, reason: `the change removes it, and ${one.reason}` }))
   return [...changed, ...removed]
 }

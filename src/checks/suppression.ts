@@ -28,7 +28,9 @@ export function createSuppressionFilter(
     if (code === undefined)
       throw badRequest(`--ignore ${pattern} is not CODE or CODE=NAMESPACE/NAME, such as explain.no-endpoints=shop/web`)
     if (!codes.some((known) => matches(code, known)))
-      throw badRequest(`--ignore ${code} matches no finding code; use the code that check prints in brackets`)
+      throw badRequest(
+        `cannot ignore ${code}, which matches no finding code; use the code that check prints in brackets`,
+      )
     return { code, name }
   })
   const objects = indexObjects(cluster)

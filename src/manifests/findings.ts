@@ -65,7 +65,8 @@ export const manifestFindings = {
   },
   'manifest.duplicate-object': {
     severity: 'warning',
-    meaning: 'The same object was read twice; the later one is used.',
+    meaning:
+      'The same object was read twice; the later one is used. In a kustomization it is an error, because the build fails.',
     fix: 'Remove one of the two definitions, or check them separately.',
   },
   'manifest.skipped-kinds': {

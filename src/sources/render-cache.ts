@@ -18,11 +18,16 @@ export function digestOf(...values: readonly unknown[]): string {
   return createHash('sha256').update(JSON.stringify(values)).digest('hex')
 }
 
-/** Hashes the names, relative to `root`, and the contents of files and of whole directories. */
-export function digestFiles(root: string, paths: readonly string[]): string {
+/** Hashes the names, relative to `root`, and the contents of files and of whole directories. It opens only the paths that `mayRead`. */
+export function digestFiles(
+  root: string,
+  paths: readonly string[],
+  mayRead = (_path: string): boolean => true,
+): string {
   const hash = createHash('sha256')
   const add = (path: string, parents: readonly string[]): void => {
     hash.update(`\0${relative(root, path)}\0`)
+    if (!mayRead(path)) return
     try {
       const stats = statSync(path)
       if (stats.isFile()) hash.update(`${stats.size}\0`).update(readFileSync(path))

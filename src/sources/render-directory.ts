@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
-import type { Finding, Origin } from '#base/finding'
+import type { Finding, ObjectRef, Origin } from '#base/finding'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
 import { maxInputBytes } from './decode-text'
@@ -43,10 +43,13 @@ export type HelmReleaseOptions = {
 /** `summary` is the cause in one line, for a list of units. */
 export class RenderFailure extends Failure {
   readonly summary: string
+  /** The object that a kustomization includes twice. */
+  readonly duplicate: ObjectRef | undefined
 
-  constructor(message: string, summary: string, cause: unknown) {
+  constructor(message: string, summary: string, cause: unknown, duplicate?: ObjectRef) {
     super('input.unreadable', message, cause)
     this.summary = summary
+    this.duplicate = duplicate
   }
 }
 
@@ -128,7 +131,7 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
       errorCodeOf(error) === 'ENOENT'
         ? `${tool} is not on the PATH; install it, or pass the output of ${command} to --from`
         : `${tool} failed: ${shorten(reason)}`
-    throw new RenderFailure(message, summary, error)
+    throw new RenderFailure(message, summary, error, tool === 'kubectl' ? parseDuplicate(reason) : undefined)
   })
   const parsed = parseManifestText(stdout, `output of ${command}`)
   if (parsed.refusal?.reason === 'empty')
@@ -148,6 +151,13 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     findings: [note, ...parsed.findings.map((one) => ({ ...one, origin: originOf(one.origin), ...hintFor(one) }))],
     gaps: (parsed.gaps ?? []).map((gap) => ({ ...gap, origin: originOf(gap.origin) })),
   }
+}
+
+/** Kustomize 5 prints the identity of an object as `KIND.VERSION.GROUP/NAME.NAMESPACE`. */
+function parseDuplicate(stderr: string): ObjectRef | undefined {
+  const [, kind, name, namespace] =
+    /already registered id: (\w+)\.[^/\s]+\/([\w.:-]+)\.(?:\[noNs\]|([\w-]+))/.exec(stderr) ?? []
+  return kind === undefined || name === undefined ? undefined : { kind, name, ...(namespace && { namespace }) }
 }
 
 function hintFor({ code }: Finding): Pick<Finding, 'hint'> {

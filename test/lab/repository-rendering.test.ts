@@ -259,6 +259,54 @@ describeLab('check renders what a repository deploys', () => {
     expect(result).toMatchObject({ status, units: { newlySkipped: status === 'ok' ? 0 : 1 } })
   })
 
+  const optional = (port: number, isOn = false): Files => ({
+    'chart/templates/route.yaml': `{{ if .Values.route }}\n${route(port)}{{ end }}`,
+    'chart/templates/app.yaml': app('web', 'web'),
+    'chart/values.yaml': `route: ${isOn}`,
+  })
+  const tested = { 'chart/ci/route-values.yaml': 'route: true' }
+
+  test.each<[string, Files, Files, string]>([
+    ['edits a template that is turned off', optional(80), optional(81), 'unknown'],
+    [
+      'edits a template that ci values turn on',
+      { ...optional(80), ...tested },
+      { ...optional(81), ...tested },
+      'failed',
+    ],
+    ['turns a template off', optional(80, true), optional(80), 'ok'],
+    ['edits unused values', { 'chart/values-prod.yaml': 'a: 1' }, { 'chart/values-prod.yaml': 'a: 2' }, 'unknown'],
+    ['removes a dependency that was not rendered', withDependency, {}, 'unknown'],
+  ])('a change to a chart that %s has the right status', async (_title, before, after, status) => {
+    expect((await check({ ...chart, ...after }, { ...chart, ...before })).status).toBe(status)
+  })
+
+  test('a change that removes a remote base does not pass', async () => {
+    const overlay = (more: string): Files => ({ ...own, 'more/kustomization.yaml': `resources: [../web.yaml${more}]` })
+    const result = await check(overlay(''), overlay(`, "${await unvisitedServer()}/db.yaml"`))
+    expect(result).toMatchObject({ status: 'unknown', units: { skipped: [{ name: 'part of more' }] } })
+  })
+
+  test('a change to a chart with a link out of the repository does not pass', async () => {
+    const outer = join(writeTree({ name: '' }), 'name')
+    const treeWith = (values: string): string => {
+      const tree = writeTree({ ...own, ...chart, 'chart/values.yaml': values })
+      symlinkSync(outer, join(tree, 'chart/name'))
+      return tree
+    }
+    const base = treeWith('app: web')
+    expect((await checkPath(treeWith('app: wbe'), '--base', base)).status).toBe('unknown')
+    expect((await checkPath(treeWith('app: web'), '--base', base)).status).toBe('ok')
+  })
+
+  test('a kustomization with two Services of one name is an error, and fails only the change that adds it', async () => {
+    const twice = { ...own, 'web.yaml': own['web.yaml'] + object('v1', 'Service', 'web', '{ports: [{port: 81}]}') }
+    const error = { code: 'manifest.duplicate-object', severity: 'error', object: { kind: 'Service', name: 'web' } }
+    for (const result of [await check(twice), await check(twice, own)])
+      expect([result.status, problems(result)]).toMatchObject(['failed', [error]])
+    expect((await check(twice, twice)).status).toBe('ok')
+  })
+
   test('a chart in the root directory has the same release name in both checkouts', async () => {
     const files = { 'Chart.yaml': chart['chart/Chart.yaml'], 'templates/app.yaml': app('{{ .Release.Name }}', 'web') }
     expect(problems(await check(files, files))).toEqual([])
@@ -296,6 +344,8 @@ describeLab('check renders what a repository deploys', () => {
     ['allowedHosts: ["https://ghcr.io"]', 'without a scheme'],
     ['values: [{chart: absent}]', 'not a chart'],
     ['paths: [', 'line'],
+    ['paths: [absent]', 'paths has absent'],
+    ['exclude: [a]\nexclude: [b]', 'line 2: exclude appears twice'],
   ])('the settings %s are rejected', async (text, message) => {
     const { code, err } = await runWords(['check', writeTree({ '.portolan.yaml': text })])
     expect([code, err.replaceAll(/\s+/g, ' ')]).toEqual([2, expect.stringContaining(message)])
@@ -345,6 +395,11 @@ describeLab('check renders what a repository deploys', () => {
       Object.fromEntries(Object.entries(files).map(([name, text]) => [name, text.replace('URL', url)])),
     )
     expect(result.units?.skipped).toMatchObject([{ reason: expect.stringContaining(url) }])
+  })
+
+  test('a kustomization with a repeated key is not rendered', async () => {
+    const text = `resources: ["${await unvisitedServer()}/a.yaml"]\nresources: []`
+    expect((await check({ 'app/kustomization.yaml': text })).units?.skipped).toMatchObject([{ name: 'app' }])
   })
 
   test('a directory below the root of a Git repository can use a base beside it', async () => {

@@ -26,10 +26,22 @@ describe('reading one YAML document', () => {
   test.each([
     ['a:\n\tb: 1\n', 2, 'a line is indented with a tab, which YAML forbids', 'replace the tab with spaces'],
     ['a:\n  b: 1\n \tc: 2\n', 3, 'a line is indented with a tab, which YAML forbids', 'replace the tab with spaces'],
-    ['a: 1\na: 2\n', 2, 'a key appears twice in one map', 'delete one, or put --- between two objects'],
+    [
+      'kind: A\napiVersion: v1\nkind: B\napiVersion: v1\n',
+      3,
+      'a key appears twice in one map',
+      'delete one, or put --- between two objects',
+    ],
     [`a: ${'['.repeat(200)}`, 1, 'it is nested more than 100 levels deep', 'check how the file was made'],
   ])('the YAML %j is rejected at line %d: %s', (text, line, reason, hint) => {
     expect(parse(text)).toMatchObject({ line, reason, hint })
+  })
+
+  test.each(['type', 'apiVersion'])('a repeated top-level key %s has its last value, as in kubectl', (key) => {
+    expect(parse(`${key}: a\nkind: Secret\n${key}: b\n`)).toEqual({
+      value: { [key]: 'b', kind: 'Secret' },
+      duplicates: [{ key, line: 3 }],
+    })
   })
 
   test('a template is recognized, and the error names the tool that renders it', () => {

@@ -73,19 +73,20 @@ export function parseYaml(document: YamlDocument): YamlValue | YamlProblem {
 const maxDuplicates = 20
 
 /**
- * Retries YAML with duplicate keys, of which kubectl and Helm use the last. A duplicate at the top level stays an error,
- * because it usually means that the `---` between two objects is missing.
+ * Retries YAML with duplicate keys, of which kubectl and Helm use the last. A second `apiVersion` together with
+ * a second `kind` stays an error, because the `---` between two objects is then missing.
  */
 function loadWithDuplicates({ text, line }: YamlDocument, first: unknown): YamlValue | undefined {
   const duplicates: DuplicateKey[] = []
   let [renamed, error] = [text, first]
   while (duplicates.length < maxDuplicates && error instanceof YAMLException) {
     const { reason, mark } = error
-    if (mark === undefined || mark.column === 0 || !reason.includes('duplicated mapping key')) return undefined
+    if (mark === undefined || !reason.includes('duplicated mapping key')) return undefined
     const [head, tail] = [renamed.slice(0, mark.position), renamed.slice(mark.position)]
     const key = /^["']?([\w./-]+)/.exec(tail)?.[1]
-    if (key === undefined || key === 'apiVersion') return undefined
+    if (key === undefined) return undefined
     duplicates.push({ key, line: line + mark.line })
+    if (['apiVersion', 'kind'].every((own) => duplicates.some((one) => one.key === own))) return undefined
     // js-yaml stops at the first duplicate, so that one is renamed to find the next.
     renamed = head + tail.replace(key, `${key}~${duplicates.length}`)
     try {

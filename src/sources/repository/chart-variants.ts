@@ -1,8 +1,12 @@
 /** Renders a chart that no release deploys with the values that the user names, or else with those of its `ci` directory. */
+import { readdirSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { Failure } from '#base/failure'
-import { isWithin } from './boundary'
+import type { Template } from '#checks/repository-coverage'
+import { digestFiles, digestOf } from '../render-cache'
+import { type Boundary, isWithin } from './boundary'
 import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
+import { isCheckedKind } from './follow-targets'
 import { readSmallFile } from './read-kustomizations'
 import { defaultReleaseName, listBelow, type Renderer, renderChart } from './render-chart'
 import type { Settings, ValueSet } from './settings'
@@ -53,8 +57,35 @@ export async function renderVariants(
   )
   const isRendered = (part: Part): boolean => 'text' in part
   // A chart with required values has no default rendering. One that always fails is listed once.
-  if (!isRendered(plain)) return tested.some(isRendered) ? tested : [plain]
-  return [plain, ...tested]
+  if (!isRendered(plain) && !tested.some(isRendered)) return [plain]
+  const parts = isRendered(plain) ? [plain, ...tested] : tested
+  const templates = await readOptionalFiles(dirname(file), parts, boundary)
+  return parts.map((part) => (part === parts.find(isRendered) ? { ...part, templates } : part))
+}
+
+/** The users of a chart can turn on any template and use any of its value files, so a change to one must not pass unseen. */
+async function readOptionalFiles(
+  chart: string,
+  parts: readonly Part[],
+  boundary: Boundary,
+): Promise<readonly Template[]> {
+  const objects = parts.flatMap((part) => ('text' in part ? part.text.value : []))
+  const rendered = new Set(objects.map(({ origin }) => boundary.nameOf(origin.file)))
+  const found: Template[] = []
+  const templates = listBelow(join(chart, 'templates')).filter((one) => !/(?:^|[\\/])(?:_|tests?[\\/]|NOTES)/.test(one))
+  for (const path of templates.map((one) => join(chart, 'templates', one))) {
+    const text = (await readSmallFile(path)) ?? ''
+    if (![...text.matchAll(/^kind: *["']?(\w+)/gm)].some(([, kind = '']) => isCheckedKind(kind))) continue
+    const name = boundary.nameOf(path)
+    const reason = 'the values of the chart turn this template off; turn it on in a file in ci/, or add --values FILE'
+    found.push({ name, reason, digest: digestOf(text), isExamined: rendered.has(name) })
+  }
+  for (const one of readdirSync(chart).filter((own) => /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(own))) {
+    const path = join(chart, one)
+    const reason = 'no release uses this value file; name it in values of .portolan.yaml, or with --values'
+    found.push({ name: boundary.nameOf(path), reason, digest: digestFiles(path, [path]) })
+  }
+  return found
 }
 
 /**

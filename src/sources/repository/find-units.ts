@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import type { UnitContext } from '#checks/change/pair-units'
-import type { SkippedInput } from '#checks/repository-coverage'
+import type { SkippedInput, Template } from '#checks/repository-coverage'
 import type { ParsedText } from '#manifests/parse-text'
 import { listDirectory, manifestFileName } from '../list-directory'
 import { isRenderRoot } from '../render-directory'
@@ -29,8 +29,8 @@ export type Unit = {
   readonly releases?: readonly string[]
   /** The parts that were left out, such as a remote base or a chart dependency. */
   readonly omitted?: readonly SkippedUnit[]
-  /** The objects and files that are templates. A finding reports each. */
-  readonly templates?: readonly SkippedUnit[]
+  /** The objects and files that are templates, and the optional files of a chart. */
+  readonly templates?: readonly Template[]
   readonly assumptions?: readonly string[]
   readonly values?: UnitContext['values']
 }

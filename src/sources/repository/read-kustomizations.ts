@@ -151,8 +151,11 @@ async function readKustomization(file: string): Promise<RawRecord | undefined> {
   return isValidYaml(text) && isRecord(spec) ? spec : undefined
 }
 
+/** Kustomize could use the value of a repeated key that Portolan does not inspect. */
 function isValidYaml(text: string): boolean {
-  return splitYaml(text).every((document) => 'value' in parseYaml(document))
+  return splitYaml(text)
+    .map(parseYaml)
+    .every((parsed) => 'value' in parsed && (parsed.duplicates ?? []).length === 0)
 }
 
 function pathsInPlugins(text: string): readonly string[] {

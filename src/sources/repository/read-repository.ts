@@ -4,6 +4,7 @@ import { availableParallelism } from 'node:os'
 import { basename, dirname, join, posix } from 'node:path'
 import { Failure } from '#base/failure'
 import { groupBy } from '#base/group-by'
+import { escapeControlCharacters } from '#base/text'
 import { kindTable } from '#manifests/kind-table'
 import { platformKinds } from '#manifests/platform-kinds'
 import { referenceKinds } from '#manifests/reference-kinds'
@@ -19,7 +20,7 @@ import { createRemoteInputs, type RemoteOptions } from './remote-inputs'
 import { type Renderer, renderChart, renderRemoteChart } from './render-chart'
 import { renderKustomization } from './render-kustomization'
 import { renderOverlays } from './render-overlay'
-import { defaultSettings, type Settings } from './settings'
+import { defaultSettings, type Settings, settingsFileName } from './settings'
 import { createSourceIgnore } from './source-ignore'
 import type { GitOpsTarget } from './targets'
 
@@ -44,6 +45,13 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
   const unknown = settings.values.find(({ chart }) => chart !== undefined && !charts.has(chart))
   if (unknown !== undefined && settings.isStrict)
     throw new Failure('usage.bad-argument', `values are set for ${unknown.chart}, which is not a chart in ${directory}`)
+  const names = [...layout.roots.map(({ file }) => file), ...layout.plainFiles, ...layout.helmfiles].map(nameOf)
+  const unused = settings.paths.find((path) => !names.some((name) => isAtOrBelow([path], name)))
+  if (unused !== undefined && settings.isStrict)
+    throw new Failure(
+      'usage.bad-argument',
+      `${join(directory, settingsFileName)}: paths has ${escapeControlCharacters(unused)}, which has no manifest, chart or top-level kustomization`,
+    )
   const results: Part[] = []
   const queue = layout.roots.entries()
   const work = async (): Promise<void> => {

@@ -48,7 +48,13 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
   const chart = isArchive ? file : dirname(file)
   const name = target?.owner ?? boundary.nameOf(chart)
   const { outerLink, hasUnrelated } = isArchive ? {} : boundary.inspect(chart)
-  if (outerLink !== undefined) return { name, reason: boundary.describe(outerLink), releases: 1 }
+  if (outerLink !== undefined)
+    return {
+      name,
+      reason: boundary.describe(outerLink),
+      releases: 1,
+      digest: digestFiles(chart, [chart], boundary.contains),
+    }
   const { found: valueFiles, absent } = findValueFiles(target?.release, boundary)
   const { additions, missing } = isArchive
     ? { additions: [], missing: [] }

@@ -3,7 +3,9 @@ import { existsSync } from 'node:fs'
 import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
 import { errorCodeOf, Failure } from '#base/failure'
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import type { Fault } from '#checks/fault'
 import type { ParsedText } from '#manifests/parse-text'
 import type { RawObject, RawRecord } from '#manifests/text/raw-object'
 import { digestFiles, digestOf } from '../render-cache'
@@ -43,7 +45,18 @@ export async function renderKustomization(
   } catch (error) {
     if (error instanceof EmptyRenderFailure) return { name, text: { value: [], findings: [] } }
     if (!(error instanceof Failure)) throw error
-    return skip({ name, reason: error instanceof RenderFailure ? error.summary : error.message })
+    if (!(error instanceof RenderFailure)) return skip({ name, reason: error.message })
+    const { summary, duplicate: object } = error
+    if (object === undefined) return skip({ name, reason: summary })
+    const fault: Fault = {
+      code: 'manifest.duplicate-object',
+      object,
+      origin: { file },
+      message: `the kustomization includes two objects with this name, so Kustomize cannot build it`,
+      hint: 'rename or delete one of the two, or include its file only once',
+      proof: 'certain',
+    }
+    return skip({ name, reason: `it includes ${printRef(object)} twice`, fault })
   }
 }
 

@@ -54,13 +54,13 @@ export async function readSettings(directory: string): Promise<Settings> {
     throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
   }
   const text = createBoundary(directory).contains(file) ? await readSmallFile(file) : undefined
-  const [parsed = { value: {} }] = splitYaml(text ?? reject('it must be a readable file in the repository')).map(
-    parseYaml,
-  )
-  return parseSettings(
-    'value' in parsed ? (parsed.value ?? {}) : reject(`line ${parsed.line}: ${parsed.reason}`),
-    reject,
-  )
+  const [parsed = { value: {}, duplicates: [] }] = splitYaml(
+    text ?? reject('it must be a readable file in the repository'),
+  ).map(parseYaml)
+  if (!('value' in parsed)) return reject(`line ${parsed.line}: ${parsed.reason}`)
+  for (const { key, line } of parsed.duplicates ?? [])
+    reject(`line ${line}: ${key} appears twice; merge the two values`)
+  return parseSettings(parsed.value ?? {}, reject)
 }
 
 function parseSettings(document: unknown, reject: (problem: string) => never): Settings {
