@@ -38,9 +38,14 @@ async function treeOf(files: Files): Promise<RepositoryTree> {
   })
   return {
     skipped,
-    units: units.map(({ name, text, sources }) => {
+    units: units.map(({ name, text, sources, alternatives }) => {
       const { value, findings } = buildCluster(text.value)
-      return { name, sources, context: createContext({ cluster: value, findings: [...text.findings, ...findings] }) }
+      return {
+        name,
+        sources,
+        alternatives,
+        context: createContext({ cluster: value, findings: [...text.findings, ...findings] }),
+      }
     }),
   }
 }

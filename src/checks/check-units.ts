@@ -24,7 +24,7 @@ export function* checkUnits(
   const contexts = tree.units.map(({ context }) => context)
   const oldContexts = (base?.units ?? []).map(({ context }) => context)
   for (const unit of tree.units) {
-    const { name, context, values } = unit
+    const { name, context, values, alternatives } = unit
     yield `checking ${name}`
     if (base === undefined) {
       const scope = {
@@ -33,6 +33,7 @@ export function* checkUnits(
         completeness: request.completeness,
         units: contexts,
         isSample: values?.isSample,
+        alternatives,
       }
       results.push(summarizeCheck(scope, yield* runRules(scope), request))
       continue

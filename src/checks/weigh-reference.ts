@@ -1,6 +1,6 @@
 /** Decides how much it proves that a dependency's Service is absent, for every kind of client. */
 
-import { servicesByNamespace, servicesSelecting } from '#analysis/service/cluster-index'
+import { podsByNamespace, servicesByNamespace, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoizePerContext } from '#context/context'
@@ -31,7 +31,10 @@ export function weighAbsentService(scope: Scope, resolution: Resolution, name: S
   if (client.kind === 'workload' && completeness !== 'complete') {
     // Manifests that name no namespace get one at deploy time, which can be the one in the address.
     const isUnplaced = from.namespace === 'default' && name.namespace !== 'default'
-    return { proof: isUnplaced ? 'possible' : (mistake?.proof ?? 'possible'), evidence }
+    return {
+      proof: isUnplaced || hasOtherNamespace(scope, resolution) ? 'possible' : (mistake?.proof ?? 'possible'),
+      evidence,
+    }
   }
   if (client.kind === 'workload') {
     // The absence is a fact, but applications keep the addresses of features that are switched off.
@@ -51,7 +54,36 @@ export function weighAbsentService(scope: Scope, resolution: Resolution, name: S
     name.namespace === 'kube-system' ||
     !servicesByNamespace(cluster).has(name.namespace) ||
     scope.units.some((unit) => unit.cluster.services.has(keyOf(name)))
-  return mistake ?? { proof: isElsewhere ? 'possible' : 'likely' }
+  // A route that is alone in `default` gets its namespace at deploy time.
+  const isUnplaced = [podsByNamespace, servicesByNamespace].every((index) => !index(cluster).has('default'))
+  if (isUnplaced && name.namespace === 'default' && client.kind === 'proxy') return { proof: 'possible', evidence }
+  return mistake ?? { proof: !isElsewhere && hasUnroutedService(scope, resolution, name) ? 'likely' : 'possible' }
+}
+
+/** Whether the namespace has a Service that the route could mean: one with its port, which no other route uses. */
+function hasUnroutedService({ context }: Scope, { dependency: { port } }: Resolution, name: ServiceName): boolean {
+  return (servicesByNamespace(context.cluster).get(name.namespace) ?? []).some(
+    ({ meta, ports }) =>
+      (port === undefined || ports.some((one) => one.port === port)) &&
+      !resolutionsTo(context, meta).some(({ dependency }) => dependency.client.kind === 'proxy'),
+  )
+}
+
+const resolutionsByClient = memoizePerContext((context) =>
+  groupBy(resolutionsOf(context), ({ dependency: { from }, name }) => `${printRef(refOf(from))} ${name?.name}`),
+)
+
+/** The addresses in the same object that name a Service of the same name, if this one is in a file or a script. */
+export function alternativesOf(
+  { context }: Scope,
+  { dependency: { from, doubt }, name }: Resolution,
+): readonly Resolution[] {
+  return (doubt === 'in-text' && resolutionsByClient(context).get(`${printRef(refOf(from))} ${name?.name}`)) || []
+}
+
+/** A file that names one Service in several namespaces expects only one of them to exist. */
+function hasOtherNamespace(scope: Scope, resolution: Resolution): boolean {
+  return alternativesOf(scope, resolution).some(({ name }) => name?.namespace !== resolution.name?.namespace)
 }
 
 /** Finds a Service with the same port whose name is part of the absent one or the reverse, and that the client does not also use. */

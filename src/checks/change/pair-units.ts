@@ -3,6 +3,7 @@
 import type { Context } from '#context/context'
 import type { Fault } from '../fault'
 import { deletionOf } from '../rules/removed-services'
+import type { Scope } from '../scope'
 import { indexObjects } from '../suppression'
 
 export type UnitContext = {
@@ -12,6 +13,7 @@ export type UnitContext = {
   readonly sources?: number | undefined
   /** Set for a chart with other values than its defaults. `isSample` marks values that only test the chart. */
   readonly values?: { readonly title: string; readonly isSample: boolean } | undefined
+  readonly alternatives?: Scope['alternatives']
 }
 
 /** Maps each new unit to the old unit of the same name. A renamed unit gets the old one that shares the most objects. */

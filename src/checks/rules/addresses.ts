@@ -14,7 +14,7 @@ import { type Fault, placeOf, withDoubt } from '../fault'
 import { isFailing, lostBackends } from '../pod-causes'
 import { defineRule } from '../rule'
 import { completenessIn, denialProof, type Scope } from '../scope'
-import { weighAbsentService, workedInBase } from '../weigh-reference'
+import { alternativesOf, weighAbsentService, workedInBase } from '../weigh-reference'
 
 const codes = {
   'check.dependency-missing': {
@@ -142,14 +142,20 @@ function faultOfAddress(
         hint: `connect to port ${outcome.targetPort}, or give the Service a cluster IP`,
         proof: 'certain',
       }
-    case 'no-port':
+    case 'no-port': {
+      // A workload can publish the address of its own Service without connecting to it.
+      const isOwn = own().some((one) => one === resolution.service)
+      // A file that also has a working port keeps the other for a feature that is off, such as TLS.
+      const isSpare = alternativesOf(scope, resolution).some(
+        (one) => one.service === resolution.service && one.outcome.kind === 'ok' && one.dependency.port !== undefined,
+      )
       return {
         ...noPort,
         message: `${refersToPort}, which has ${joinWithLimit(resolution.service?.ports.map((one) => `${one.port}/${one.protocol}`) ?? [])}`,
         hint: 'use a port of the Service, or add this port to it',
-        // A workload can publish the address of its own Service without connecting to it.
-        proof: own().some((one) => one === resolution.service) ? 'possible' : 'certain',
+        proof: isOwn || isSpare ? 'possible' : 'certain',
       }
+    }
     case 'denied':
       if (doubt !== undefined) return undefined
       return {
@@ -158,6 +164,7 @@ function faultOfAddress(
         message: `${path} refers to Service ${key}, but ${outcome.mesh ? 'the mesh refuses' : 'network policy denies'} the connection: ${outcome.reason}`,
         hint: outcome.fix ?? 'allow the connection, or remove the setting',
         ...denialProof(scope.context),
+        ...(scope.alternatives === 'files' && { proof: 'possible' }),
         // One policy that blocks egress is one cause, however many destinations it blocks.
         cause:
           outcome.direction === 'egress' && outcome.policy

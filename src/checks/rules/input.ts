@@ -12,6 +12,7 @@ import { platformKinds } from '#manifests/platform-kinds'
 import { referenceKinds } from '#manifests/reference-kinds'
 import type { Gap } from '#model/gap'
 import { isFromManifest } from '#model/pod'
+import type { Service } from '#model/service'
 import { rulesetFindings } from '#netfilter/iptables/findings'
 import { nftablesFindings } from '#netfilter/nftables/findings'
 import { type Fault, faultOf, type Proof, withDoubt } from '../fault'
@@ -28,10 +29,13 @@ export const inputRule: Rule = {
     ...flowFindings,
   },
   kinds: [],
-  run: ({ context }) =>
+  run: ({ context, alternatives }) =>
     [context, ...context.rules, proxySettingsOf(context.cluster), { findings: deletedServices(context) }]
       .flatMap(({ findings }) => findings)
-      .map((finding) => weigh(context, weighPolicyField(context, faultOf(finding)))),
+      .map((finding) => weigh(context, weighPolicyField(context, faultOf(finding))))
+      .map((fault) =>
+        alternatives !== undefined && isAcrossDirectories(context, fault) ? { ...fault, proof: 'possible' } : fault,
+      ),
 }
 
 function weigh(context: Context, fault: Fault): Fault {
@@ -53,6 +57,17 @@ function weigh(context: Context, fault: Fault): Fault {
     default:
       return fault
   }
+}
+
+/** Whether no other Service in the directory has the node port. The directories of a collection need not run together. */
+function isAcrossDirectories({ cluster }: Context, { code, object }: Fault): boolean {
+  const own = code === 'service.node-port-taken' && cluster.services.get(`${object?.namespace}/${object?.name}`)
+  if (!own) return false
+  const directoryOf = ({ meta }: Service): string | undefined => meta.origin?.file.replace(/[^\\/]*$/, '')
+  const sharesPort = ({ ports }: Service): boolean =>
+    ports.some(({ nodePort }) => nodePort !== 0 && own.ports.some((one) => one.nodePort === nodePort))
+  const rivals = [...cluster.services.values()].filter((one) => one !== own && sharesPort(one))
+  return rivals.length > 0 && rivals.every((one) => directoryOf(one) !== directoryOf(own))
 }
 
 /** A broken document of a kind that Portolan does not read cannot affect the network. In an export, nobody applies it either. */

@@ -99,7 +99,7 @@ function checkParent(scope: Scope, route: Route, parent: RouteParent): readonly 
 }
 
 function checkSubset(
-  { context: { cluster }, base }: Scope,
+  { context: { cluster }, base, units, alternatives }: Scope,
   { meta }: Route,
   backend: RouteBackend,
 ): readonly Fault<Code>[] {
@@ -131,6 +131,13 @@ function checkSubset(
   const service = cluster.services.get(key)
   const pods = service === undefined ? [] : selectedPods(cluster, service)
   if (pods.length === 0 || pods.some((pod) => labelsMatchSelector(labels, pod.meta.labels))) return []
+  const isElsewhere =
+    alternatives !== undefined &&
+    units.some((unit) =>
+      [...unit.cluster.pods.values()].some((pod) =>
+        labelsMatchSelector({ ...service?.selector, ...labels }, pod.meta.labels),
+      ),
+    )
   const wanted = Object.entries(labels).map((pair) => pair.join('='))
   return [
     {
@@ -138,7 +145,7 @@ function checkSubset(
       ...place,
       message: `no pod of Service ${key} has ${wanted.join()}, so requests to subset ${subset} fail`,
       hint: 'correct the labels of the subset or of the pods',
-      proof: 'likely',
+      proof: isElsewhere ? 'possible' : 'likely',
       isMismatch: true,
       cause,
     },

@@ -1,10 +1,11 @@
 /** Decides whether a Service that selects no pod is a mistake, or is idle for a known reason. */
-import { inputSlicesOfService, podsByNamespace, selectedPods } from '#analysis/service/cluster-index'
+import { inputSlicesOfService, podsByNamespace, selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import type { Context } from '#context/context'
 import { operatorGaps } from '#context/coverage/object-gaps'
 import { podSetsByNamespace } from '#dependencies/pod-sets'
 import type { Cluster } from '#model/cluster'
+import type { EndpointSlice } from '#model/endpoint-slice'
 import { isTypoOf } from '#model/is-typo-of'
 import { keyOf, type Labels, labelsMatchSelector, refOf } from '#model/meta'
 import type { Service } from '#model/service'
@@ -97,7 +98,9 @@ function whyNoPods(scope: Scope, service: Service): string | undefined {
   const { selector, meta, type } = service
   if (type === 'ExternalName') return undefined
   if (selector === undefined) {
-    const hasEndpoints = inputSlicesOfService(cluster, service).length > 0 || cluster.endpoints.has(keyOf(meta))
+    // A program fills a slice that is created empty, unless a change has just emptied it.
+    const isFilled = ({ endpoints }: EndpointSlice): boolean => endpoints.length > 0 || scope.base !== undefined
+    const hasEndpoints = inputSlicesOfService(cluster, service).some(isFilled) || cluster.endpoints.has(keyOf(meta))
     return hasEndpoints || meta.uid !== undefined
       ? undefined
       : 'the Service has no selector, and the manifests have no endpoints for it'
@@ -119,7 +122,8 @@ function whyNoPods(scope: Scope, service: Service): string | undefined {
 }
 
 /** The proof in a partial input. Undefined if the input shows the pods that the Service is meant for. */
-export function noPodsProof({ cluster, findings }: Context, { meta, selector }: Service): Proof | undefined {
+export function noPodsProof({ cluster, findings }: Context, service: Service): Proof | undefined {
+  const { meta, selector } = service
   if (selector === undefined) return undefined
   const isTypo = podsByNamespace(cluster)
     .get(meta.namespace)
@@ -135,7 +139,18 @@ export function noPodsProof({ cluster, findings }: Context, { meta, selector }: 
   if ([...cluster.pods.values()].some((pod) => labelsMatchSelector(selector, pod.meta.labels))) return 'likely'
   // The pods can be in a template that was not read.
   if (findings.some(({ code }) => code === 'source.unresolved-variable')) return 'possible'
-  return usesLabelKey(cluster, meta.namespace, selector) && meta.namespace !== 'kube-system' ? 'likely' : 'possible'
+  return hasCandidate(cluster, service) && meta.namespace !== 'kube-system' ? 'likely' : 'possible'
+}
+
+/** Whether a workload that no Service selects has the label keys of the selector, and has its port or is the only one. */
+function hasCandidate(cluster: Cluster, { meta, selector = {}, ports }: Service): boolean {
+  const neighbors = podSetsByNamespace(cluster).get(meta.namespace) ?? []
+  return neighbors.some((one) => {
+    const { labels, spec } = one.template
+    if (!Object.keys(selector).every((key) => key in labels) || servicesSelecting(cluster, one).length > 0) return false
+    const declared = spec.containers.flatMap(({ ports: own }) => own.flatMap((port) => [port.name, port.containerPort]))
+    return neighbors.length === 1 || ports.some(({ targetPort }) => declared.includes(targetPort))
+  })
 }
 
 /** Label keys that no pod of the input uses are usually set by an operator. */

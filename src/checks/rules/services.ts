@@ -142,12 +142,13 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
       return { ...fault, proof, cause: { kind: 'no-service', service: alias.name } }
     }
     case 'explain.policy-denies-all': {
+      const isDoubtful = hasUnseenClients || scope.alternatives === 'files'
       const own: Fault = {
-        ...(hasUnseenClients ? note : fault),
+        ...(isDoubtful ? note : fault),
         cause: { kind: 'denied', service: meta },
         seenIn: 'service',
       }
-      if (hasUnseenClients || service.type === 'LoadBalancer' || service.type === 'NodePort') return own
+      if (isDoubtful || service.type === 'LoadBalancer' || service.type === 'NodePort') return own
       return allowForAbsentPods(scope, own, () =>
         pods.length === cluster.pods.size || isOnlyScraped(cluster, service, fault) ? 'possible' : 'likely',
       )

@@ -50,7 +50,7 @@ export function targetPortProof({ context, base }: Scope, service: Service, path
   const isServed = ({ containerPort, name }: ContainerPort): boolean =>
     service.ports.some(({ targetPort }) => targetPort === containerPort || targetPort === name)
   // A wrong number leaves the intended container port without a Service port. Otherwise, this is an extra port.
-  const isExtra = !hasNamesake && service.type === 'ClusterIP' && service.ports.length > 2 && declared.every(isServed)
+  const isExtra = !hasNamesake && service.type === 'ClusterIP' && service.ports.length > 1 && declared.every(isServed)
   if (isExtra && !isUsed) return 'possible'
   const isOnlyPort =
     service.ports.length === 1 && declared.every((one) => one.containerPort === declared[0]?.containerPort)

@@ -16,8 +16,12 @@ export function combineFiles(files: readonly Unit[], directory = ''): readonly U
     return parts.length <= depth + 1 ? directory : parts.slice(0, depth + 1).join('/')
   }
   const combined = combineUnits(files, name)
-  if (combined.length <= 1 || files.every((file) => childOf(file) === directory)) return combined
-  return [...groupBy(files, childOf)].flatMap(([child, own]) => combineFiles(own, child))
+  if (combined.length <= 1) return combined
+  if (files.every((file) => childOf(file) === directory))
+    return combined.map((unit, index) => (index === 0 ? { ...unit, alternatives: 'files' } : unit))
+  return [...groupBy(files, childOf)]
+    .flatMap(([child, own]) => combineFiles(own, child))
+    .map((unit) => ({ alternatives: 'directories', ...unit }))
 }
 
 /** Combines as many parts as do not conflict into one unit called `name`, largest first. The rest stay separate units. */

@@ -33,6 +33,7 @@ export type Unit = {
   readonly templates?: readonly Template[]
   readonly assumptions?: readonly string[]
   readonly values?: UnitContext['values']
+  readonly alternatives?: UnitContext['alternatives']
 }
 
 export type SkippedUnit = SkippedInput

@@ -117,6 +117,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Repos
         {
           ...main,
           values: entry.values,
+          alternatives: deployed.length === 1 ? entry.alternatives : undefined,
           text: { ...main.text, value },
           sources: new Set(examined.map(({ source }) => source)).size,
         },

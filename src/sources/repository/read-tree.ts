@@ -114,12 +114,13 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
 }
 
 function toTree({ units, skipped }: Repository, query: QueryOptions): RepositoryTree {
-  const contexts = joinAddOns(units).map(({ name, text, sources, values }): UnitContext => {
+  const contexts = joinAddOns(units).map(({ name, text, sources, values, alternatives }): UnitContext => {
     const { value: cluster, findings } = buildCluster(text.value, { gaps: text.gaps ?? [] })
     return {
       name,
       sources,
       values,
+      alternatives,
       context: createContext({ cluster, findings: [...text.findings, ...findings] }, query),
     }
   })

@@ -1,0 +1,141 @@
+/** Each rule gives a note for a harmless pattern of public repositories, and still reports the similar mistake. */
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { dirname, join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { checkRepository } from '#sources/repository/check-repository'
+
+type Files = Readonly<Record<string, string>>
+
+async function problemsIn(files: Files): Promise<readonly string[]> {
+  const directory = mkdtempSync(join(tmpdir(), 'proof-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(directory, name)), { recursive: true })
+    writeFileSync(join(directory, name), text)
+  }
+  const { findings } = await checkRepository(directory)
+  return findings.filter(({ severity }) => severity !== 'info').map(({ code }) => code)
+}
+
+const object = (apiVersion: string, kind: string, name: string, spec: string): string =>
+  `---\napiVersion: ${apiVersion}\nkind: ${kind}\nmetadata: {name: ${name}, namespace: shop}\nspec: ${spec}\n`
+const pods = (name: string, container = '', labels = `app: ${name}`): string =>
+  object(
+    'apps/v1',
+    'Deployment',
+    name,
+    `{selector: {matchLabels: {${labels}}}, template: {metadata: {labels: {${labels}}}, spec: {containers: [{name: main, ${container}}]}}}`,
+  )
+const service = (name: string, ports = '{port: 80}', selector = `app: ${name}`, more = ''): string =>
+  object('v1', 'Service', name, `{selector: {${selector}}, ports: [${ports}], ${more}}`)
+const listening = (port: number): string => `ports: [{containerPort: ${port}}]`
+const web = pods('web', listening(80)) + service('web')
+const script = (...urls: readonly string[]): string => pods('job', `command: [sh, -c, "curl ${urls.join('; curl ')}"]`)
+const route = (name: string, backend: string, port = 80): string =>
+  object(
+    'networking.k8s.io/v1',
+    'Ingress',
+    name,
+    `{defaultBackend: {service: {name: ${backend}, port: {number: ${port}}}}}`,
+  )
+const unplaced = (text: string): string => text.replaceAll(', namespace: shop', '')
+const exposed = (name: string): string =>
+  pods(name) + service(name, '{port: 80, nodePort: 30080}', `app: ${name}`, 'type: NodePort')
+const manual = object('v1', 'Service', 'legacy', '{ports: [{port: 80}]}')
+const emptySlice =
+  '---\napiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\nmetadata: {name: legacy, namespace: shop, labels: {kubernetes.io/service-name: legacy}}\naddressType: IPv4\nports: [{port: 80}]\n'
+const denyAll = object('networking.k8s.io/v1', 'NetworkPolicy', 'closed', '{podSelector: {}}')
+const client = pods('client', 'env: [{name: WEB_URL, value: "http://web:80"}]')
+const canary =
+  object(
+    'networking.istio.io/v1',
+    'DestinationRule',
+    'web',
+    '{host: web, subsets: [{name: next, labels: {track: next}}]}',
+  ) +
+  object(
+    'networking.istio.io/v1',
+    'VirtualService',
+    'web',
+    '{hosts: [web], http: [{route: [{destination: {host: web, subset: next}}]}]}',
+  )
+
+test.each<[string, string, Files, Files]>([
+  [
+    'check.dependency-missing',
+    'a script that tries one Service in several namespaces',
+    { 'a.yaml': web + script('http://web.test.svc/', 'http://web.live.svc/') },
+    { 'a.yaml': web + script('http://web.test.svc/') },
+  ],
+  [
+    'check.dependency-port-missing',
+    'a script that also has a working port',
+    { 'a.yaml': web + script('http://web:80/', 'https://web:8443/') },
+    { 'a.yaml': web + script('https://web:8443/') },
+  ],
+  [
+    'explain.target-port-undeclared',
+    'a second port that nothing uses',
+    { 'a.yaml': pods('web', listening(80)) + service('web', '{name: a, port: 80}, {name: b, port: 90}') },
+    {
+      'a.yaml':
+        pods('web', 'ports: [{containerPort: 80}, {containerPort: 91}]') +
+        service('web', '{name: a, port: 80}, {name: b, port: 90}'),
+    },
+  ],
+  [
+    'explain.no-endpoints',
+    'a selector that no workload is likely to be meant for',
+    { 'a.yaml': web + pods('worker') + service('gate') },
+    { 'a.yaml': web + pods('proxy', listening(80)) + service('gate') },
+  ],
+  [
+    'explain.no-endpoints',
+    'a label that pods get while they run',
+    { 'a.yaml': pods('db', listening(80)) + service('leader', '{port: 80}', 'app: db, role: leader') },
+    {
+      'a.yaml':
+        pods('db', listening(80), 'app: db, role: primary') + service('leader', '{port: 80}', 'app: db, role: leader'),
+    },
+  ],
+  [
+    'explain.no-endpoints',
+    'an EndpointSlice that a program fills',
+    { 'a.yaml': web + manual + emptySlice },
+    { 'a.yaml': `${web}${manual}${emptySlice}endpoints: [{addresses: [192.0.2.1], conditions: {ready: false}}]\n` },
+  ],
+  [
+    'route.backend-missing',
+    'a backend that no Service is likely to be meant for',
+    { 'a.yaml': web + route('site', 'web') + route('errors', 'fallback') },
+    { 'a.yaml': web + route('site', 'storefront') },
+  ],
+  [
+    'route.backend-missing',
+    'a route that gets its namespace at deploy time',
+    { 'a.yaml': web + unplaced(route('site', 'web')) },
+    { 'a.yaml': web + unplaced(route('site', 'web') + pods('blog')) },
+  ],
+  [
+    'check.dependency-blocked',
+    'a policy in a directory of alternatives',
+    { 'a.yaml': pods('web') + client + service('web'), 'b.yaml': denyAll, 'c.yaml': denyAll },
+    { 'a.yaml': pods('web') + client + service('web'), 'b.yaml': denyAll },
+  ],
+  [
+    'check.subset-empty',
+    'a subset whose pods are in an alternative file',
+    { 'a.yaml': web + canary, 'b.yaml': pods('web', '', 'app: web, track: next') },
+    { 'a.yaml': web + canary, 'b.yaml': pods('web', '', 'app: web, track: last') },
+  ],
+  [
+    'service.node-port-taken',
+    'one node port in two directories of a collection',
+    { 'new/a/a.yaml': exposed('web'), 'new/b/a.yaml': exposed('blog'), 'old/a.yaml': pods('web') },
+    { 'new/a/a.yaml': exposed('web'), 'new/a/b.yaml': exposed('blog'), 'old/a.yaml': pods('web') },
+  ],
+])('%s is a note for %s', async (code, _title, harmless, mistake) => {
+  expect(await problemsIn(harmless)).toEqual([])
+  expect(await problemsIn(mistake)).toEqual([code])
+})
