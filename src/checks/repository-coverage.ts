@@ -50,8 +50,8 @@ export function coverageOfTree({ units, skipped, releases = [] }: RepositoryTree
 export function unexaminedChanges(tree: RepositoryTree, base: RepositoryTree): readonly SkippedInput[] {
   const unread = ({ skipped, templates = [] }: RepositoryTree): readonly Template[] => [...skipped, ...templates]
   const [before, after] = [groupBy(unread(base), ({ name }) => name), groupBy(unread(tree), ({ name }) => name)]
-  const changed = unread(tree).flatMap(({ isExamined, ...own }) =>
-    isExamined || before.get(own.name)?.some(({ digest }) => digest === own.digest) ? [] : own,
+  const changed = unread(tree).filter(
+    ({ name, digest, isExamined }) => !isExamined && !before.get(name)?.some((one) => one.digest === digest),
   )
   // The Services of a release or a remote base that was never rendered are unknown, so its removal cannot be checked either.
   const present = new Set([...(tree.releases ?? []), ...tree.units.map(({ name }) => name)])

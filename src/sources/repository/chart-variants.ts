@@ -78,7 +78,7 @@ async function readOptionalFiles(
     if (![...text.matchAll(/^kind: *["']?(\w+)/gm)].some(([, kind = '']) => isCheckedKind(kind))) continue
     const name = boundary.nameOf(path)
     const reason = 'the values of the chart turn this template off; turn it on in a file in ci/, or add --values FILE'
-    found.push({ name, reason, digest: digestOf(text), isExamined: rendered.has(name) })
+    found.push({ name, reason, digest: digestOf(text), ...(rendered.has(name) && { isExamined: true }) })
   }
   for (const one of readdirSync(chart).filter((own) => /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(own))) {
     const path = join(chart, one)
