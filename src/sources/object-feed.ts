@@ -62,7 +62,7 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
   reload = (): void => {
     reading = reading.then(async () => {
       try {
-        snapshot = await readSnapshot(paths, {})
+        snapshot = await readSnapshot(paths, { skipsCopies: options.skipsCopies === true })
         warning = undefined
       } catch (error) {
         if (!(error instanceof Failure)) throw error

@@ -9,6 +9,8 @@ import { type Progress, startProgress } from './progress'
 import { readArchive } from './read-archive'
 
 export type ReadOptions = {
+  /** In a repository with alternatives, also leaves out examples, and copies of the application in other namespaces. */
+  readonly skipsCopies?: boolean
   readonly stdin?: AsyncIterable<Uint8Array>
   /** Receives progress messages. Defaults to standard error. */
   readonly say?: (sentence: string) => void
