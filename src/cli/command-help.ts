@@ -33,7 +33,7 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan resolv-conf --pod shop/client --from samples/shop',
     'portolan resolv-conf -n shop --context staging',
   ],
-  top: ['portolan top shop/db --since 1h', 'portolan top --failing -n shop -o json'],
+  top: ['portolan top shop/db --since 1h', 'portolan top --declared --from samples/demo'],
   'policy list': ['portolan policy list --from samples/demo', 'portolan policy list shop/db --from samples/demo'],
   status: ['portolan status', 'portolan status --broker https://portolan.example.com -o json'],
   completion: ['source <(portolan completion bash)', 'portolan completion fish | source'],

@@ -51,9 +51,9 @@ const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> = {
       load: async () => (await import('./generate/generate')).addGenerate,
     },
   },
-  'Query recorded traffic': {
+  'See who calls whom': {
     top: {
-      summary: 'Show failing, new, stopped and largest connections',
+      summary: 'Show failing, new, largest or declared connections',
       load: async () => (await import('./broker/top')).addTop,
     },
     flows: {

@@ -1,5 +1,6 @@
 /** The current objects of a long-running server, and the feed that follows files. */
 
+import { basename, resolve } from 'node:path'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { buildCluster } from '#manifests/build-cluster'
@@ -71,7 +72,12 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
     })
   }
   if (isStale) reload()
-  return { name: paths.join(', '), read: () => snapshot, warning: () => warning, close: () => watch?.close() }
+  return {
+    name: paths.map((path) => (/^[./]+$/.test(path) ? basename(resolve(path)) : path)).join(', '),
+    read: () => snapshot,
+    warning: () => warning,
+    close: () => watch?.close(),
+  }
 }
 
 async function readSnapshot(paths: readonly string[], options: ReadOptions): Promise<ObjectSnapshot> {

@@ -10,13 +10,16 @@ import { hasKnownStart, printAge, printBytes, printCause, printMapNode, printRat
 import { parseTimeOrAge } from '#wire/flow-query'
 import { type TopConnection, TopRecord } from '#wire/top-record'
 import type { CommandContext, ExitCode } from '../command'
+import type { ObjectFlags } from '../input/read-inputs-objects'
 import { type Io, terminalStyle, wrapProse } from '../io'
+import { addObjectOptions } from '../options'
 import { isDataFormat, outputOption, printData } from '../output'
 import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
 import { readFlowTarget, requireKnownNames } from './read-flow-target'
 
 type TopFlags = BrokerFlags &
-  Readonly<Partial<Record<'failing' | 'new' | 'gone', true>>> &
+  ObjectFlags &
+  Readonly<Partial<Record<'declared' | 'failing' | 'new' | 'gone', true>>> &
   Readonly<Partial<Record<'by' | 'until' | 'namespace', string>>> & {
     readonly since: string
     readonly limit: string
@@ -26,8 +29,17 @@ type TopFlags = BrokerFlags &
 export function addTop(program: Command, { io, end }: CommandContext): void {
   const command = program
     .command('top')
-    .description('Show failing, new, stopped and largest connections')
+    .description('Show failing, new, largest or declared connections')
     .argument('[TARGET]', 'Only the callers and dependencies of this workload, Service, DNS name or URL')
+    .addOption(
+      new Option('--declared', 'List who calls whom, from settings and routes; needs no broker').conflicts([
+        'failing',
+        'new',
+        'gone',
+        'by',
+        'until',
+      ]),
+    )
     .addOption(new Option('--failing', 'Show only failing connections').conflicts(['new', 'gone']))
     .addOption(new Option('--new', 'Show only new connections').conflicts('gone'))
     .option('--gone', 'Show only connections that stopped')
@@ -36,9 +48,18 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
     .option('--until <time>', 'End of the range (default: now)')
     .option('-n, --namespace <name>', 'Only connections with an end in this namespace')
     .option('--limit <count>', 'Rows per list', '10')
-  addBrokerOptions(command)
+  addBrokerOptions(addObjectOptions(command))
     .addOption(outputOption())
     .action(async (name: string | undefined, flags: TopFlags) => {
+      if (flags.declared ?? flags.from) {
+        const broker = command.getOptionValueSource('broker') === 'cli' ? flags.broker : undefined
+        return end(await (await import('./top-declared')).runTopDeclared(io, name, { ...flags, broker }))
+      }
+      if (flags.context ?? flags.kubeconfig)
+        throw new Failure(
+          'usage.bad-argument',
+          '--context and --kubeconfig need --declared; recorded connections come from --broker',
+        )
       const query = new URLSearchParams()
       for (const flag of ['since', 'until', 'by', 'namespace', 'limit'] as const) {
         const value = flags[flag]

@@ -22,6 +22,7 @@ const largeHints = `The cluster has 200 workloads and five incidents. Select one
 export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Promise<unknown>): Promise<void> {
   const cleanups: (() => unknown)[] = []
   try {
+    if (io.isTerminal) io.err('Loading the sample traffic, which takes a few seconds…\n')
     const large = options.isLarge ? largeCluster() : undefined
     const source = large === undefined ? sampleDirectory('demo') : join(options.directory, 'objects')
     if (large !== undefined) {

@@ -25,6 +25,7 @@ export type ObjectSelection = {
    * falls back to the namespaces of the targets.
    */
   readonly targets?: readonly (string | undefined)[]
+  readonly skipsCopies?: boolean
   /** Kinds to leave out of a live read. */
   readonly without?: readonly string[]
   /** Files whose objects are added to those of the cluster. */
@@ -51,6 +52,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
     const { value: cluster, findings } = await readFrom(from, {
       stdin: io.stdin,
       say: (text) => io.err(`${text}\n`),
+      skipsCopies: wanted.skipsCopies === true,
       skipsTemplates: wanted.command === 'check',
     })
     return { cluster, findings, namespace: 'default' }

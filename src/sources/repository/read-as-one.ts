@@ -18,23 +18,24 @@ export async function readAsSingleUnit(
 ): Promise<ParsedText> {
   const { units, skipped } = await readRepository(await findUnits(directory), { options, progress })
   const used = chooseUnits(units, options.skipsCopies === true)
-  const [main] = combineUnits(used, directory)
+  const [main] = combineUnits(
+    units.filter((unit) => used.includes(unit)),
+    directory,
+  )
   const apart = units.filter((unit) => !used.includes(unit))
   const namesOf = (some: readonly { readonly name: string }[]): string =>
     joinWithLimit(
       some.map(({ name }) => name),
-      5,
+      3,
     )
   const findings = [...(main?.text.findings ?? [])]
   if (apart.length > 0) {
-    const message = `${directory} has alternatives that define the same objects; using ${namesOf(used)}, and not ${namesOf(apart)}`
-    findings.push(
-      sourceFinding('source.unit-skipped', { message, hint: 'pass the directory that you deploy to --from' }),
-    )
+    const message = `the directory has several deployments of the same objects; used: ${namesOf(used)}; left out: ${namesOf(apart)}`
+    findings.push(sourceFinding('source.unit-skipped', { message, hint: 'to use another, pass its path instead' }))
   }
   const [first] = skipped
   if (first !== undefined) {
-    const message = `${pluralize(skipped.length, 'unit')} in ${directory} cannot be read (${namesOf(skipped)}); ${first.name}: ${first.reason}`
+    const message = `${pluralize(skipped.length, 'unit')} cannot be read (${namesOf(skipped)}); ${first.name}: ${first.reason}`
     findings.push(sourceFinding('source.unit-skipped', { message }))
   }
   return { value: [], ...main?.text, findings }
@@ -70,5 +71,5 @@ function chooseUnits(units: readonly Unit[], skipsCopies: boolean): readonly Uni
     chosen.push(unit)
     for (const name of own) names.add(name)
   }
-  return units.filter((unit) => chosen.includes(unit))
+  return chosen
 }

@@ -1,0 +1,78 @@
+/** `portolan top --declared`: the dependencies of the web UI's declared map, as a table. */
+import { didYouMean } from '#base/closest-name'
+import { Failure } from '#base/failure'
+import { runWithProgress } from '#base/progress-generator'
+import { printLabeledField, printTable } from '#base/terminal'
+import { compareText, pluralize } from '#base/text'
+import { asWorkloadName } from '#context/targets/other-names'
+import { requireNamespace } from '#context/targets/require-node'
+import { hostOfTarget } from '#context/targets/target-syntax'
+import { queryCheck } from '#query/check'
+import { declaredMap, inNamespaces, withSilenceNote } from '#query/map/declared-map'
+import { isBroken, type MapEdge } from '#query/map/network-map'
+import { printMapNode } from '#query/map/traffic-text'
+import type { ExitCode } from '../command'
+import { type ContextFlags, readContext } from '../input/read-context'
+import { type Io, terminalStyle } from '../io'
+import { isDataFormat, printData } from '../output'
+
+type Flags = ContextFlags & { readonly broker: string | undefined; readonly output: 'text' | 'json' | 'yaml' }
+
+export async function runTopDeclared(io: Io, name: string | undefined, flags: Flags): Promise<ExitCode> {
+  const wanted = { command: 'check', broker: flags, skipsCopies: flags.namespace === undefined } as const
+  const context = await readContext(io, flags, wanted)
+  requireNamespace(context.cluster, flags.namespace)
+  const { findings } = runWithProgress(queryCheck({ context }))
+  const map = withSilenceNote(inNamespaces(declaredMap(context, findings), flags.namespace ? [flags.namespace] : []))
+  const nodes = new Map(map.nodes.map((node) => [node.id, node]))
+  const texts = name === undefined ? [] : [name, asWorkloadName(context, name), hostOfTarget(name)?.host]
+  const named = map.nodes.filter((node) => [node.id, node.name, printMapNode(node)].some((one) => texts.includes(one)))
+  if (name !== undefined && named.length === 0)
+    throw new Failure(
+      'usage.not-found',
+      `nothing in the input is named ${name}${
+        didYouMean(
+          name,
+          map.nodes.flatMap((node) => [printMapNode(node), node.name]),
+        ) ?? ''
+      }`,
+    )
+  const edges = map.edges.filter(
+    ({ from, to }) => name === undefined || named.some(({ id }) => id === from || id === to),
+  )
+  const broken = edges.filter(isBroken).length
+  if (isDataFormat(flags.output)) {
+    io.out(printData({ nodes: map.nodes, edges, notes: map.notes }, flags.output))
+    return broken > 0 ? 1 : 0
+  }
+  const nameOf = (id: string): string => {
+    const node = nodes.get(id)
+    return node === undefined ? id : `${printMapNode(node)}${node.role === 'entry' ? ` (${node.detail})` : ''}`
+  }
+  const isEntry = ({ from }: MapEdge): number => Number(nodes.get(from)?.role === 'entry')
+  const rows = edges
+    .toSorted(
+      (a, b) => isEntry(b) - isEntry(a) || compareText(nameOf(a.from) + nameOf(a.to), nameOf(b.from) + nameOf(b.to)),
+    )
+    .map(({ from, to, port, problem, verdict, declaredBy = [] }) => [
+      nameOf(from),
+      nameOf(to),
+      port,
+      problem?.label ?? (nodes.get(to)?.kind === 'external' ? 'external' : verdict === 'allowed' ? 'ok' : verdict),
+      [...new Set(declaredBy.map((text) => text.replace(/ of [A-Z].*/, '')))].join(', '),
+    ])
+  const style = terminalStyle(io)
+  const count = pluralize(edges.length, 'declared dependency', 'declared dependencies')
+  const lines = [
+    ...printLabeledField(
+      style,
+      broken > 0 ? 'FAIL   ' : 'OK     ',
+      [broken > 0 ? `${count}, ${broken} broken; portolan check prints the fixes` : count],
+      broken > 0 ? 'bad' : 'good',
+    ),
+    ...printLabeledField(style, 'Note   ', ['Addresses in application code are not seen.', ...map.notes]),
+  ]
+  const header = ['SOURCE', 'DESTINATION', 'PORT', 'STATUS', 'DECLARED IN']
+  io.out(`${lines.join('\n')}\n${rows.length === 0 ? '' : `\n${printTable(header, rows, style)}`}`)
+  return broken > 0 ? 1 : 0
+}

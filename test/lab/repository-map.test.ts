@@ -1,0 +1,27 @@
+/** The deployment that the map shows for a repository with several. */
+import { expect, test } from 'vitest'
+import { runWords } from '../run-words'
+import { describeLab } from './describe-lab'
+import { app, useRenderTools, writeTree } from './repository-fixtures'
+
+describeLab('a repository with alternatives', () => {
+  useRenderTools()
+
+  test('is drawn from its main deployment, without a larger test overlay or a copy in another namespace', async () => {
+    const overlay = (fields: string): string => `resources: [all.yaml]\n${fields}`
+    const shop = `${app('web', 'web')}\n---\n${app('api', 'api')}`
+    const directory = writeTree({
+      'deploy/kustomization.yaml': overlay(''),
+      'deploy/all.yaml': shop,
+      'envs/staging/kustomization.yaml': overlay('namespace: staging'),
+      'envs/staging/all.yaml': shop,
+      'tests/everything/kustomization.yaml': overlay(''),
+      'tests/everything/all.yaml': `${shop}\n---\n${app('probe', 'probe')}`,
+    })
+    const { nodes, notes } = JSON.parse((await runWords(['top', '--from', directory, '-o', 'json'])).out)
+    expect(nodes.map(({ name }) => name).sort()).toEqual(['api', 'web'])
+    expect(notes.join()).toContain('used: deploy; left out: envs/staging and tests/everything')
+    // Other commands keep every namespace.
+    expect((await runWords(['explain', 'staging/web', '--from', directory])).code).toBe(0)
+  })
+})
