@@ -16,6 +16,8 @@ export type ObjectSnapshot = {
   readonly findings: readonly Finding[]
   /** Policies and Services as written, for showing their YAML. */
   readonly manifests: readonly RawObject[]
+  /** Set for a live cluster, where a kind without objects has none. */
+  readonly serverVersion?: string | undefined
   /** What `cluster` was built from. */
   readonly input: { readonly objects: readonly RawObject[]; readonly gaps: readonly Gap[]; readonly isLive: boolean }
 }
@@ -63,7 +65,7 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
   reload = (): void => {
     reading = reading.then(async () => {
       try {
-        snapshot = await readSnapshot(paths, { skipsCopies: options.skipsCopies === true })
+        snapshot = await readSnapshot(paths, { skipsCopies: options.skipsCopies === true, values: options.values })
         warning = undefined
       } catch (error) {
         if (!(error instanceof Failure)) throw error

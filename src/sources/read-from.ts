@@ -97,6 +97,7 @@ async function readSingle(path: string, options: ReadOptions, progress: Progress
 
 /** An invalid file is skipped with a finding, but a truncated one fails the read, because partial data would give wrong results. */
 async function readDirectory(directory: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
+  if (options.values !== undefined) return readAsSingleUnit(directory, options, progress)
   const { files, ignored } = await listDirectory(directory)
   const all = [...files, ...ignored]
   const root = all.findLast((file) => isRenderRoot(file) && relative(directory, file) === basename(file))

@@ -11,6 +11,8 @@ import { readArchive } from './read-archive'
 export type ReadOptions = {
   /** In a repository with alternatives, also leaves out examples, and copies of the application in other namespaces. */
   readonly skipsCopies?: boolean
+  /** Values files for the charts in a directory. */
+  readonly values?: readonly string[] | undefined
   readonly stdin?: AsyncIterable<Uint8Array>
   /** Receives progress messages. Defaults to standard error. */
   readonly say?: (sentence: string) => void

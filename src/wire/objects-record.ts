@@ -7,6 +7,7 @@ const open = { additionalProperties: true }
 
 export const ObjectsRecord = Type.Object({
   isLive: Type.Boolean({ description: 'False if the objects come from files' }),
+  serverVersion: Type.Optional(Type.String({ description: 'The version of the API server' })),
   items: Type.Array(Type.Unsafe<RawRecord>(Type.Object({ kind: Type.String() }, open)), {
     description: 'Only the fields that Portolan reads, as in an archive of portolan collect',
   }),

@@ -1,5 +1,6 @@
 /** The deployment that the map shows for a repository with several. */
 import { expect, test } from 'vitest'
+import { feedFromFiles } from '#sources/object-feed'
 import { runWords } from '../run-words'
 import { describeLab } from './describe-lab'
 import { app, useRenderTools, writeTree } from './repository-fixtures'
@@ -23,5 +24,23 @@ describeLab('a repository with alternatives', () => {
     expect(notes.join()).toContain('used: deploy; left out: envs/staging and tests/everything')
     // Other commands keep every namespace.
     expect((await runWords(['explain', 'staging/web', '--from', directory])).code).toBe(0)
+  })
+
+  test('is drawn with the values files that the user names', async () => {
+    const directory = writeTree({
+      'Chart.yaml': 'apiVersion: v2\nname: shop\nversion: 1.0.0\n',
+      'values.yaml': 'db: false\n',
+      'values-db.yaml': 'db: true\n',
+      'templates/all.yaml': `${app('web', 'web')}\n{{- if .Values.db }}\n---\n${app('db', 'db')}\n{{- end }}\n`,
+    })
+    const servicesWith = async (values) => {
+      const feed = await feedFromFiles([directory], { values })
+      feed.close()
+      return [...feed.read().cluster.services.values()].map(({ meta }) => meta.name).sort()
+    }
+    expect(await servicesWith(undefined)).toEqual(['web'])
+    expect(await servicesWith([`${directory}/values-db.yaml`])).toEqual(['db', 'web'])
+    const refused = await runWords(['ui', `${directory}/values.yaml`, '--values', 'x.yaml'])
+    expect([refused.code, refused.err]).toEqual([2, expect.stringContaining('--values requires exactly one path')])
   })
 })

@@ -63,6 +63,17 @@ describeLab('portolan ui with a kubeconfig', () => {
     ])
   })
 
+  test('a kind without objects is known to be empty, as it is for check', async () => {
+    const backend = { service: { name: 'db', port: { number: 5432 } } }
+    const rules = [{ host: 'shop.example.com', http: { paths: [{ path: '/', pathType: 'Prefix', backend }] } }]
+    const spec = { ingressClassName: 'nginx', rules }
+    await lab.apply([{ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'shop' }, spec }])
+    const read = await start(lab.kubeconfig)
+    expect((await read('dependency?to=http://shop.example.com/')).sentence).toMatch(
+      /^no response: IngressClass nginx does not exist/,
+    )
+  })
+
   test('a user who cannot list policies gets a warning and an unknown verdict', async () => {
     await lab.kubectl(['create', 'serviceaccount', 'viewer'])
     await lab.kubectl([

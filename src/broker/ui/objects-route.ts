@@ -11,8 +11,9 @@ import { readAccessConfig } from '../routes/v1-parameters'
 import { requireFeed, type UiBackend } from './ui-backend'
 
 export function addObjectsRoute(app: App, backend: UiBackend): void {
-  const recordOf = memoize(({ input: { objects, gaps, isLive } }: ObjectSnapshot) => ({
+  const recordOf = memoize(({ input: { objects, gaps, isLive }, serverVersion }: ObjectSnapshot) => ({
     isLive,
+    ...(serverVersion !== undefined && { serverVersion }),
     items: [...redactObjects(objects)],
     gaps: [...gaps],
   }))

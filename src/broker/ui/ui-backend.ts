@@ -30,7 +30,7 @@ export type UiBackend = UiDependencies & {
 export function createUiBackend(parts: UiDependencies): UiBackend {
   const stored = parts.broker && cachedDirectory(parts.broker.store, parts.clock)
   const analyzed = keepLast((snapshot: ObjectSnapshot | undefined) => ({
-    context: createContext(snapshot ?? {}),
+    context: createContext(snapshot ?? {}, { serverVersion: snapshot?.serverVersion }),
     manifests: snapshot?.manifests ?? [],
   }))
   const joined = keepLast(({ cluster }: Context, known: Directory) =>

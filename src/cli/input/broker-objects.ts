@@ -15,7 +15,7 @@ const Server = Type.Object({ hasObjects: Type.Boolean(), isSample: Type.Boolean(
 export async function readBrokerObjects(
   flags: BrokerFlags,
   hasKubeconfig: boolean,
-): Promise<Parsed<Cluster> | undefined> {
+): Promise<(Parsed<Cluster> & { readonly serverVersion: string | undefined }) | undefined> {
   const client = openBrokerClient(flags)
   const server = await unlessOld(client.getJson('/api/v1/server', Server)).catch((error: unknown) => {
     // With a kubeconfig, the request for node state reports the failure.
@@ -23,7 +23,7 @@ export async function readBrokerObjects(
   })
   if (server?.hasObjects !== true || (hasKubeconfig && !server.isSample)) return undefined
   const record = await unlessOld(client.getJson('/api/v1/objects', ObjectsRecord))
-  return record && buildCluster(rawObjects(client, record.items), record)
+  return record && { ...buildCluster(rawObjects(client, record.items), record), serverVersion: record.serverVersion }
 }
 
 function rawObjects({ url }: BrokerClient, items: readonly RawObject['value'][]): readonly RawObject[] {

@@ -62,7 +62,8 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
   if (broker !== undefined && !selectsLiveCluster(flags)) {
     const { readBrokerObjects } = await import('./broker-objects')
     const read = await readBrokerObjects({ broker, ...(tokenFile && { tokenFile }) }, chosen !== undefined)
-    if (read !== undefined) return { cluster: read.value, findings: read.findings, namespace: 'default' }
+    if (read !== undefined)
+      return { cluster: read.value, findings: read.findings, namespace: 'default', serverVersion: read.serverVersion }
   }
   if (chosen === undefined) throw noObjectsFailure()
   return readCluster(io, chosen, wanted)

@@ -3,12 +3,15 @@ import { feedFromFiles, type ObjectFeed } from '#sources/object-feed'
 import { noObjectsFailure, type ObjectFlags, rejectFilesWithClusterFlags } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 
+export type FeedFlags = ObjectFlags & { readonly values?: readonly string[] }
+
 /** With `waits: false`, an unreachable cluster is retried in the background instead of failing the command. That is for
  * a broker, which also needs the objects of every namespace that has flows. */
-export async function openFeed(io: Io, flags: ObjectFlags, { waits } = { waits: true }): Promise<ObjectFeed> {
+export async function openFeed(io: Io, flags: FeedFlags, { waits } = { waits: true }): Promise<ObjectFeed> {
   rejectFilesWithClusterFlags(flags)
   const say = (message: string): void => io.err(`${message}\n`)
-  if (flags.from !== undefined) return feedFromFiles(flags.from, { stdin: io.stdin, say, skipsCopies: waits })
+  const { from, values } = flags
+  if (from !== undefined) return feedFromFiles(from, { stdin: io.stdin, say, skipsCopies: waits, values })
   const { connectCluster } = await import('#sources/cluster/client')
   const { feedFromCluster } = await import('#sources/cluster/feed')
   const client = await connectCluster({ ...flags, environment: process.env, say })

@@ -14,7 +14,7 @@ import { type DiscoveredKind, type Discovery, discoverKinds } from './discovery'
 import { type Informer, startInformer } from './informer'
 import { type ClusterKind, clusterKinds, optionalClusterKinds, printResource, unsupportedClusterKinds } from './kinds'
 import { ownContext } from './kubeconfig'
-import { unreadGap } from './read-cluster'
+import { readServerVersion, unreadGap } from './read-cluster'
 import { followPodConfigMaps } from './read-pod-config-maps'
 import { type ApiClient, ApiRequestError } from './request'
 
@@ -38,6 +38,7 @@ export function feedFromCluster(client: ClusterClient, readsAtStart = false): Cl
   const watched = new Map<string, Watched>()
   let discovery: Discovery | undefined
   let failure: Failure | undefined
+  let serverVersion: string | undefined
   let cached: { readonly snapshot: ObjectSnapshot; readonly keepUntil: number } | undefined
   let isChanged = false
   const changed = (): void => {
@@ -49,8 +50,10 @@ export function feedFromCluster(client: ClusterClient, readsAtStart = false): Cl
   async function discover(): Promise<void> {
     try {
       const found = await discoverServed(client)
+      const current = (await readServerVersion(apiOf(client))) ?? serverVersion
       if (client.signal.aborted) return
-      if (found.unread.length !== discovery?.unread.length) changed()
+      if (found.unread.length !== discovery?.unread.length || current !== serverVersion) changed()
+      serverVersion = current
       discovery = found
       failure = undefined
       for (const served of found.served) {
@@ -99,7 +102,7 @@ export function feedFromCluster(client: ClusterClient, readsAtStart = false): Cl
     for (const object of used.objects) builder.add(object)
     const input = { objects: [...listed, ...used.objects], gaps: [...gaps(), ...used.gaps], isLive: true }
     const { value: cluster, findings } = builder.build(input.gaps)
-    const snapshot = { cluster, findings, manifests: listed.filter(isShownAsYaml), input }
+    const snapshot = { cluster, findings, manifests: listed.filter(isShownAsYaml), serverVersion, input }
     cached = { snapshot, keepUntil: start + rebuildBackoff * (performance.now() - start) }
     return snapshot
   }

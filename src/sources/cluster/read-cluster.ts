@@ -126,8 +126,7 @@ async function readKinds(
     ...configMapGaps,
     ...partial.map((one) => unreadGap(one.wanted, one.namespaces)),
   ])
-  const version = wanted.wantsVersion === true ? await attempt(() => client.get('/version')) : {}
-  const serverVersion = 'gitVersion' in version ? String(version.gitVersion) : undefined
+  const serverVersion = wanted.wantsVersion === true ? await readServerVersion(client) : undefined
   const problems = unread.filter((one) => one.wanted.isOptional !== true)
   const ownFindings = problems.map(({ wanted: kind, problem }) => ({
     kind: qualifiedKind(kind),
@@ -212,6 +211,11 @@ function reportCount(client: ApiClient, count: number): string {
   const fact =
     count === 0 ? `reading cluster ${context}` : `${pluralize(count, 'object')} read from cluster ${context} so far`
   return pause === '' ? fact : `${fact}: ${pause}`
+}
+
+export async function readServerVersion(client: ApiClient): Promise<string | undefined> {
+  const version = await attempt(() => client.get('/version'))
+  return 'gitVersion' in version ? String(version.gitVersion) : undefined
 }
 
 async function attempt<T>(work: () => Promise<T>): Promise<T | ApiProblem> {

@@ -5,9 +5,11 @@ import type { ParsedText } from '#manifests/parse-text'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import type { ReadOptions } from '../read-text'
+import { readValueFlags } from './chart-variants'
 import { combineUnits } from './combine-units'
 import { findUnits, type Unit } from './find-units'
 import { readRepository } from './read-repository'
+import { defaultSettings } from './settings'
 import { valueAtPath } from './targets'
 
 /** Of units that define the same object, only one is used. A warning names the others. */
@@ -16,7 +18,10 @@ export async function readAsSingleUnit(
   options: ReadOptions,
   progress: Progress,
 ): Promise<ParsedText> {
-  const { units, skipped } = await readRepository(await findUnits(directory), { options, progress })
+  const layout = await findUnits(directory)
+  const values = await readValueFlags(options.values ?? [], layout, directory)
+  const chosen = values.length > 0 && { settings: { ...defaultSettings, values } }
+  const { units, skipped } = await readRepository(layout, { options, progress, ...chosen })
   const used = chooseUnits(units, options.skipsCopies === true)
   const [main] = combineUnits(
     units.filter((unit) => used.includes(unit)),
