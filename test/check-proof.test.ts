@@ -139,3 +139,18 @@ test.each<[string, string, Files, Files]>([
   expect(await problemsIn(harmless)).toEqual([])
   expect(await problemsIn(mistake)).toEqual([code])
 })
+
+test('a wrong targetPort is the one problem, although the policy also denies that port', async () => {
+  const policy = object(
+    'networking.k8s.io/v1',
+    'NetworkPolicy',
+    'web',
+    '{podSelector: {matchLabels: {app: web}}, ingress: [{ports: [{port: 8080}]}]}',
+  )
+  const probed = pods('web', `${listening(8080)}, readinessProbe: {tcpSocket: {port: 8080}}`)
+  const withTarget = (port) => ({
+    'a.yaml': probed + client + policy + service('web', `{port: 80, targetPort: ${port}}`),
+  })
+  expect(await problemsIn(withTarget(8080))).toEqual([])
+  expect(await problemsIn(withTarget(8081))).toHaveLength(1)
+})

@@ -188,6 +188,12 @@ test('check --broker names the five problems of the live demo once each, and top
     vi.stubEnv('KUBECONFIG', path)
     expect(problemsOf(JSON.parse((await runWords(['check', '--broker', url, '-o', 'json'])).out))).toEqual(expected)
   }
+  const drafts = join(dirname(kubeconfig), 'drafts')
+  const drafted = await runWords(['generate', 'networkpolicy', '-n', 'shop', '--broker', url, '--output-dir', drafts])
+  expect(drafted.err).toContain('the connections of the recycled IPs above are not counted, and are denied')
+  expect((await runWords(['check', '--broker', url, '--apply', drafts])).out).toMatch(
+    /Recorded flows: \d+ still allowed/,
+  )
   rmSync(dirname(kubeconfig), { recursive: true })
   expect((await runWords(['explain', 'https://shop.example.com/reports', '--broker', url])).out).toContain('HTTP 503')
 

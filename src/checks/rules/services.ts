@@ -133,6 +133,8 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
       return {
         ...fault,
         proof: targetPortProof(scope, service, fault.path),
+        // A policy that allows only the declared port denies the wrong one, and opening it would not help.
+        explains: service.ports.length === 1 ? [{ kind: 'denied', service: meta }] : [],
         affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)),
       }
     case 'explain.external-name-unknown': {

@@ -166,7 +166,9 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       if (policies.length > 0) return `Cause  ${pair}: ${printCause(cause, policies)}`
       return isCurrent && health !== undefined ? `Seen   ${pair}: ${printShare(health)}` : []
     }),
-    ...(causes.some(({ isCurrent }) => isCurrent) ? ['Next   Run portolan check --broker for causes and fixes.'] : []),
+    ...(causes.some(({ isCurrent }) => isCurrent)
+      ? [`Next   For causes and fixes: portolan check --broker ${flags.broker}`]
+      : []),
     ...(top.newestFlow === null ? [] : [`Data   The newest flow was recorded ${ago(top.newestFlow)}.`]),
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),
   ]

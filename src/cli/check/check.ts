@@ -35,6 +35,7 @@ type CheckFlags = ContextFlags &
     readonly charts?: string
     readonly download?: boolean
     readonly values?: readonly string[]
+    readonly namesBroker?: boolean
     readonly readsNodes?: boolean
     readonly ruleset?: readonly string[]
     readonly output: 'text' | 'wide' | 'json' | 'yaml' | 'sarif' | 'md'
@@ -106,10 +107,11 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
           '--flows requires --apply; use portolan policy audit for the current policies',
         )
       // PORTOLAN_BROKER alone must not compare a set of files with a running cluster.
-      const readsNodes = flags.apply === undefined && command.getOptionValueSource('broker') === 'cli'
+      const namesBroker = command.getOptionValueSource('broker') === 'cli'
+      const readsNodes = flags.apply === undefined && namesBroker
       if (readsNodes && flags.base !== undefined)
         throw new Failure('usage.bad-argument', '--broker cannot be combined with --base')
-      const input = await readCheckInput(io, { ...flags, readsNodes })
+      const input = await readCheckInput(io, { ...flags, namesBroker, readsNodes })
       const progress = progressFromOptions({ say: (message) => io.err(`${message}\n`) })
       const steps = queryCheck(input, {
         ...flags,
@@ -163,7 +165,7 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
       flags.apply.map((path) => sourceWithoutTemplates(path, reading)),
       progress,
     ))
-  const objects = await readQueryObjects(io, flags, { command: 'check', broker: flags.readsNodes ? flags : undefined })
+  const objects = await readQueryObjects(io, flags, { command: 'check', broker: flags.namesBroker ? flags : undefined })
   if (isTree && (await isSourceTree(root, objects))) return treesAt(root)
   const context = await buildQueryContext(io, flags, {
     objects,

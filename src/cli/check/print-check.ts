@@ -191,7 +191,7 @@ function countsOf({ summary: { errors, warnings }, checked, change, units }: Che
   ])
   if (problems === '' && Object.values(checked).every((total) => total === 0))
     return 'Nothing was examined: the input has no Services, pods, policies or routes'
-  if (change !== undefined && units !== undefined && checked.policies + connectionCount({ change }) === 0)
+  if (change !== undefined && units !== undefined && connectionCount({ change }) === 0)
     return `The change adds ${problems || 'no problems'}`
   if (change !== undefined)
     return `The change adds ${problems || 'no problems'}, and changes what policies allow for ${pluralize(connectionCount({ change }), 'connection')}`
@@ -236,8 +236,11 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
     )
     if (shown.length < units.skipped.length)
       lines.push(`Not checked: ${pluralize(units.skipped.length - shown.length, 'more unit')} (see -o wide).`)
+    // Overlays share problems, so the sum over several units would count one problem many times.
     if (change?.existing)
-      lines.push(`Not shown: ${pluralize(change.existing, 'existing problem')} (run without --base).`)
+      lines.push(
+        `Not shown: ${units.checked.length > 1 ? 'existing problems' : pluralize(change.existing, 'existing problem')} (run without --base).`,
+      )
     const advice = downloadAdvice(result, isWide)
     const offline = 'Or run the helm pull commands below in a directory, and add --charts DIR.'
     if (advice !== undefined) lines.push(advice, ...(isWide && pullCommands(result).length > 0 ? [offline] : []))

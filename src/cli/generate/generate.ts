@@ -143,7 +143,7 @@ function reportFaults(io: Io, { proof }: GenerationResult): ExitCode {
   return 4
 }
 
-function summaryOf({ policies, proof, declared }: GenerateResult, hasFlows: boolean): string {
+function summaryOf({ policies, proof, declared, findings }: GenerateResult, hasFlows: boolean): string {
   const { connections, allowed, denied, unknown } = proof
   const open = unknown === 0 ? '' : `, ${unknown} unknown (missing labels, ports or endpoints)`
   const checks = [
@@ -156,5 +156,8 @@ function summaryOf({ policies, proof, declared }: GenerateResult, hasFlows: bool
       ? [`${pluralize(connections, 'recorded connection')}: ${allowed} allowed, ${denied || 'none'} denied${open}`]
       : []),
   ]
-  return `${pluralize(policies.length, 'policy', 'policies')}, checked against ${checks.join('; and ')}`
+  const omitted = findings.some(({ code }) => code === 'generate.recycled-ip')
+    ? '; the connections of the recycled IPs above are not counted, and are denied'
+    : ''
+  return `${pluralize(policies.length, 'policy', 'policies')}, checked against ${checks.join('; and ')}${omitted}`
 }

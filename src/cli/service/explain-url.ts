@@ -3,7 +3,7 @@ import { groupByCause } from '#analysis/service/group-by-cause'
 import { colorize, printLabeledField, type TextColor, wrapText } from '#base/terminal'
 import type { Context } from '#context/context'
 import type { Report } from '#context/report'
-import { destinationsOfService } from '#diagnosis/node/failure-service'
+import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import { serviceAddresses } from '#model/service'
 import { explainWithNodes } from '#query/node/explain-with-nodes'
 import { queryExplainUrl, type UrlRequest, type UrlResult, type UrlStage } from '#query/service/explain-url'
@@ -35,7 +35,8 @@ async function withTraffic(
   const service = given.cluster.services.get(key)
   if (service === undefined) return report
   const context = await addNodeState(io, flags, given, () => ({
-    addresses: serviceAddresses(service),
+    // The agents also read the listeners of the pods among these addresses.
+    addresses: [...serviceAddresses(service), ...readyAddresses(given, service).slice(0, 3)],
     failures: { to: destinationsOfService(given, service) },
   }))
   if (context.nodes?.failures === undefined) return report
@@ -43,16 +44,19 @@ async function withTraffic(
     (one) => one.layer === 'recorded-failures',
   )
   const own = (layer?.findings ?? []).filter(
-    ({ severity, object }) =>
+    ({ severity, object, observation }) =>
       severity !== 'info' &&
-      (result.controllerPods.length === 0 || result.controllerPods.includes(`${object?.namespace}/${object?.name}`)),
+      // A finding about the listeners of the backends has no recorded client.
+      (observation === undefined ||
+        result.controllerPods.length === 0 ||
+        result.controllerPods.includes(`${object?.namespace}/${object?.name}`)),
   )
   const [first, ...rest] = groupByCause(own)
   const isFailing = first?.severity === 'error'
   const stage: UrlStage = {
     stage: 'traffic',
     status: isFailing ? 'failed' : first ? 'warning' : 'ok',
-    text: first?.observation ?? 'the agents recorded no failure from the controller to this Service',
+    text: first?.observation ?? first?.message ?? 'the agents recorded no failure from the controller to this Service',
   }
   const isNew = isFailing && report.status !== 'failed'
   return {

@@ -44,6 +44,9 @@ export function failureFinding<Cause extends Candidate>(
   const symptom = isLookup
     ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
     : `${subject} ${verbOf(failure, cause)}`
+  const comparison = [...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]), `Observed: ${observed}`]
+  // The first line is printed as the cause, which a path that should work is not.
+  if (predicted.startsWith('allowed')) comparison.reverse()
   const finding: ExplainFinding = {
     ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : (codes[cause] ?? 'flow.failing'), {
       ...(namespace !== undefined && { object: { kind: 'Pod', namespace, name } }),
@@ -51,11 +54,7 @@ export function failureFinding<Cause extends Candidate>(
       hint,
     }),
     severity: severityOf(failure, cause),
-    evidence: [
-      ...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]),
-      `Observed: ${observed}`,
-      ...evidence,
-    ],
+    evidence: [...comparison, ...evidence],
     observation: `${failure.pod ?? failure.source} to ${target}: ${observed}`,
     connection: {
       source: failure.pod ?? failure.source,

@@ -231,7 +231,10 @@ function entrySteps(context: Context, match: ResolvedRequest, request: HttpReque
       origin: candidate.route.meta.origin,
       path: candidate.rule.path,
     }),
-    hint: 'correct the URL, or the host, path or parentRefs of the route',
+    hint:
+      context.cluster.routes.size === 0
+        ? 'the input has no Ingress or HTTPRoute; add one, or read the cluster that has it'
+        : 'correct the URL, or the host, path or parentRefs of the route',
   })
   const rejections = find(
     (one) =>

@@ -31,7 +31,9 @@ export function FindingList({
             </span>
             <div>
               {showsObject && object && <ObjectLink object={object} />}
-              {(said === undefined || !(message.includes(said) || said.includes(message))) && <p>{message}</p>}
+              {(said === undefined || findings.length > 1 || !(message.includes(said) || said.includes(message))) && (
+                <p>{message}</p>
+              )}
               {[...evidence, ...also].slice(0, 6).map((text) => (
                 <small key={text}>{text}</small>
               ))}

@@ -87,8 +87,7 @@ function Drafts({ namespace, hasFlows }: { readonly namespace: string; readonly 
           {audited.length > 0 && (
             <>
               <span className={`badge ${total('wouldDeny') > 0 ? 'bad' : 'plain'}`}>
-                {audited.length} in audit: {total('wouldDeny')} of {plural(total('evaluated'), 'new flow')} would be
-                denied
+                {audited.length} in audit: {total('wouldDeny')} of {plural(total('evaluated'), 'flow')} would be denied
               </span>
               <button
                 type="button"

@@ -171,7 +171,7 @@ function undeclaredPort({ service }: ServiceView, live: readonly Pod[], at: numb
         5,
       )}: connections are refused if nothing listens on it`,
       evidence: [`declared: ${joinWithLimit(ports)}`],
-      hint: `compare with the port the program listens on (${listeners[port.protocol] ?? 'ss -ln'} in the pod)`,
+      hint: `set targetPort to the port that the program listens on (${listeners[port.protocol] ?? 'ss -ln'} in the pod)`,
     }),
   ]
 }
