@@ -8,7 +8,7 @@ import { gainedServices, pairUnits, servicesLostWith } from './change/pair-units
 import { countByNamespace } from './change/stream-changes'
 import { type CheckRequest, type CheckResult, isGap, summarizeCheck } from './check-cluster'
 import { grade } from './grade'
-import { mergeFindings } from './merge-findings'
+import { mergeFindings, overlayNotes } from './merge-findings'
 import { coverageOfTree, type RepositoryTree, unexaminedChanges } from './repository-coverage'
 import { runRules } from './run-rules'
 
@@ -71,6 +71,7 @@ export function* checkUnits(
   const isBlind = results.some(
     (one) => hasExamined(one) && one.findings.some((own) => isGap(own) && own.severity !== 'info'),
   )
+  const overlaysOf = overlayNotes(tree.units.map(({ name }, index) => [name, results[index]?.findings ?? []]))
   const findings = mergeFindings(
     all.flatMap((result, index) => {
       const title = tree.units[index]?.values?.title
@@ -78,7 +79,11 @@ export function* checkUnits(
         (one): FindingWithRelated => ({
           ...one,
           ...(isGap(one) && { severity: 'info' }),
-          ...(title !== undefined && { evidence: [`the chart is rendered with ${title}`, ...one.evidence] }),
+          evidence: [
+            ...(title === undefined ? [] : [`the chart is rendered with ${title}`]),
+            ...one.evidence,
+            ...overlaysOf(one),
+          ],
         }),
       )
     }),

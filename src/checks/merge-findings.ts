@@ -28,6 +28,25 @@ export function mergeFindings(findings: readonly FindingWithRelated[]): readonly
     })
 }
 
+/** Names the overlays that have a problem, if its file is in none of them. The file alone may not show the mistake. */
+export function overlayNotes(
+  units: readonly (readonly [name: string, findings: readonly FindingWithRelated[]])[],
+): (finding: FindingWithRelated) => readonly string[] {
+  const keyOf = ({ code, origin, path }: FindingWithRelated): string => JSON.stringify([code, origin, path])
+  const found = groupBy(
+    units.flatMap(([name, findings]) => findings.map((one) => ({ name, key: keyOf(one) }))),
+    ({ key }) => key,
+  )
+  return (finding) => {
+    const file = finding.origin?.file
+    if (file === undefined || finding.severity === 'info') return []
+    const names = [...new Set(found.get(keyOf(finding))?.map(({ name }) => name))]
+    // The root directory and a unit that is not a directory can contain any file.
+    const isInside = (name: string): boolean => name === '.' || name.includes(' ') || `/${file}`.includes(`/${name}`)
+    return names.length === 0 || names.some(isInside) ? [] : [`found in ${joinWithLimit(names, 3)}`]
+  }
+}
+
 /** Overlays give one source object different namespaces, so the source position identifies a finding. */
 function withoutCopies(problems: readonly FindingWithRelated[]): readonly FindingWithRelated[] {
   const sorted = problems.toSorted((a, b) => severityRank[a.severity] - severityRank[b.severity])

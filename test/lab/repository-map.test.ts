@@ -26,6 +26,20 @@ describeLab('a repository with alternatives', () => {
     expect((await runWords(['explain', 'staging/web', '--from', directory])).code).toBe(0)
   })
 
+  test('names the overlay that breaks a file of its base', async () => {
+    const directory = writeTree({
+      'base/kustomization.yaml': 'resources: [all.yaml]',
+      'base/all.yaml': app('web', 'web'),
+      'dev/kustomization.yaml': 'resources: [../base]',
+      'prod/kustomization.yaml':
+        'resources: [../base]\npatches: [{target: {kind: Service}, patch: "- {op: replace, path: /spec/selector/app, value: wbe}"}]',
+    })
+    const { findings } = JSON.parse((await runWords(['check', directory, '-o', 'json'])).out)
+    expect(findings.filter(({ severity }) => severity !== 'info').map(({ evidence }) => evidence.at(-1))).toEqual([
+      'found in prod',
+    ])
+  })
+
   test('is drawn with the values files that the user names', async () => {
     const directory = writeTree({
       'Chart.yaml': 'apiVersion: v2\nname: shop\nversion: 1.0.0\n',
