@@ -209,7 +209,7 @@ function Neighbors({ title, side, links, graph }: NeighborProps): ReactNode {
             )}
             {link.connections > 0 && (
               <span className="muted number" title={plural(link.connections, 'connection')}>
-                {printCount(link.connections)}
+                {printCount(link.connections)} conn.
                 {bytesOf(link) > 0 && <small>{printBytes(bytesOf(link))}</small>}
               </span>
             )}

@@ -160,7 +160,7 @@ export function IncidentStrip(): ReactNode {
             <span className={`badge ${tone}`}>{status}</span> {time}
           </small>
           <b className="clip">{title}</b>
-          <small className="clip summary-line">{text}</small>
+          <small className="summary-line">{text}</small>
         </Link>
       ))}
       {cards.length === 0 && (
