@@ -28,6 +28,7 @@ const annotations = new Set([
   'ambient.istio.io/redirection',
   'control-plane.alpha.kubernetes.io/leader',
   'endpoints.kubernetes.io/last-change-trigger-time',
+  'external-dns.alpha.kubernetes.io/hostname',
   'helm.sh/hook',
   'ingressclass.kubernetes.io/is-default-class',
   'istio.io/dry-run',
