@@ -69,7 +69,7 @@ describe.each(['explain shop/api', 'path shop/web shop/svc/api'])('%s', (line) =
     [{ arrival: 'unknown' }, 'neither the objects nor the state of the nodes explain it'],
   ])('the command fails and prints the prediction beside the observation: %j', async (changes, cause) => {
     const { code, out } = await run(await withFailures([{ ...failure, ...changes }]), line)
-    expect([code, out]).toEqual([1, expect.stringMatching(/^FAIL .* Predicted: allowed.* Observed: \w+ 5 times/)])
+    expect([code, out]).toEqual([1, expect.stringMatching(/^FAIL .* Observed: \w+ 5 times.* Predicted: allowed/)])
     expect(out).toContain(cause)
   })
 

@@ -198,7 +198,7 @@ describeLab(`node state through the broker (seed ${seed})`, () => {
       const { code, out } = await live(...words)
       expect([code, out.replace(/\s+/g, ' ')]).toEqual([
         1,
-        expect.stringMatching(/nothing listens .* Predicted: allowed.* Observed: \d+ of \d+ refused/),
+        expect.stringMatching(/nothing listens .* Observed: \d+ of \d+ refused.* Predicted: allowed/),
       ])
     }
     const token = await release.token('read')

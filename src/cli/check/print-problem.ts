@@ -31,9 +31,12 @@ export function problemLines(problem: FindingWithRelated, style: ProblemStyle): 
     problem.observation !== undefined
   const others = related.filter((one) => one.observation === undefined && isListed(one))
   const observations = related.flatMap(({ observation }) => observation ?? [])
+  // A path that should work is not a cause, so it follows the observation.
+  const [first = '', second = '', ...rest] = evidence
+  const causes = first.startsWith('Predicted: allowed') ? [second, first, ...rest] : evidence
   return [
     ...printLabeledField(style, label, [headline(problem)], tone),
-    ...printLabeledField(style, 'Cause  ', truncate(evidence, 3, style)),
+    ...printLabeledField(style, 'Cause  ', truncate(causes, 3, style)),
     ...printLabeledField(style, indent, [place]).map((line) => colorize(style, 'faint', line)),
     ...printLabeledField(
       style,

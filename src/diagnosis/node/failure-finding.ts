@@ -44,9 +44,6 @@ export function failureFinding<Cause extends Candidate>(
   const symptom = isLookup
     ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
     : `${subject} ${verbOf(failure, cause)}`
-  const comparison = [...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]), `Observed: ${observed}`]
-  // The first line is printed as the cause, which a path that should work is not.
-  if (predicted.startsWith('allowed')) comparison.reverse()
   const finding: ExplainFinding = {
     ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : (codes[cause] ?? 'flow.failing'), {
       ...(namespace !== undefined && { object: { kind: 'Pod', namespace, name } }),
@@ -54,7 +51,11 @@ export function failureFinding<Cause extends Candidate>(
       hint,
     }),
     severity: severityOf(failure, cause),
-    evidence: [...comparison, ...evidence],
+    evidence: [
+      ...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]),
+      `Observed: ${observed}`,
+      ...evidence,
+    ],
     observation: `${failure.pod ?? failure.source} to ${target}: ${observed}`,
     connection: {
       source: failure.pod ?? failure.source,
