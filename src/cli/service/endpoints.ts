@@ -49,7 +49,8 @@ export function addEndpoints(program: Command, { io, end }: CommandContext): voi
 async function runEndpoints(io: Io, names: readonly string[], options: EndpointsOptions): Promise<ExitCode> {
   checkOptions(names, options)
   const mode = options.slices === 'input' ? 'input' : 'computed'
-  const arePlain = names.every((name) => /^[\w-]*(\/[\w-]*)?$/.test(name))
+  // A DNS name or a URL can mean any namespace. A name that starts with a dot is neither.
+  const arePlain = names.every((name) => /^\.*[\w-]*(\/[\w-]*)?$/.test(name))
   const keysIn = (usual: string): readonly string[] =>
     names.map((name) => withNamespacePrefix(name, options.namespace ?? usual))
   const { context } = await readClusterInput(
