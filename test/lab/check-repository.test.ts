@@ -279,7 +279,7 @@ describeLab('check of a repository with helm and kubectl', () => {
     const directory = writeTree({ ...overlays, 'spare/kustomization.yaml': overlays['prod/kustomization.yaml'] })
     const { code, err } = await runWords(['policy', 'matrix', '--from', directory])
     expect(code).toBe(0)
-    expect(err.replaceAll(/\s+/g, ' ')).toContain('using prod, and not spare')
+    expect(err.replaceAll(/\s+/g, ' ')).toContain('used: prod; left out: spare')
   })
 
   test('the base of an overlay that cannot be rendered is checked, unless another overlay has it', async () => {
