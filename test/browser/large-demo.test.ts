@@ -99,15 +99,18 @@ test('clicking a new connection opens it on the map', async () => {
 test('a custom time range filters the Incidents page, in the browser’s time zone', async () => {
   const { page } = await open(demo.url, { timezoneId: 'Asia/Tokyo' })
   await link(page.getByRole('navigation'), 'Incidents').click()
-  const failing = textOf(page.locator('.section', { hasText: 'Failed connections' }))
-  await failing.toMatch(/\(3\).*fraud-worker/s)
+  const view = textOf(page.getByRole('main'))
+  // The two current failures have a cause, so they are listed as problems and not again in the table.
+  await view.toMatch(/fraud-worker.*Other failed connections \(1\).*cart-api/s)
   expect(await seriousViolations(page)).toEqual([])
   const inTokyo = (hoursAgo: number) => new Date(Date.now() + (9 - hoursAgo) * 3_600_000).toISOString().slice(0, 16)
   await page.getByLabel('Time range').selectOption('custom')
   await page.getByLabel('From', { exact: true }).fill(inTokyo(21.5))
   await page.getByLabel('To', { exact: true }).fill(inTokyo(18.5))
   await button(page, 'Apply').click()
-  await failing.toMatch(/\(1\).*cart-api/s)
+  await textOf(page.locator('.section', { hasText: 'Failed connections' })).toMatch(
+    /^Failed connections \(1\).*cart-api/s,
+  )
 })
 
 test('the policy page shows coverage, and drafts, audits and downloads the policies of a namespace', async () => {
