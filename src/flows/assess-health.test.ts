@@ -88,3 +88,9 @@ test('the share covers the latest run of failures, and not the successes before 
     since: at(200),
   })
 })
+
+test('the slow retries of a client that backs off belong to the outage, unless a connection opened before them', () => {
+  const failures = [{ kind: 'refused', first: 0, last: at(5), count: 40 }, ...failed('refused', 120, 400, 120)]
+  expect(assessHealth({ failures, opened: [] }, at(400))).toMatchObject({ state: 'failing', failed: 43, since: 0 })
+  expect(assessHealth({ failures, opened: events(300, 301) }, at(400))).toMatchObject({ failed: 1, since: at(360) })
+})

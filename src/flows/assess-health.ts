@@ -61,7 +61,13 @@ export function assessHealth({ failures, opened, endsBySilence }: Observations, 
   if (lastFailure === undefined)
     return { state: 'healthy', attempts: countOf(opened), failed: 0, failures: {}, since: now, lastFailure: 0 }
   const pause = Math.max(minPauseMicros, pauseIntervals * recentInterval(newestFirst))
-  const run = latestRun(newestFirst, 1.5 * pause)
+  // A client that backs off leaves long pauses in one outage, which only a connection that opens can end.
+  const isOutage = endsBySilence !== true && newestFirst.every(({ kind }) => isHandshakeFailure(kind))
+  const run = latestRun(newestFirst, (from, to) =>
+    isOutage && !opened.some(({ first, last, count }) => count > 0 && last > from && first < to)
+      ? to - from > currentFailureMicros
+      : to - from > 1.5 * pause,
+  )
   const since = run.reduce((time, { first }) => Math.min(time, first), lastFailure)
   const failed = countOf(run)
   const unopened = run.filter(({ kind }) => isHandshakeFailure(kind))
@@ -100,10 +106,13 @@ function recentInterval(newestFirst: readonly FailureTally[]): number {
   return count < 2 ? 0 : (last - first) / (count - 1)
 }
 
-function latestRun(newestFirst: readonly FailureTally[], maxGap: number): readonly FailureTally[] {
+function latestRun(
+  newestFirst: readonly FailureTally[],
+  isBreak: (from: Instant, to: Instant) => boolean,
+): readonly FailureTally[] {
   let start = Number.POSITIVE_INFINITY
   const end = newestFirst.findIndex(({ first, last }, index) => {
-    if (index > 0 && start - last > maxGap) return true
+    if (index > 0 && start - last > minPauseMicros && isBreak(last, start)) return true
     start = Math.min(start, first)
     return false
   })

@@ -100,8 +100,8 @@ test('a custom time range filters the Incidents page, in the browser’s time zo
   const { page } = await open(demo.url, { timezoneId: 'Asia/Tokyo' })
   await link(page.getByRole('navigation'), 'Incidents').click()
   const view = textOf(page.getByRole('main'))
-  // The two current failures have a cause, so they are listed as problems and not again in the table.
-  await view.toMatch(/fraud-worker.*Other failed connections \(1\).*cart-api/s)
+  // A current failure with a cause is listed as a problem, above the table.
+  await view.toMatch(/Problems now.*fraud-worker.*Other failed connections.*cart-api/s)
   expect(await seriousViolations(page)).toEqual([])
   const inTokyo = (hoursAgo: number) => new Date(Date.now() + (9 - hoursAgo) * 3_600_000).toISOString().slice(0, 16)
   await page.getByLabel('Time range').selectOption('custom')
