@@ -1,5 +1,8 @@
 /** Every command accepts every name of a target. */
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
 import { runWords } from './run-words'
 
 const names = [
@@ -44,4 +47,13 @@ test.each([
 ])('%s exits with %i', async (line, expected, text) => {
   const { out, err, code } = await runWords([...line.split(' '), '--from', 'samples/demo'])
   expect([code, (out + err).replaceAll(/\s+/g, ' ')]).toEqual([expected, expect.stringContaining(text)])
+})
+
+test('top --declared is unknown, and not OK, if the input declares nothing', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'declared-'))
+  onTestFinished(() => rmSync(directory, { recursive: true }))
+  const pod = '{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web}]}}'
+  writeFileSync(join(directory, 'pod.yaml'), `---\n${pod}\n`)
+  const { out, code } = await runWords(['top', '--from', directory])
+  expect([code, out]).toEqual([3, expect.stringMatching(/^UNKNOWN +0 declared dependencies/)])
 })

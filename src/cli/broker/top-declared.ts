@@ -18,6 +18,8 @@ import { isDataFormat, printData } from '../output'
 
 type Flags = ContextFlags & { readonly broker: string | undefined; readonly output: 'text' | 'json' | 'yaml' }
 
+const headings = { 0: ['OK     ', 'good'], 1: ['FAIL   ', 'bad'], 3: ['UNKNOWN  ', 'unsure'] } as const
+
 export async function runTopDeclared(io: Io, name: string | undefined, flags: Flags): Promise<ExitCode> {
   const wanted = { command: 'check', broker: flags, skipsCopies: flags.namespace === undefined } as const
   const context = await readContext(io, flags, wanted)
@@ -41,9 +43,11 @@ export async function runTopDeclared(io: Io, name: string | undefined, flags: Fl
     ({ from, to }) => name === undefined || named.some(({ id }) => id === from || id === to),
   )
   const broken = edges.filter(isBroken).length
+  const unknown = edges.filter(({ to, verdict }) => verdict === 'unknown' && nodes.get(to)?.kind !== 'external').length
+  const status = broken > 0 ? 1 : unknown > 0 || edges.length === 0 ? 3 : 0
   if (isDataFormat(flags.output)) {
     io.out(printData({ nodes: map.nodes, edges, notes: map.notes }, flags.output))
-    return broken > 0 ? 1 : 0
+    return status
   }
   const nameOf = (id: string): string => {
     const node = nodes.get(id)
@@ -63,16 +67,14 @@ export async function runTopDeclared(io: Io, name: string | undefined, flags: Fl
     ])
   const style = terminalStyle(io)
   const count = pluralize(edges.length, 'declared dependency', 'declared dependencies')
+  const [label, tone] = headings[status]
+  const detail =
+    broken > 0 ? `, ${broken} broken; portolan check prints the fixes` : unknown > 0 ? `, ${unknown} unknown` : ''
   const lines = [
-    ...printLabeledField(
-      style,
-      broken > 0 ? 'FAIL   ' : 'OK     ',
-      [broken > 0 ? `${count}, ${broken} broken; portolan check prints the fixes` : count],
-      broken > 0 ? 'bad' : 'good',
-    ),
+    ...printLabeledField(style, label, [count + detail], tone),
     ...printLabeledField(style, 'Note   ', ['Addresses in application code are not seen.', ...map.notes]),
   ]
   const header = ['SOURCE', 'DESTINATION', 'PORT', 'STATUS', 'DECLARED IN']
   io.out(`${lines.join('\n')}\n${rows.length === 0 ? '' : `\n${printTable(header, rows, style)}`}`)
-  return broken > 0 ? 1 : 0
+  return status
 }
