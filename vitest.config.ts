@@ -1,6 +1,9 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
 
+/** A poll ends when its condition holds. The default limit of one second fails on a busy machine. */
+const expect = { poll: { timeout: 60_000 } }
+
 /** Test files run in parallel. Each one has its own databases, ports, network namespaces and bpffs. */
 export default defineConfig({
   test: {
@@ -11,6 +14,7 @@ export default defineConfig({
       {
         test: {
           name: 'pure',
+          expect,
           include: ['src/**/*.test.ts', 'test/*.test.ts', 'test/{agent,docs,golden-cases}/**/*.test.ts'],
           // Files share loaded modules, which saves most of the start-up time.
           pool: 'threads',
@@ -21,6 +25,7 @@ export default defineConfig({
       {
         test: {
           name: 'store',
+          expect,
           include: ['test/{store,broker,cluster,package}/**/*.test.ts'],
           globalSetup: 'test/store/shared-postgres.ts',
           setupFiles: 'test/store/keep-compiled-pglite.ts',
@@ -28,9 +33,25 @@ export default defineConfig({
           hookTimeout: 120_000,
         },
       },
-      { test: { name: 'kernel', include: ['test/kernel/**/*.test.ts'], testTimeout: 600_000, hookTimeout: 120_000 } },
-      { test: { name: 'lab', include: ['test/lab/**/*.test.ts'], testTimeout: 180_000, hookTimeout: 300_000 } },
-      { test: { name: 'browser', include: ['test/browser/**/*.test.ts'], testTimeout: 120_000, hookTimeout: 180_000 } },
+      {
+        test: {
+          name: 'kernel',
+          expect,
+          include: ['test/kernel/**/*.test.ts'],
+          testTimeout: 600_000,
+          hookTimeout: 120_000,
+        },
+      },
+      { test: { name: 'lab', expect, include: ['test/lab/**/*.test.ts'], testTimeout: 180_000, hookTimeout: 300_000 } },
+      {
+        test: {
+          name: 'browser',
+          expect,
+          include: ['test/browser/**/*.test.ts'],
+          testTimeout: 120_000,
+          hookTimeout: 180_000,
+        },
+      },
     ],
   },
 })

@@ -13,7 +13,7 @@ async function sendToFailingBroker(status: number) {
   const state = () => ({}) as AgentState
   const sender = startReportSender({ node: 'a', stream: 's', post, spool, clock: startCaptureClock(), health, state })
   sender.enqueue({ stream: 's', flows: [{}, {}] } as NodeReport)
-  await vi.waitFor(() => expect(health.problems()).toHaveLength(1))
+  await expect.poll(health.problems).toHaveLength(1)
   return { sender, post, log }
 }
 
