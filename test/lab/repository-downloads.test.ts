@@ -69,6 +69,31 @@ async function serveGit(directory: string): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
+/** Acts as the user's proxy, and as the hosts behind it: charts.test has the index, and redirects to `cdn` for the archive. */
+async function serveAsProxy(directory: string, cdn: string): Promise<readonly string[]> {
+  const requests: string[] = []
+  const server = createServer(({ url = '', headers }, response) => {
+    requests.push(url)
+    const { host, pathname } = new URL(url)
+    if (headers['proxy-authorization'] !== `Basic ${btoa('user:test')}`) response.writeHead(407).end()
+    else if (host === 'charts.test' && pathname.endsWith('.tgz'))
+      response.writeHead(302, { location: cdn + pathname }).end()
+    else response.end(readFileSync(join(directory, pathname)))
+  }).on('connect', ({ url = '' }, socket) => {
+    requests.push(url)
+    socket.end('HTTP/1.1 503 Service Unavailable\r\n\r\n')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const own = `http://user:test@127.0.0.1:${(server.address() as AddressInfo).port}`
+  for (const [name, value] of Object.entries({ HTTP_PROXY: own, HTTPS_PROXY: own, NO_PROXY: 'other.test' })) {
+    const old = process.env[name]
+    vi.stubEnv(name, value)
+    onTestFinished(() => void vi.stubEnv(name, old))
+  }
+  onTestFinished(() => server.close().closeAllConnections())
+  return requests
+}
+
 function packageChart(selector = 'wbe', ...indexFlags: readonly string[]): string {
   const directory = writeTree({ ...chart, 'chart/values.yaml': `app: ${selector}` })
   execFileSync('helm', ['package', 'chart'], { cwd: directory })
@@ -208,6 +233,29 @@ describeLab('check --download', () => {
       Array(3).fill(expect.stringContaining(`${new URL(other).host} is not in allowedHosts`)),
     )
   })
+
+  test.each([
+    ['http', [], 'http://cdn.test/chart-1.0.0.tgz'],
+    [
+      'https',
+      [expect.stringContaining('cannot connect to cdn.test: the proxy of the environment returned HTTP status 503')],
+      'cdn.test:443',
+    ],
+  ])(
+    'Helm follows a redirect to %s only to an allowed host, and uses the proxy of the user',
+    async (scheme, expected, request) => {
+      const requests = await serveAsProxy(packageChart(), `${scheme}://cdn.test`)
+      const withHosts = (hosts: string): Promise<CheckResult> =>
+        download({
+          '.portolan.yaml': `allowedHosts: [${hosts}]`,
+          'a.yaml': release('shop', 'http://charts.test', scheme === 'http' ? '1.0.0' : '1.x'),
+        })
+      expect(reasons(await withHosts('charts.test'))).toEqual([expect.stringContaining('add cdn.test to allowedHosts')])
+      expect(requests).not.toContain(request)
+      expect(reasons(await withHosts('charts.test, cdn.test'))).toEqual(expected)
+      expect(requests).toContain(request)
+    },
+  )
 
   test('a change cannot allow a host', async () => {
     const files = { '.portolan.yaml': 'allowedHosts: [127.0.0.1]', 'a.yaml': release('shop', await unvisitedServer()) }

@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { errorCodeOf, errorMessageOf } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
 import { cacheDirectory, digestOf } from '../../render-cache'
+import { startFilteringProxy } from './filtering-proxy'
 
 export type DownloadPolicy = {
   /** `HOST`, `HOST:PORT` or `*.DOMAIN`. If the list is undefined, every host is allowed. */
@@ -30,15 +31,19 @@ export function hostOf(url: string): string | undefined {
 }
 
 /** Returns the host. */
-export function requireAllowedHost(url: string, { allowedHosts }: DownloadPolicy): string {
+export function requireAllowedHost(url: string, policy: DownloadPolicy): string {
   const host = hostOf(url)
   if (host === undefined) throw new DownloadFailure('its source is not an HTTP, OCI or SSH URL')
+  if (!isAllowed(host, policy)) throw new DownloadFailure(`${host} is not in allowedHosts of .portolan.yaml`)
+  return host
+}
+
+function isAllowed(host: string | undefined, { allowedHosts }: DownloadPolicy): boolean {
+  if (host === undefined) return false
   const name = host.replace(/:\d+$/, '')
   const allows = (pattern: string): boolean =>
     [host, name].some((one) => (pattern.startsWith('*.') ? one.endsWith(pattern.slice(1)) : one === pattern))
-  if (allowedHosts?.some((pattern) => allows(pattern.toLowerCase())) === false)
-    throw new DownloadFailure(`${host} is not in allowedHosts of .portolan.yaml`)
-  return host
+  return allowedHosts?.some((pattern) => allows(pattern.toLowerCase())) ?? true
 }
 
 export function timeoutOf(host: string, { silentHosts, timeoutSeconds }: DownloadPolicy): DownloadFailure {
@@ -52,10 +57,16 @@ type Run = { readonly host: string; readonly policy: DownloadPolicy; readonly di
 export async function runDownloader(tool: string, args: readonly string[], run: Run): Promise<string> {
   const { host, policy, directory } = run
   if (policy.silentHosts.has(host)) throw timeoutOf(host, policy)
+  // Helm has no option to limit its redirects, or the token service that a registry names.
+  const proxy =
+    tool === 'helm' && policy.allowedHosts !== undefined
+      ? await startFilteringProxy(({ origin }) => isAllowed(hostOf(origin), policy), process.env)
+      : undefined
   const child = promisify(execFile)(tool, args, {
     cwd: directory,
     env: {
       ...process.env,
+      ...proxy?.variables,
       // Git hooks set these variables to the user's repository.
       GIT_DIR: undefined,
       GIT_WORK_TREE: undefined,
@@ -69,12 +80,22 @@ export async function runDownloader(tool: string, args: readonly string[], run: 
     killSignal: 'SIGKILL',
   })
   child.child.stdin?.end()
-  const { stdout } = await child.catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
-    if (error.killed === true) throw timeoutOf(host, policy)
-    if (errorCodeOf(error) === 'ENOENT') throw new DownloadFailure(`${tool} is not on the PATH`)
-    const cause = (error.stderr?.trim() || errorMessageOf(error)).replace(/^[\s\S]*^(?:Error|fatal): /m, '')
-    throw new DownloadFailure(`${tool} failed: ${escapeControlCharacters(cause.replaceAll(/\s+/g, ' ').slice(-240))}`)
-  })
+  const { stdout } = await child
+    .finally(proxy?.close)
+    .catch((error: { readonly stderr?: string; readonly killed?: boolean }) => {
+      const [refused] = proxy?.refused ?? []
+      if (refused !== undefined)
+        throw new DownloadFailure(
+          `${host} redirects to ${refused.host}; add ${refused.host} to allowedHosts of .portolan.yaml if you trust it`,
+        )
+      if (error.killed === true) throw timeoutOf(host, policy)
+      if (errorCodeOf(error) === 'ENOENT') throw new DownloadFailure(`${tool} is not on the PATH`)
+      const cause = (proxy?.failures.at(-1) || error.stderr?.trim() || errorMessageOf(error)).replace(
+        /^[\s\S]*^(?:Error|fatal): /m,
+        '',
+      )
+      throw new DownloadFailure(`${tool} failed: ${escapeControlCharacters(cause.replaceAll(/\s+/g, ' ').slice(-240))}`)
+    })
   return stdout
 }
 
