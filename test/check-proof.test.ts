@@ -154,3 +154,47 @@ test('a wrong targetPort is the one problem, although the policy also denies tha
   expect(await problemsIn(withTarget(8080))).toEqual([])
   expect(await problemsIn(withTarget(8081))).toHaveLength(1)
 })
+
+const allow = (target: string, from: string): string =>
+  object(
+    'networking.k8s.io/v1',
+    'NetworkPolicy',
+    `to-${target}-from-${from}`,
+    `{podSelector: {matchLabels: {app: ${target}}}, ingress: [{from: [{podSelector: {matchLabels: {app: ${from}}}}]}]}`,
+  )
+const opened = web + client + denyAll + allow('web', 'client') + pods('queue')
+const withRules = (fallback: string, backend: string): string =>
+  route('edge', fallback).replace(
+    /}\n$/,
+    `, rules: [{http: {paths: [{path: /a, pathType: Prefix, backend: {service: {name: ${backend}, port: {number: 80}}}}]}}]}\n`,
+  )
+const twoServices = web + pods('blog') + service('blog')
+const namedWeb = pods('web', 'ports: [{name: http, containerPort: 80}]')
+const hook = service('hook', '{port: 443, targetPort: hook}', 'app: web')
+const operator = object('example.com/v1', 'Server', 'web', '{}')
+const operated = service('web') + client + pods('reporter') + allow('web', 'reporter') + operator
+
+test.each<[string, Files, readonly string[]]>([
+  ['a closed Service without clients', { 'a.yaml': opened + service('queue') }, []],
+  ['a closed database', { 'a.yaml': opened + service('queue', '{port: 6379}') }, ['explain.policy-denies-all']],
+  ['an absent default backend beside a rule', { 'a.yaml': twoServices + withRules('fallback', 'web') }, []],
+  ['an absent backend of a rule', { 'a.yaml': twoServices + withRules('web', 'fallback') }, ['route.backend-missing']],
+  ['an unused second Service with an absent port name', { 'a.yaml': namedWeb + service('web') + hook }, []],
+  ['the only Service with an absent port name', { 'a.yaml': namedWeb + hook }, ['explain.target-port-in-no-pod']],
+  [
+    'a routed second Service with an absent port name',
+    { 'a.yaml': namedWeb + service('web') + hook + route('edge', 'hook', 443) },
+    ['explain.target-port-in-no-pod'],
+  ],
+  ['a Service whose pods are in another directory', { 'a/a.yaml': web, 'b/a.yaml': service('web') + pods('sync') }, []],
+  ['a client that the policy for absent pods omits', { 'a.yaml': operated }, ['check.dependency-blocked']],
+  ['a client that a second policy for absent pods allows', { 'a.yaml': operated + allow('web', 'client') }, []],
+  [
+    'a client that a policy allows for a label that absent pods may have',
+    { 'a.yaml': operated + allow('db', 'client').replace('app: db', 'role: main') },
+    [],
+  ],
+  ['a default deny for absent pods', { 'a.yaml': service('web') + client + denyAll + operator }, []],
+])('check weighs %s', async (_title, files, expected) => {
+  expect(await problemsIn(files)).toEqual(expected)
+})

@@ -240,6 +240,30 @@ test.each([
   expect(codes(await check({ 'a.yaml': text }))).toEqual(expected)
 })
 
+test('a wrong targetPort gives one error that names the right port, also if a policy allows only that port', async () => {
+  const pods = web.replace('[{name: web}]', '[{name: web, ports: [{containerPort: 7070}, {containerPort: 9090}]}]')
+  const client = web
+    .replaceAll('web', 'cart')
+    .replace('{name: cart}]', '{name: cart, env: [{name: WEB_ADDR, value: "web:80"}]}]')
+  const rules = policy('{podSelector: {matchLabels: {app: web}}, ingress: [{ports: [{port: 7070}, {port: 9090}]}]}')
+  const files = (port: number): Files => ({
+    'a.yaml':
+      pods +
+      client +
+      rules +
+      object(
+        'v1',
+        'Service',
+        'web',
+        `{selector: {app: web}, ports: [{name: a, port: 80, targetPort: ${port}}, {name: b, port: 9090}]}`,
+      ),
+  })
+  const hints = ({ findings }: CheckResult): readonly unknown[] =>
+    findings.filter(({ severity }) => severity !== 'info').map(({ hint }) => hint)
+  expect(hints(await check(files(7071), files(7070)))).toEqual([expect.stringMatching(/^restore targetPort 7070/)])
+  expect(hints(await check(files(7071)))).toEqual([expect.stringMatching(/^set targetPort to 7070/)])
+})
+
 test('a DeploymentConfig provides the pods of a Service', () => {
   const config = web.replace('apps/v1', 'apps.openshift.io/v1').replace('Deployment', 'DeploymentConfig')
   expect(

@@ -57,7 +57,18 @@ export function weighAbsentService(scope: Scope, resolution: Resolution, name: S
   // A route that is alone in `default` gets its namespace at deploy time.
   const isUnplaced = [podsByNamespace, servicesByNamespace].every((index) => !index(cluster).has('default'))
   if (isUnplaced && name.namespace === 'default' && client.kind === 'proxy') return { proof: 'possible', evidence }
-  return mistake ?? { proof: !isElsewhere && hasUnroutedService(scope, resolution, name) ? 'likely' : 'possible' }
+  const isNeeded = !isElsewhere && !isFallback(resolution)
+  return mistake ?? { proof: isNeeded && hasUnroutedService(scope, resolution, name) ? 'likely' : 'possible' }
+}
+
+/** Beside other rules, a default backend gets only the requests that the application does not serve. */
+function isFallback({ dependency: { client } }: Resolution): boolean {
+  if (client.kind !== 'proxy') return false
+  const { rules = [] } = client.route
+  return (
+    rules.length > 1 &&
+    rules.some(({ type, backends }) => type === 'Default' && backends.some(({ path }) => path === client.backend.path))
+  )
 }
 
 /** Whether the namespace has a Service that the route could mean: one with its port, which no other route uses. */

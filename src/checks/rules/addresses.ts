@@ -10,6 +10,7 @@ import type { ServiceName } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
 import { podConfigMaps } from '#model/pod-settings'
 import { isHeadless } from '#model/service'
+import { policyClosedTo } from '../closed-to-client'
 import { type Fault, placeOf, withDoubt } from '../fault'
 import { isFailing, lostBackends } from '../pod-causes'
 import { defineRule } from '../rule'
@@ -172,6 +173,25 @@ function faultOfAddress(
             : { kind: 'denied', service },
         seenIn: 'client',
       }
+    case 'no-backends':
+    case 'unknown': {
+      const policy =
+        doubt === undefined &&
+        scope.alternatives !== 'files' &&
+        resolution.service &&
+        policyClosedTo(scope.context.cluster, resolution.service, workload)
+      if (!policy) return undefined
+      const name = printRef(refOf(policy.meta))
+      return {
+        code: 'check.dependency-blocked',
+        ...placeOf(workload.meta),
+        message: `${path} refers to Service ${key}, but ${name} selects the pods of that Service, and no rule allows this client`,
+        hint: `in ${name}, allow ingress from ${printRef(refOf(workload.meta))}`,
+        proof: 'likely',
+        cause: { kind: 'denied', service },
+        seenIn: 'client',
+      }
+    }
     case 'ok': {
       // Many StatefulSets name an ordinary Service and work, so only a Service that is meant for discovery is reported.
       if (doubt !== 'discovery' || !/headless|(?:^|-)hl$/.test(service.name)) return undefined

@@ -67,7 +67,14 @@ function weigh(scope: Scope, fault: Fault, resolution: Resolution): Fault {
     dependency: { client },
   } = resolution
   if (service === undefined || client.kind !== 'proxy') return fault
-  if (outcome.kind === 'no-port') return { ...fault, isMismatch: true, cause: { kind: 'no-port', service } }
+  // Test values set the port of a route to exercise the template.
+  if (outcome.kind === 'no-port')
+    return {
+      ...fault,
+      ...(scope.isSample && { proof: 'possible' }),
+      isMismatch: true,
+      cause: { kind: 'no-port', service },
+    }
   if (outcome.kind !== 'no-service') return fault
   // A unit without Services is deployed beside another one. Its route is wrong if the Service lacks the port in every unit.
   const [first, ...others] = (scope.context.cluster.services.size > 0 ? [] : scope.units)

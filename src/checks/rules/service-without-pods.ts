@@ -1,7 +1,6 @@
 /** Decides whether a Service that selects no pod is a mistake, or is idle for a known reason. */
 import { inputSlicesOfService, podsByNamespace, selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
-import type { Context } from '#context/context'
 import { operatorGaps } from '#context/coverage/object-gaps'
 import { podSetsByNamespace } from '#dependencies/pod-sets'
 import type { Cluster } from '#model/cluster'
@@ -122,7 +121,8 @@ function whyNoPods(scope: Scope, service: Service): string | undefined {
 }
 
 /** The proof in a partial input. Undefined if the input shows the pods that the Service is meant for. */
-export function noPodsProof({ cluster, findings }: Context, service: Service): Proof | undefined {
+export function noPodsProof({ context, units, alternatives }: Scope, service: Service): Proof | undefined {
+  const { cluster, findings } = context
   const { meta, selector } = service
   if (selector === undefined) return undefined
   const isTypo = podsByNamespace(cluster)
@@ -137,6 +137,9 @@ export function noPodsProof({ cluster, findings }: Context, service: Service): P
   )
     return undefined
   if ([...cluster.pods.values()].some((pod) => labelsMatchSelector(selector, pod.meta.labels))) return 'likely'
+  // Plain manifests that are split into units can still be applied together.
+  if (alternatives !== undefined && units.some((unit) => selectedPods(unit.cluster, service).length > 0))
+    return 'possible'
   // The pods can be in a template that was not read.
   if (findings.some(({ code }) => code === 'source.unresolved-variable')) return 'possible'
   return hasCandidate(cluster, service) && meta.namespace !== 'kube-system' ? 'likely' : 'possible'

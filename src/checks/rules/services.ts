@@ -11,7 +11,8 @@ import { resolutionsOf, resolutionsTo } from '#dependencies/resolve-dependency'
 import { diagnoseService } from '#diagnosis/service/explain'
 import { dnsFindings } from '#dns/findings'
 import type { Cluster } from '#model/cluster'
-import { isFromManifest } from '#model/pod'
+import { isFromManifest, namedPorts } from '#model/pod'
+import { matchesSelector } from '#model/selector'
 import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { trafficPolicyGapKind } from '#model/traffic-policy/pod-attachment'
 import { traceFindings } from '#netfilter/trace/findings'
@@ -23,9 +24,10 @@ import { isFailing, lostBackends, nameClients, usesOf } from '../pod-causes'
 import type { Rule } from '../rule'
 import { allowForAbsentPods, completenessIn, isInBase, isInScope, type Scope } from '../scope'
 import { weighAbsentService } from '../weigh-reference'
+import { serverPorts } from './missing-services'
 import { namespacesWithUnseenClients } from './policies'
 import { idleServiceFault, noPodsProof, serviceWithoutPodsCodes, typoDespiteGap } from './service-without-pods'
-import { targetPortProof } from './target-port'
+import { targetPortHint, targetPortProof, unservedPorts } from './target-port'
 
 export const servicesRule: Rule = {
   codes: {
@@ -122,21 +124,30 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
           client.kind === 'workload' && isFailing(client.workload) ? lostBackends(cluster, client.workload) : [],
         ),
       }
-      return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(context, service))
+      return pods.length > 0 ? own : allowForAbsentPods(scope, own, () => noPodsProof(scope, service))
     }
     case 'explain.target-port-in-no-pod':
       return mayBeInjected(cluster, pods, portOf(service, fault)?.targetPort) ||
-        isSpareHeadlessPort(scope, service, fault)
+        isSpareHeadlessPort(scope, service, fault) ||
+        isLeftoverService(scope, service, fault)
         ? note
         : { ...fault, affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)) }
-    case 'explain.target-port-undeclared':
+    case 'explain.target-port-undeclared': {
+      const port = portOf(service, fault)
+      const proof = targetPortProof(scope, service, fault.path)
+      const hint = port && proof !== 'possible' ? targetPortHint(scope, service, port) : undefined
+      const denied = resolutionsTo(context, meta).filter(({ outcome }) => outcome.kind === 'denied')
+      const isOnlyDenied =
+        denied.length > 0 && denied.every(({ ports }) => ports?.some((one) => one.port === port?.port))
       return {
         ...fault,
-        proof: targetPortProof(scope, service, fault.path),
+        ...(hint !== undefined && { hint }),
+        proof,
         // A policy that allows only the declared port denies the wrong one, and opening it would not help.
-        explains: service.ports.length === 1 ? [{ kind: 'denied', service: meta }] : [],
-        affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)),
+        explains: service.ports.length === 1 || isOnlyDenied ? [{ kind: 'denied', service: meta }] : [],
+        affects: nameClients(usesOf(context, meta, port?.port)),
       }
+    }
     case 'explain.external-name-unknown': {
       const alias = resolutionsOf(context).find(({ dependency }) => dependency.from === meta)
       if (alias?.name === undefined || alias.outcome.kind !== 'no-service') return fault
@@ -152,7 +163,9 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
       }
       if (isDoubtful || service.type === 'LoadBalancer' || service.type === 'NodePort') return own
       return allowForAbsentPods(scope, own, () =>
-        pods.length === cluster.pods.size || isOnlyScraped(cluster, service, fault) ? 'possible' : 'likely',
+        pods.length === cluster.pods.size || isOnlyScraped(cluster, service, fault) || isLeftClosed(scope, service)
+          ? 'possible'
+          : 'likely',
       )
     }
     default:
@@ -171,6 +184,38 @@ function isSpareHeadlessPort(scope: Scope, service: Service, fault: Fault): bool
     !isInBase(scope, fault.object) &&
     service.ports.some(({ targetPort }) => names.some((name) => name === targetPort)) &&
     usesOf(context, service.meta, portOf(service, fault)?.port).length === 0
+  )
+}
+
+/** A second Service that nothing uses is left from a feature that is off, if the pods have no port that it could mean. */
+function isLeftoverService(scope: Scope, service: Service, fault: Fault): boolean {
+  const { context } = scope
+  const { meta, type, ports } = service
+  return (
+    completenessIn(scope, 'Pod', meta.namespace) === 'partial' &&
+    !isInBase(scope, fault.object) &&
+    type === 'ClusterIP' &&
+    ports.length === 1 &&
+    resolutionsTo(context, meta).length === 0 &&
+    selectedPods(context.cluster, service).every((pod) => isFromManifest(pod) && namedPorts(pod).length > 0) &&
+    unservedPorts(context.cluster, service).length === 0
+  )
+}
+
+/** Policies that open other workloads can leave out one that only makes connections. A client or a database port contradicts that. */
+function isLeftClosed(scope: Scope, service: Service): boolean {
+  const { context } = scope
+  const { meta, ports } = service
+  const pods = selectedPods(context.cluster, service)
+  const opening = [...context.cluster.networkPolicies.values()].filter(
+    (one) => one.meta.namespace === meta.namespace && one.ingress.length > 0 && !matchesSelector(one.podSelector, {}),
+  )
+  return (
+    completenessIn(scope, 'Pod', meta.namespace) === 'partial' &&
+    opening.length > 0 &&
+    !opening.some(({ podSelector }) => pods.some((pod) => matchesSelector(podSelector, pod.meta.labels))) &&
+    resolutionsTo(context, meta).length === 0 &&
+    !ports.some(({ port }) => serverPorts.has(port))
   )
 }
 

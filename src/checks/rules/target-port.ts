@@ -1,14 +1,72 @@
 /** Declaring a container port is optional, so other evidence decides whether an undeclared targetPort is a fault. */
 
-import { selectedPods } from '#analysis/service/cluster-index'
+import { selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
 import { podSetsByNamespace } from '#dependencies/pod-sets'
 import { resolutionsTo } from '#dependencies/resolve-dependency'
+import type { Cluster } from '#model/cluster'
 import { keyOf, labelsMatchSelector } from '#model/meta'
-import type { ContainerPort } from '#model/pod'
-import { isHeadless, type Service } from '#model/service'
+import { type ContainerPort, isFromManifest } from '#model/pod'
+import { matchesSelector } from '#model/selector'
+import { isHeadless, type Service, type ServicePort } from '#model/service'
 import type { Proof } from '../fault'
 import type { Scope } from '../scope'
 import { configuredNumbers } from '../service-targets'
+
+/** Names the port that was probably meant. Undefined if only a running pod can tell. */
+export function targetPortHint(
+  { context: { cluster }, base }: Scope,
+  service: Service,
+  port: ServicePort,
+): string | undefined {
+  const pods = selectedPods(cluster, service)
+  const old = base?.cluster.services
+    .get(keyOf(service.meta))
+    ?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
+  const otherwise = `or declare containerPort ${port.targetPort} if the program listens on it`
+  if (old !== undefined && old.targetPort !== port.targetPort)
+    return `restore targetPort ${old.targetPort}, ${otherwise}`
+  const unserved = unservedPorts(cluster, service).filter(({ protocol }) => protocol === port.protocol)
+  const [only, ...others] = new Set(unserved.map(({ containerPort }) => containerPort))
+  return only !== undefined && others.length === 0 && pods.every(isFromManifest)
+    ? `set targetPort to ${only}, ${otherwise}`
+    : undefined
+}
+
+/** The container ports of a Service's pods that no Service targets. */
+export function unservedPorts(cluster: Cluster, service: Service): readonly ContainerPort[] {
+  const services = servicesByNamespace(cluster).get(service.meta.namespace) ?? []
+  const [pod] = selectedPods(cluster, service)
+  const targets = services
+    .filter(({ selector }) => selector && pod && labelsMatchSelector(selector, pod.meta.labels))
+    .flatMap(({ ports }) => ports.map(({ targetPort }) => targetPort))
+  return selectedPods(cluster, service)
+    .flatMap(({ containers }) => containers.flatMap(({ ports }) => ports))
+    .filter(({ containerPort, name }) => !targets.some((one) => one === containerPort || one === name))
+}
+
+/** Whether the policies of the pods agree with their declaration: they list a port that no Service targets, and not this one. */
+function isPolicyForOtherPort(cluster: Cluster, service: Service, { targetPort }: ServicePort): boolean {
+  const pods = selectedPods(cluster, service)
+  const rules = [...cluster.networkPolicies.values()]
+    .filter(
+      ({ meta, podSelector }) =>
+        meta.namespace === service.meta.namespace && pods.some((pod) => matchesSelector(podSelector, pod.meta.labels)),
+    )
+    .flatMap(({ ingress }) => ingress)
+  const listed = rules.flatMap(({ ports }) => ports.map(({ port }) => port))
+  const isOpen = rules.some(
+    ({ ports }) =>
+      ports.length === 0 ||
+      ports.some(({ port, endPort }) => port === undefined || port === targetPort || endPort !== undefined),
+  )
+  return (
+    !isOpen &&
+    !isHeadless(service) &&
+    unservedPorts(cluster, service).some(
+      ({ containerPort, name }) => listed.includes(containerPort) || listed.includes(name),
+    )
+  )
+}
 
 export function targetPortProof({ context, base }: Scope, service: Service, path: string | undefined): Proof {
   const { cluster } = context
@@ -41,6 +99,7 @@ export function targetPortProof({ context, base }: Scope, service: Service, path
   if (mentioned.includes(port.targetPort)) return 'possible'
   if (base?.cluster.services.get(keyOf(service.meta))?.ports.some((one) => one.port === port.port) === true)
     return 'certain'
+  if (isPolicyForOtherPort(cluster, service, port)) return 'certain'
   // Clients of a headless Service connect directly to a pod, so its port is often a placeholder that nothing uses.
   if (isHeadless(service) && !isUsed) return 'possible'
   const undeclared = new Set(service.ports.map(({ targetPort }) => targetPort).filter((one) => !isDeclared(one)))
