@@ -102,7 +102,9 @@ export function* checkUnits(
     .map((one, index) => (hasExamined(one) ? tree.units[index]?.sources || 1 : 0))
     .reduce((total, one) => total + one, 0)
   const isMostlySkipped = tree.skipped.length > examined
-  const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length > 0 || isBlind
+  // A change is not responsible for a unit that it leaves as it is.
+  const broken = base === undefined ? tree.skipped.filter(({ isBroken }) => isBroken) : []
+  const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length + broken.length > 0 || isBlind
   const unlisted = countByNamespace(results.flatMap(({ change }) => change?.unlisted ?? [])).result()
   const urls = [
     ...new Map(results.flatMap(({ change }) => change?.urls ?? []).map((one) => [JSON.stringify(one), one])).values(),
@@ -125,7 +127,7 @@ export function* checkUnits(
     }),
     units: {
       checked: tree.units.map(({ name }) => name),
-      skipped: [...new Set([...newlySkipped, ...tree.skipped])].map(
+      skipped: [...new Set([...newlySkipped, ...broken, ...tree.skipped])].map(
         ({ digest: _digest, releases: _releases, fault: _fault, ...shown }) => shown,
       ),
       coverage: coverageOfTree(tree),

@@ -15,7 +15,9 @@ export type SkippedInput = {
   readonly releases?: number
   /** A hash of the unit's definition, to detect a change to it. */
   readonly digest?: string
-  /** Set if the reason is a mistake in the repository. */
+  /** Set if the unit needs nothing from elsewhere and still does not build. The result is then not `ok`. */
+  readonly isBroken?: boolean
+  /** Set if the reason is a mistake that has a finding. */
   readonly fault?: Fault
 }
 

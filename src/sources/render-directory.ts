@@ -45,13 +45,23 @@ export class RenderFailure extends Failure {
   readonly summary: string
   /** The object that a kustomization includes twice. */
   readonly duplicate: ObjectRef | undefined
+  readonly kind: RenderFailureKind
 
-  constructor(message: string, summary: string, cause: unknown, duplicate?: ObjectRef) {
+  constructor(message: string, cause: unknown, facts: Pick<RenderFailure, 'summary' | 'duplicate' | 'kind'>) {
     super('input.unreadable', message, cause)
-    this.summary = summary
-    this.duplicate = duplicate
+    this.summary = facts.summary
+    this.duplicate = facts.duplicate
+    this.kind = facts.kind
   }
 }
+
+/**
+ * - `environment`: the tool did not finish, or it needs a plugin or another Kubernetes version.
+ * - `values`: a template rejects the values with `required` or `fail`.
+ * - `syntax`: a template cannot be parsed, whatever the values and dependencies.
+ * - `files`: the tool rejects the files for another reason.
+ */
+type RenderFailureKind = 'environment' | 'values' | 'syntax' | 'files'
 
 export class EmptyRenderFailure extends Failure {
   constructor(message: string) {
@@ -131,7 +141,9 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
       errorCodeOf(error) === 'ENOENT'
         ? `${tool} is not on the PATH; install it, or pass the output of ${command} to --from`
         : `${tool} failed: ${shorten(reason)}`
-    throw new RenderFailure(message, summary, error, tool === 'kubectl' ? parseDuplicate(reason) : undefined)
+    const duplicate = tool === 'kubectl' ? parseDuplicate(reason) : undefined
+    const kind = error.killed === true || !error.stderr ? 'environment' : parseFailureKind(reason)
+    throw new RenderFailure(message, error, { summary, duplicate, kind })
   })
   const parsed = parseManifestText(stdout, `output of ${command}`)
   if (parsed.refusal?.reason === 'empty')
@@ -151,6 +163,13 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     findings: [note, ...parsed.findings.map((one) => ({ ...one, origin: originOf(one.origin), ...hintFor(one) }))],
     gaps: (parsed.gaps ?? []).map((gap) => ({ ...gap, origin: originOf(gap.origin) })),
   }
+}
+
+function parseFailureKind(stderr: string): RenderFailureKind {
+  if (/external plugins disabled|unable to find plugin|--enable-helm|requires kubeVersion/.test(stderr))
+    return 'environment'
+  if (stderr.includes('parse error at (')) return 'syntax'
+  return stderr.includes('execution error at (') ? 'values' : 'files'
 }
 
 /** Kustomize 5 prints the identity of an object as `KIND.VERSION.GROUP/NAME.NAMESPACE`. */

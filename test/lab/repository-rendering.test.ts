@@ -307,6 +307,63 @@ describeLab('check renders what a repository deploys', () => {
     expect((await check(twice, twice)).status).toBe('ok')
   })
 
+  test('a wrong route port is a note with test values, and an error with the values of the user', async () => {
+    const templated = route(80)
+      .replace('number: 80', 'number: {{ .Values.port | default 80 }}')
+      .replace('name: web', 'name: {{ .Release.Name }}')
+    const files = { ...chart, 'chart/templates/route.yaml': templated, 'chart/ci/a-values.yaml': 'port: 81' }
+    expect(await codes(files)).toEqual([])
+    expect(
+      await codes({ ...files, '.portolan.yaml': 'values: [{chart: chart, files: [chart/ci/a-values.yaml]}]' }),
+    ).toEqual(['route.port-missing'])
+  })
+
+  const overlay = (text: string, directory = 'prod'): Files => ({ [`${directory}/kustomization.yaml`]: text })
+  const chartWith = (text: string): Files => ({ ...chart, 'chart/templates/more.yaml': text })
+  const required = chartWith('a: {{ required "set a" .Values.a }}')
+  const patch = 'patches: [{patch: "{apiVersion: v1, kind: Service, metadata: {name: absent}}"}]'
+
+  test.each<[string, Files, string]>([
+    ['an absent resource', overlay('resources: [absent.yaml]'), 'unknown'],
+    [
+      'an absent resource beside a remote one',
+      overlay('resources: [absent.yaml, "https://example.invalid/a.yaml"]'),
+      'unknown',
+    ],
+    ['invalid YAML', overlay('resources: [a.yaml'), 'unknown'],
+    [
+      'a patch without a target',
+      { ...overlay(`resources: [a.yaml]\n${patch}`), 'prod/a.yaml': app('a', 'web') },
+      'unknown',
+    ],
+    ['a mistyped value in a template', chartWith('a: {{ .Values.servce.port }}'), 'unknown'],
+    ['a release without a required value', { ...required, 'a.yaml': application('path: chart') }, 'unknown'],
+    ['a syntax error beside a missing dependency', { ...chartWith('{{ end }}'), ...withDependency }, 'unknown'],
+    ['a chart that requires values', required, 'ok'],
+    ['only patches', overlay(patch), 'ok'],
+    ['a resource that Git ignores', { ...overlay('resources: [made.yaml]'), '.gitignore': 'made.yaml' }, 'ok'],
+    ['a base in a submodule', { ...overlay('resources: [../lib/base]'), '.gitmodules': '\tpath = lib' }, 'ok'],
+    ['an absent resource in a template directory', overlay('resources: [absent.yaml]', 'templates/app'), 'ok'],
+    [
+      'a plugin',
+      { ...overlay('generators: [a.yaml]'), 'prod/a.yaml': object('example.com/v1', 'Vault', 'a', '{}') },
+      'ok',
+    ],
+  ])('a unit that does not build because of %s gives the right status', async (_title, files, status) => {
+    const result = await check({ 'good/a.yaml': app('web', 'web'), ...files })
+    expect([result.status, result.units?.skipped.length]).toEqual([status, 1])
+  })
+
+  test('a unit that does not build is in the first line, and fails only the change that edits it', async () => {
+    const good = { 'good/a.yaml': app('web', 'web') }
+    const files = { ...good, ...overlay('resources: [absent.yaml]') }
+    const { code, out } = await runWords(['check', writeTree(files)])
+    expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([3, expect.stringMatching(/^UNKNOWN .*; prod does not build;/)])
+    expect((await check(files, good)).status).toBe('unknown')
+    expect((await check(files, files)).status).toBe('ok')
+    expect((await check({ ...files, '.portolan.yaml': 'exclude: [prod]' })).status).toBe('ok')
+  })
+
   test('a chart in the root directory has the same release name in both checkouts', async () => {
     const files = { 'Chart.yaml': chart['chart/Chart.yaml'], 'templates/app.yaml': app('{{ .Release.Name }}', 'web') }
     expect(problems(await check(files, files))).toEqual([])

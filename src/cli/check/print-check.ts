@@ -156,17 +156,30 @@ function describeChange({ before, after, ...ends }: MatrixChange): MatrixChange 
 function summaryOf(result: CheckResult): string {
   const { skipped = [], isMostlySkipped, newlySkipped = 0 } = result.units ?? {}
   const hasGap = result.units !== undefined && result.status === 'unknown' && result.findings.some(isGap)
-  const changed = joinWithLimit(
-    skipped.slice(0, newlySkipped).map(({ name }) => name),
-    2,
-  )
+  const namesOf = (some: typeof skipped): string =>
+    joinWithLimit(
+      some.map(({ name }) => unitName(name)),
+      2,
+    )
+  const broken = brokenUnits(result)
   const limit =
-    newlySkipped > 0
-      ? `${changed} changed and ${newlySkipped === 1 ? 'was' : 'were'} not checked`
-      : isMostlySkipped
-        ? `most units (${skipped.length}) cannot be checked`
-        : hasGap && 'some objects cannot be evaluated'
+    broken.length > 0
+      ? `${namesOf(broken)} ${broken.length === 1 ? 'does' : 'do'} not build`
+      : newlySkipped > 0
+        ? `${namesOf(skipped.slice(0, newlySkipped))} changed and ${newlySkipped === 1 ? 'was' : 'were'} not checked`
+        : isMostlySkipped
+          ? `most units (${skipped.length}) cannot be checked`
+          : hasGap && 'some objects cannot be evaluated'
   return [countsOf(result), limit, coverageOf(result)].filter(Boolean).join('; ')
+}
+
+/** For a change, only the units that it adds or edits. */
+function brokenUnits({ units }: CheckResult): NonNullable<CheckResult['units']>['skipped'] {
+  return units?.skipped.slice(0, units.newlySkipped).filter(({ isBroken }) => isBroken) ?? []
+}
+
+function unitName(name: string): string {
+  return name.replace(/(^|^part of )\.$/, '$1the root directory')
 }
 
 function coverageOf({ units }: CheckResult): string | undefined {
@@ -229,11 +242,7 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
     if (units.removed?.length)
       lines.push(`Removed: ${joinWithLimit(units.removed, isWide ? units.removed.length : 3)}.`)
     const shown = isWide ? units.skipped : units.skipped.slice(0, 3)
-    lines.push(
-      ...shown.map(
-        ({ name, reason }) => `Not checked: ${name.replace(/(^|^part of )\.$/, '$1the root directory')}: ${reason}`,
-      ),
-    )
+    lines.push(...shown.map(({ name, reason }) => `Not checked: ${unitName(name)}: ${reason}`))
     if (shown.length < units.skipped.length)
       lines.push(`Not checked: ${pluralize(units.skipped.length - shown.length, 'more unit')} (see -o wide).`)
     // Overlays share problems, so the sum over several units would count one problem many times.
@@ -243,12 +252,15 @@ function remarks(result: CheckResult, isWide = false): readonly string[] {
       )
     const advice = downloadAdvice(result, isWide)
     const offline = 'Or run the helm pull commands below in a directory, and add --charts DIR.'
+    const isBroken = brokenUnits(result).length > 0
+    if (isBroken) lines.push('Fix each unit that does not build, or add it to exclude in .portolan.yaml.')
     if (advice !== undefined) lines.push(advice, ...(isWide && pullCommands(result).length > 0 ? [offline] : []))
-    else if (result.status === 'unknown' && units.skipped.length > 0)
+    else if (result.status === 'unknown' && units.skipped.length > 0 && !isBroken)
       lines.push(
         'To check these units, render them and pass the output to --from -, or run portolan check on the cluster.',
       )
-    else if (units.checked.length === 0) lines.push('Portolan reads manifests from .yaml, .yml and .json files.')
+    else if (units.checked.length === 0 && !isBroken)
+      lines.push('Portolan reads manifests from .yaml, .yml and .json files.')
     return lines
   }
   if (result.nodes !== undefined) {

@@ -117,7 +117,7 @@ export function renderCopyOfChart(
     } catch (error) {
       if (errorCodeOf(error) === undefined) throw error
       const message = escapeControlCharacters(`its dependencies cannot be copied: ${errorMessageOf(error)}`)
-      throw new RenderFailure(message, message, error)
+      throw new RenderFailure(message, error, { summary: message, duplicate: undefined, kind: 'environment' })
     }
     const original = (origin: Origin | undefined): Origin => {
       const paths = all.flatMap(({ from, to }) =>

@@ -39,7 +39,11 @@ export async function renderVariants(
       const omitted = ('text' in part && part.omitted?.map((one) => ({ ...one, name: `part of ${plain.name}` }))) || []
       const values = { title, isSample }
       parts.push(
-        'text' in part ? { ...part, releases: [plain.name], omitted, values } : { ...part, releases: isSample ? 0 : 1 },
+        'text' in part
+          ? { ...part, releases: [plain.name], omitted, values }
+          : isSample
+            ? { ...part, releases: 0, isBroken: false }
+            : { ...part, releases: 1 },
       )
     }
     return parts

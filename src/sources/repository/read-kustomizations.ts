@@ -40,6 +40,8 @@ export type Kustomizations = {
   readonly dataFilesOf: (file: string) => readonly string[]
   /** Returns the reason why Kustomize must not run: it would leave the repository, or read what Portolan cannot inspect. */
   readonly hazardOf: (file: string) => string | undefined
+  /** Whether one of the kustomization files cannot be parsed. */
+  readonly hasInvalidYaml: (file: string) => boolean
   /** Returns the first URL or Helm chart that a render would download. */
   readonly downloadOf: (file: string) => string | undefined
   /** Returns the first URL of a generator file, which is left out even with downloads. */
@@ -60,6 +62,7 @@ const plainKeys = ['apiVersion', 'kind', 'resources']
 /** An included kustomization can be in a vendored or hidden directory, or outside the input. */
 export async function readKustomizations(boundary: Boundary, found: readonly string[]): Promise<Kustomizations> {
   const hazards = new Map<string, string>()
+  const invalid = new Set<string>()
   const pluginEntries = new Map<string, readonly string[]>()
   const specs = new Map<string, RawRecord>()
   const includes = new Map<string, readonly string[]>()
@@ -80,6 +83,8 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
     const locate = (entry: string): string => (remote.test(entry) ? entry : pathFrom(file, entry))
     const spec = await readKustomization(file)
     if (spec === undefined) hazards.set(file, 'is not valid YAML')
+    if (spec === undefined && splitYaml((await readSmallFile(file)) ?? '').some((one) => !('value' in parseYaml(one))))
+      invalid.add(file)
     const own = entriesOf(spec ?? {}).map((entry) => (remote.test(entry) ? entry : follow(locate(entry))))
     const plugins = textsAt(spec ?? {}, pluginKeys)
     specs.set(file, spec ?? {})
@@ -123,6 +128,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
       const unread = all.find((path) => hazards.has(path))
       return unread && `${boundary.nameOf(unread)} ${hazards.get(unread)}`
     },
+    hasInvalidYaml: (file) => withIncludes(file).some((one) => invalid.has(one)),
     remoteFileOf: (file) => dataFilesOf(file).find((path) => remote.test(path)),
     downloadOf: (file) =>
       [...withIncludes(file).slice(1), ...dataFilesOf(file)].find((path) => remote.test(path)) ??

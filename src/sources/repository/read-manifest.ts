@@ -11,7 +11,7 @@ import { isCheckedKind } from './follow-targets'
 export type ManifestReader = { readonly options: ReadOptions; readonly progress: Progress }
 
 /** Go templates, and the placeholders of envsubst and sed scripts. */
-const placeholder = /\{\{|\$\{|@[A-Z_]+@/
+export const placeholder = /\{\{|\$\{|@[A-Z_]+@/
 
 /** Data files, templates and encrypted files are normal in a source tree, and are not findings. */
 export async function readManifest(path: string, { options, progress }: ManifestReader): Promise<ParsedText> {

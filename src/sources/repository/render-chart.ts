@@ -14,6 +14,7 @@ import { chartMarker, skipForMissing } from './missing-inputs'
 import type { ManifestReader } from './read-manifest'
 import type { RemoteInputs } from './remote-inputs'
 import { withScratchDirectory } from './render-overlay'
+import { isInTemplateDirectory } from './should-build'
 import { type GitOpsTarget, type RemoteChart, valueAtPath } from './targets'
 
 export type Renderer = ManifestReader & {
@@ -96,7 +97,12 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     if (error instanceof EmptyRenderFailure) return { ...unit, text: { value: [], findings: [] } }
     if (!(error instanceof Failure)) throw error
     const reason = error instanceof RenderFailure ? error.summary : error.message
-    if (missing.length === 0) return skip({ name, reason, releases: 1 })
+    const kind = error instanceof RenderFailure && !isInTemplateDirectory(name) ? error.kind : undefined
+    // A chart can require values that only its users have.
+    const hasAllValues = target !== undefined && unit.assumptions.length === 0
+    const isBroken =
+      kind === 'syntax' || (missing.length === 0 && (kind === 'files' || (kind === 'values' && hasAllValues)))
+    if (missing.length === 0 || isBroken) return skip({ name, reason, releases: 1, ...(isBroken && { isBroken }) })
     const skipped = skipForMissing(name, 'it depends on', missing)
     return skip({ ...skipped, reason: `${skipped.reason}; without that, ${reason}`, releases: 1 })
   }

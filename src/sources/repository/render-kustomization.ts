@@ -18,6 +18,7 @@ import type { LocalContents, RemovedEntry } from './read-kustomizations'
 import { readManifest } from './read-manifest'
 import { type Renderer, withoutNotes } from './render-chart'
 import { withScratchDirectory } from './render-overlay'
+import { shouldBuild } from './should-build'
 import { listAt, valueAtPath } from './targets'
 
 const maxDepth = 5
@@ -30,13 +31,14 @@ export async function renderKustomization(
   const { directory, nameOf, containsAll } = layout.boundary
   const name = nameOf(dirname(file))
   const inputs = [file, ...layout.includesOf(file), ...layout.dataFilesOf(file)].filter(containsAll)
-  const skip = (skipped: SkippedUnit): SkippedUnit => ({
+  const skip = async ({ isBroken, ...skipped }: SkippedUnit): Promise<SkippedUnit> => ({
     ...skipped,
+    ...(isBroken === true && (await shouldBuild(file, renderer)) && { isBroken }),
     digest: digestOf(skipped.digest, digestFiles(directory, inputs)),
   })
   const contents = layout.hazardOf(file) === undefined ? layout.localContentsOf(file) : undefined
   if (blocker !== undefined) {
-    const part = contents ? await renderInParts(file, contents, renderer) : { name, reason: blocker }
+    const part = contents ? await renderInParts(file, contents, renderer) : unbuilt(file, blocker, renderer)
     return 'reason' in part ? skip({ ...part, reason: part.reason || blocker }) : part
   }
   try {
@@ -47,7 +49,7 @@ export async function renderKustomization(
     if (!(error instanceof Failure)) throw error
     if (!(error instanceof RenderFailure)) return skip({ name, reason: error.message })
     const { summary, duplicate: object } = error
-    if (object === undefined) return skip({ name, reason: summary })
+    if (object === undefined) return skip({ name, reason: summary, isBroken: error.kind === 'files' })
     const fault: Fault = {
       code: 'manifest.duplicate-object',
       object,
@@ -58,6 +60,16 @@ export async function renderKustomization(
     }
     return skip({ name, reason: `it includes ${printRef(object)} twice`, fault })
   }
+}
+
+/** Kustomize does not run here, so only invalid YAML and an absent resource are known to fail. */
+function unbuilt(file: string, blocker: string, { layout }: Renderer): SkippedUnit {
+  const { nameOf } = layout.boundary
+  const name = nameOf(dirname(file))
+  const absent =
+    layout.hazardOf(file) === undefined ? layout.sourcesOf(file).find((one) => !existsSync(one)) : undefined
+  if (absent !== undefined) return { name, reason: `its resource ${nameOf(absent)} does not exist`, isBroken: true }
+  return { name, reason: blocker, isBroken: layout.hasInvalidYaml(file) }
 }
 
 async function renderInParts(file: string, contents: LocalContents, renderer: Renderer): Promise<Unit | SkippedUnit> {
@@ -95,10 +107,16 @@ async function renderInParts(file: string, contents: LocalContents, renderer: Re
       [...valueFiles, ...(missing.length > 0 ? layout.dataFilesOf(file) : [])].filter(containsAll),
     ),
   )
-  const { objects, failure } = result
+  const { objects, failure, isBroken = false } = result
   if (objects === undefined) {
     const reason = [gap?.reason ?? [], failure ?? []].flat().join('; for the local part, ')
-    return { name, ...gap, reason, digest }
+    return {
+      name,
+      ...gap,
+      reason,
+      digest,
+      isBroken: isBroken && gap === undefined && supplied.every(([, { omitted = [] }]) => omitted.length === 0),
+    }
   }
   const markers = missing.flatMap(([entry]) => ('chart' in entry ? chartMarker(entry.chart.name, entry.namespace) : []))
   const value = [...objects, ...markers].map((object) => ({ ...object, origin: { file } }))
@@ -130,8 +148,8 @@ async function renderRemoteBase(url: string, renderer: Renderer): Promise<Unit |
   return text?.value.length ? { name: url, text } : { title: url, failure: 'it has no kustomization and no objects' }
 }
 
-/** If both fields are absent, the copy is empty or cannot be made. */
-type Copy = { readonly objects?: readonly RawObject[]; readonly failure?: string }
+/** Without `objects` and `failure`, the copy is empty or cannot be made. */
+type Copy = { readonly objects?: readonly RawObject[]; readonly failure?: string; readonly isBroken?: boolean }
 
 /** `objectsFor` returns the objects that replace the remote resources and charts of one kustomization. */
 function renderCopy(
@@ -160,7 +178,8 @@ function renderCopy(
       const options = { readsOuterFiles: contents.hasOuterFiles, isOffline: true, inputs: [scratch] }
       return { objects: (await renderDirectory(copyOf(root), options)).value }
     } catch (error) {
-      if (error instanceof RenderFailure) return { failure: error.summary.replaceAll(`${scratch}${sep}`, '') }
+      if (error instanceof RenderFailure)
+        return { failure: error.summary.replaceAll(`${scratch}${sep}`, ''), isBroken: error.kind === 'files' }
       if (error instanceof Failure || errorCodeOf(error) !== undefined) return {}
       throw error
     }

@@ -79,7 +79,13 @@ async function renderOverlay(
       if (error instanceof EmptyRenderFailure) return { ...unit, text: { ...unit.text, value: [] } }
       if (!(error instanceof Failure)) throw error
       const reason = error instanceof RenderFailure ? error.summary : error.message
-      return { name, reason: `its patches or components cannot be applied: ${reason.replaceAll(scratch, unit.name)}` }
+      // A patch can be meant for a part that was left out.
+      const isBroken = error instanceof RenderFailure && error.kind === 'files' && !unit.omitted?.length
+      return {
+        name,
+        reason: `its patches or components cannot be applied: ${reason.replaceAll(scratch, unit.name)}`,
+        ...(isBroken && { isBroken }),
+      }
     }
   })
 }

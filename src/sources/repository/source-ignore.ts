@@ -1,14 +1,14 @@
-/** Applies the `.sourceignore` files with which Flux leaves files out of a source. They have the syntax of `.gitignore`. */
+/** Applies `.gitignore` files, or the `.sourceignore` files with which Flux leaves files out of a source. */
 import { readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Boundary } from './boundary'
 import { isAtOrBelow } from './glob'
 
 /** The result takes a path that is relative to the repository. */
-export function createSourceIgnore(boundary: Boundary): (name: string) => boolean {
+export function createSourceIgnore(boundary: Boundary, fileName = '.sourceignore'): (name: string) => boolean {
   const known = new Map<string, readonly string[]>()
   const linesIn = (directory: string): readonly string[] => {
-    const file = join(boundary.directory, directory, '.sourceignore')
+    const file = join(boundary.directory, directory, fileName)
     const read = (): string =>
       statSync(file, { throwIfNoEntry: false })?.isFile() && boundary.contains(file) ? readFileSync(file, 'utf8') : ''
     const lines = known.get(directory) ?? read().match(/^[^#\s].*/gm) ?? []
