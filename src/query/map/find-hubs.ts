@@ -18,21 +18,21 @@ export function findHubs(
   const namespaces = new Map(nodes.map(({ id, namespace }) => [id, namespace]))
   const min = Math.max(minNamespaces, new Set(namespaces.values()).size / 2)
   const reach = { from: new Map<string, Set<string>>(), to: new Map<string, Set<string>>() }
-  for (const edge of edges)
-    for (const [side, other] of [
-      ['from', 'to'],
-      ['to', 'from'],
-    ] as const) {
-      const namespace = namespaces.get(edge[other])
-      if (namespace) reach[side].set(edge[side], (reach[side].get(edge[side]) ?? new Set<string>()).add(namespace))
-    }
+  const addReach = (known: Map<string, Set<string>>, id: string, peer: string): void => {
+    const namespace = namespaces.get(peer)
+    if (namespace && known.get(id)?.add(namespace) === undefined) known.set(id, new Set<string>().add(namespace))
+  }
+  for (const { from, to } of edges) {
+    addReach(reach.from, from, to)
+    addReach(reach.to, to, from)
+  }
   const isHub = (side: 'from' | 'to', id: string): boolean => (reach[side].get(id)?.size ?? 0) > min
   const hubs = nodes
     .filter((node) => node.namespace !== null && !isExempt(node) && (isHub('from', node.id) || isHub('to', node.id)))
     .sort((a, b) => a.id.localeCompare(b.id))
     .slice(0, maxHubs)
   const hubOf = (edge: MapEdge): number =>
-    hasFailure(edge)
+    hubs.length === 0 || hasFailure(edge)
       ? -1
       : hubs.findIndex(({ id }) => (id === edge.from && isHub('from', id)) || (id === edge.to && isHub('to', id)))
   return { hubs, hubOf }

@@ -66,18 +66,21 @@ export function forceLayout(
 }
 
 function separate(bodies: readonly Body[], width: number, height: number): void {
-  for (const [index, a] of bodies.entries())
-    for (const b of bodies.slice(index + 1)) {
-      const [dx, dy] = [b.x - a.x, b.y - a.y]
-      const [inX, inY] = [(a.width + b.width) / 2 + 16 - Math.abs(dx), cardHeight + 30 - Math.abs(dy)]
-      if (inX <= 0 || inY <= 0) continue
-      const [axis, push] =
-        inX < inY ? (['x', (Math.sign(dx || 1) * inX) / 2] as const) : (['y', (Math.sign(dy || 1) * inY) / 2] as const)
-      a[axis] -= push
-      b[axis] += push
-    }
+  for (let first = 0; first < bodies.length; first++)
+    for (let second = first + 1; second < bodies.length; second++)
+      pushApart(bodies[first] as Body, bodies[second] as Body)
   for (const one of bodies) {
     one.x = Math.max(one.width / 2 + 8, Math.min(width - one.width / 2 - 8, one.x))
     one.y = Math.max(cardHeight / 2 + 16, Math.min(height - cardHeight / 2 - 16, one.y))
   }
+}
+
+function pushApart(a: Body, b: Body): void {
+  const inX = (a.width + b.width) / 2 + 16 - Math.abs(b.x - a.x)
+  const inY = cardHeight + 30 - Math.abs(b.y - a.y)
+  if (inX <= 0 || inY <= 0) return
+  const axis = inX < inY ? 'x' : 'y'
+  const push = (Math.sign(b[axis] - a[axis] || 1) * Math.min(inX, inY)) / 2
+  a[axis] -= push
+  b[axis] += push
 }

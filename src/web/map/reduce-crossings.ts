@@ -28,7 +28,7 @@ export function reduceCrossings(
   graph: Graph,
   area: Pick<Box, 'width' | 'height'>,
 ): ReadonlyMap<string, Box> {
-  const bodies = new Map([...cards].map(([id, box]): [string, Body] => [id, { ...box, ...centerOf(box) }]))
+  const bodies = new Map([...cards].map(([id, box]): [string, Body] => [id, centered(box)]))
   const all = [...bodies.values()]
   const { links } = graph
   const moves = movesFor(links.length)
@@ -60,15 +60,11 @@ export function reduceCrossings(
         Math.abs(other.y - body.y) >= (other.height + body.height) / 2 + gap.y,
     )
   const room = Math.min(190, Math.sqrt((area.width * area.height) / aspect / all.length) * 1.15)
-  const cost = (moved: readonly Body[]): number =>
-    moved.reduce(
-      (sum, body) =>
-        sum +
-        costOf(body, all, segments) +
-        crowdingOf(body, all, room) +
-        costs.offEdge * Math.abs(body.x - (edgeOf.get(body) ?? body.x)),
-      0,
-    )
+  const cost = (body: Body, base = 0): number =>
+    base +
+    costOf(body, all, segments) +
+    crowdingOf(body, all, room) +
+    costs.offEdge * Math.abs(body.x - (edgeOf.get(body) ?? body.x))
   const rounds = moves / all.length
   for (let round = 0; round < rounds; round++) {
     const temperature = 500 * Math.max(0, 1 - round / (0.8 * rounds)) ** 2
@@ -80,32 +76,45 @@ export function reduceCrossings(
         x: other?.x ?? old.x + random() * reach * area.width,
         y: other?.y ?? old.y + random() * reach * area.height,
       }
-      const moved = other === undefined ? [body] : [body, other]
-      const place = (own: Point, swapped: Point): void => {
-        Object.assign(body, own)
-        if (other !== undefined) Object.assign(other, swapped)
-      }
-      place(next, old)
-      const after = moved.every(fits) ? cost(moved) : undefined
-      place(old, next)
-      if (after !== undefined && after < cost(moved) - temperature * Math.log(random() + 0.5)) place(next, old)
+      place(body, next, other, old)
+      const isFree = fits(body) && (other === undefined || fits(other))
+      place(body, old, other, next)
+      if (!isFree) continue
+      const before = other === undefined ? cost(body) : cost(other, cost(body))
+      const limit = before - temperature * Math.log(random() + 0.5)
+      place(body, next, other, old)
+      // No cost is negative, so most swaps can be rejected after the first card.
+      const own = cost(body)
+      if (own >= limit || (other !== undefined && cost(other, own) >= limit)) place(body, old, other, next)
     }
   }
   return new Map([...bodies].map(([id, b]) => [id, { ...b, x: b.x - b.width / 2, y: b.y - b.height / 2 }]))
 }
 
-const centerOf = ({ x, y, width, height }: Box): Point => ({ x: x + width / 2, y: y + height / 2 })
+const centered = ({ x, y, width, height }: Box): Body => ({ x: x + width / 2, y: y + height / 2, width, height })
+
+function place(body: Body, at: Point, other: Body | undefined, otherAt: Point): void {
+  body.x = at.x
+  body.y = at.y
+  if (other === undefined) return
+  other.x = otherAt.x
+  other.y = otherAt.y
+}
 
 function crowdingOf(body: Body, all: readonly Body[], room: number): number {
   let cost = 0
   for (const other of all) {
-    const [dx, dy] = [(other.x - body.x) / aspect, other.y - body.y]
+    const dx = (other.x - body.x) / aspect
+    const dy = other.y - body.y
     if (other !== body) cost += costs.crowding * Math.max(0, 1 - Math.sqrt(dx * dx + dy * dy) / room)
   }
   return cost
 }
 
-/** The part of the drawing's cost that depends on the position of `body`. */
+/**
+ * The part of the drawing's cost that depends on the position of `body`. The functions below run millions of times before
+ * the JIT has warmed up, so they allocate nothing, not even an array to destructure.
+ */
 function costOf(body: Body, all: readonly Body[], segments: readonly Segment[]): number {
   let cost = 0
   for (const one of segments) {
@@ -116,31 +125,52 @@ function costOf(body: Body, all: readonly Body[], segments: readonly Segment[]):
     const length = visibleLength(one)
     cost += costs.backward * Math.max(0, one.from.x + 120 - one.to.x)
     cost += costs.length * length + costs.shortfall * one.weight * Math.max(0, one.minLength - length)
-    for (const other of all)
-      if (other !== one.from && other !== one.to && passesThrough(one, other)) cost += one.weight * costs.throughCard
-    for (const other of segments) if (separates(one, other) && separates(other, one)) cost += costs.crossing
+    cost += one.weight * costs.throughCard * countCardsOn(one, all) + costs.crossing * countCrossings(one, segments)
   }
   return cost
 }
 
-/** The length between the borders of the two cards. */
-function visibleLength({ from, to }: Segment): number {
-  const [dx, dy] = [Math.abs(to.x - from.x), Math.abs(to.y - from.y)]
-  const inside = ({ width, height }: Body): number => Math.min(width / 2 / dx, height / 2 / dy)
-  return Math.sqrt(dx * dx + dy * dy) * (1 - inside(from) - inside(to))
+function countCardsOn(segment: Segment, all: readonly Body[]): number {
+  let count = 0
+  for (let index = 0; index < all.length; index++) {
+    const body = all[index] as Body
+    if (body !== segment.from && body !== segment.to && passesThrough(segment, body)) count++
+  }
+  return count
 }
 
-const sideOf = ({ from, to }: Segment, { x, y }: Point): number =>
-  (to.x - from.x) * (y - from.y) - (to.y - from.y) * (x - from.x)
-const separates = (line: Segment, { from, to }: Segment): boolean => sideOf(line, from) * sideOf(line, to) < 0
+function countCrossings({ from: { x, y }, to }: Segment, segments: readonly Segment[]): number {
+  const dx = to.x - x
+  const dy = to.y - y
+  let count = 0
+  for (let index = 0; index < segments.length; index++) {
+    const { from: a, to: b } = segments[index] as Segment
+    if ((dx * (a.y - y) - dy * (a.x - x)) * (dx * (b.y - y) - dy * (b.x - x)) >= 0) continue
+    const ex = b.x - a.x
+    const ey = b.y - a.y
+    if ((ex * (y - a.y) - ey * (x - a.x)) * (ex * (to.y - a.y) - ey * (to.x - a.x)) < 0) count++
+  }
+  return count
+}
 
-function passesThrough(segment: Segment, body: Body): boolean {
-  const { from, to } = segment
-  const [halfWidth, halfHeight] = [body.width / 2 + 8, body.height / 2 + 12]
-  const [dx, dy] = [Math.abs(to.x - from.x), Math.abs(to.y - from.y)]
+/** The length between the borders of the two cards. */
+function visibleLength({ from, to }: Segment): number {
+  const dx = Math.abs(to.x - from.x)
+  const dy = Math.abs(to.y - from.y)
+  return Math.sqrt(dx * dx + dy * dy) * (1 - shareInside(from, dx, dy) - shareInside(to, dx, dy))
+}
+
+const shareInside = ({ width, height }: Body, dx: number, dy: number): number =>
+  Math.min(width / 2 / dx, height / 2 / dy)
+
+function passesThrough({ from, to }: Segment, { x, y, width, height }: Body): boolean {
+  const dx = to.x - from.x
+  const halfWidth = width / 2 + 8
+  if (Math.abs((from.x + to.x) / 2 - x) >= Math.abs(dx) / 2 + halfWidth) return false
+  const dy = to.y - from.y
+  const halfHeight = height / 2 + 12
   return (
-    Math.abs((from.x + to.x) / 2 - body.x) < dx / 2 + halfWidth &&
-    Math.abs((from.y + to.y) / 2 - body.y) < dy / 2 + halfHeight &&
-    Math.abs(sideOf(segment, body)) < dx * halfHeight + dy * halfWidth
+    Math.abs((from.y + to.y) / 2 - y) < Math.abs(dy) / 2 + halfHeight &&
+    Math.abs(dx * (y - from.y) - dy * (x - from.x)) < Math.abs(dx) * halfHeight + Math.abs(dy) * halfWidth
   )
 }
