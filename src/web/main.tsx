@@ -4,15 +4,28 @@ import { createRoot } from 'react-dom/client'
 import { Router } from 'wouter'
 import { basePath, queryClient } from './api/client'
 import { serverQuery } from './api/use-server'
+import { mapQuery } from './map/map-mode'
 import { App } from './shell/app'
 
-// Every view waits for this response, so the request overlaps the first render.
-void queryClient.prefetchQuery(serverQuery)
+/** How long the first render waits for the server's description, which every view needs. */
+const maxWaitMs = 250
 
-createRoot(document.getElementById('root') ?? document.body).render(
-  <QueryClientProvider client={queryClient}>
-    <Router base={basePath}>
-      <App />
-    </Router>
-  </QueryClientProvider>,
-)
+/** Requests the map before the first render, so that the server and the browser work at the same time. */
+async function prefetch(): Promise<void> {
+  const { hasFlows } = await queryClient.fetchQuery(serverQuery)
+  if (location.pathname === `${basePath}/`)
+    void queryClient.prefetchQuery(mapQuery(new URLSearchParams(location.search), hasFlows))
+}
+
+function render(): void {
+  createRoot(document.getElementById('root') ?? document.body).render(
+    <QueryClientProvider client={queryClient}>
+      <Router base={basePath}>
+        <App />
+      </Router>
+    </QueryClientProvider>,
+  )
+}
+
+// If the request fails, `App` shows the error.
+void Promise.race([prefetch(), new Promise((done) => setTimeout(done, maxWaitMs))]).then(render, render)

@@ -120,7 +120,13 @@ test('a large map is shown as a matrix, and the flow list renders only visible r
     600,
   )
   const { page } = await signIn('/?namespace=big')
-  await page.locator('.matrix').waitFor()
+  const cells = page.getByLabel('Connections', { exact: true })
+  const position = { x: 10, y: 30 }
+  await cells.hover({ position })
+  const client = await page.locator('.matrix .rows .name').nth(1).textContent()
+  expect(await cells.locator('title').textContent()).toContain(`${client} → `)
+  await cells.click({ position })
+  expect(new URL(page.url()).searchParams.get('select')).toContain(`/${client}>`)
   await link(page.getByRole('navigation'), 'Flows').click()
   await page.locator('[aria-rowcount="701"]').waitFor()
   await button(page, 'Flow records').click()

@@ -17,16 +17,14 @@ export function findHubs(
 ): { readonly hubs: readonly MapNode[]; readonly hubOf: (edge: MapEdge) => number } {
   const namespaces = new Map(nodes.map(({ id, namespace }) => [id, namespace]))
   const min = Math.max(minNamespaces, new Set(namespaces.values()).size / 2)
-  const reach = { from: new Map<string, Set<string>>(), to: new Map<string, Set<string>>() }
-  const addReach = (known: Map<string, Set<string>>, id: string, peer: string): void => {
-    const namespace = namespaces.get(peer)
-    if (namespace && known.get(id)?.add(namespace) === undefined) known.set(id, new Set<string>().add(namespace))
+  const reachesMost = (side: Side, other: Side): ReadonlySet<string> => {
+    const busy = [...groupBy(edges, (edge) => edge[side]).values()].filter((own) => own.length > min)
+    const reachOf = (own: readonly MapEdge[]): number =>
+      new Set(own.flatMap((edge) => namespaces.get(edge[other]) || [])).size
+    return new Set(busy.filter((own) => reachOf(own) > min).map(([edge]) => edge[side]))
   }
-  for (const { from, to } of edges) {
-    addReach(reach.from, from, to)
-    addReach(reach.to, to, from)
-  }
-  const isHub = (side: 'from' | 'to', id: string): boolean => (reach[side].get(id)?.size ?? 0) > min
+  const found = { from: reachesMost('from', 'to'), to: reachesMost('to', 'from') }
+  const isHub = (side: Side, id: string): boolean => found[side].has(id)
   const hubs = nodes
     .filter((node) => node.namespace !== null && !isExempt(node) && (isHub('from', node.id) || isHub('to', node.id)))
     .sort((a, b) => a.id.localeCompare(b.id))

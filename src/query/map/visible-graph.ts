@@ -94,7 +94,7 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions, incidents: 
   const edges = scoped.edges.filter(
     (edge) => hubOf(edge) < 0 && (hasFailure(edge) || (!hidden.includes(edge.from) && !hidden.includes(edge.to))),
   )
-  const linked = endsOf(edges)
+  const linked = endsOf(isScoped ? edges : [])
   const nodes = scoped.nodes.filter(
     ({ id, namespace }) =>
       isShown(id) && (!isScoped || linked.has(id) || id === focus || (focus === null && namespace === inside)),
@@ -150,7 +150,7 @@ export function visibleGraph(map: NetworkMap, options: GraphOptions, incidents: 
       connections: members.reduce((sum, edge) => sum + edge.connections, 0),
       edges: members,
       isBadge: hubOf(members[0]) >= 0,
-      incident: members.map(incidentOf).find(Boolean),
+      incident: incidents.size === 0 ? undefined : members.map(incidentOf).find(Boolean),
     }),
   )
   const graph = { cards: cards.sort((a, b) => natural.compare(a.id, b.id)), links: links.sort(byId), hubs, common: [] }
@@ -179,6 +179,7 @@ function withoutCommonBadges(graph: Graph, inside: string | null): Graph {
 /** Treats a card that most others connect to as a hub, whose links become badges. Its own card remains. */
 function withGroupBadges(graph: Graph): Graph {
   const busy = findBusyCards({ ...graph, links: graph.links.filter(({ isBadge }) => !isBadge) })
+  if (busy.length === 0) return graph
   const hubOf = (link: Link): number =>
     !link.isBadge && failureOf(link.edges) === undefined
       ? busy.findIndex(({ id, sides }) => sides.some((side) => link[side] === id))
@@ -204,7 +205,11 @@ function verdictOf(edges: readonly [MapEdge, ...MapEdge[]]): MapVerdict {
       : 'unknown'
 }
 
-const endsOf = (edges: readonly MapEdge[]): Set<string> => new Set(edges.flatMap(({ from, to }) => [from, to]))
+function endsOf(edges: readonly MapEdge[]): Set<string> {
+  const ends = new Set<string>()
+  for (const { from, to } of edges) ends.add(from).add(to)
+  return ends
+}
 
 /** Every pod queries DNS, so those edges obscure the rest. Dropped queries always stay visible. */
 function withoutDns(map: NetworkMap): NetworkMap {

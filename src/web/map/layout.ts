@@ -19,6 +19,12 @@ export type LayoutRequest = {
 }
 
 const minDeclaredScale = 0.68
+const maxCards = 48
+const maxLines = 130
+
+/** False if `layOut` is certain to return null. */
+export const mayBeDrawn = ({ cards, links }: Graph): boolean =>
+  cards.length <= maxCards && links.filter(isDrawnAsLine).length <= maxLines
 
 /** Null if no drawing of this graph is readable in the given size. */
 export function layOut({ graph: whole, widths, ...view }: LayoutRequest): Layout | null {
@@ -29,7 +35,7 @@ export function layOut({ graph: whole, widths, ...view }: LayoutRequest): Layout
   const slack = graph.links.some(({ edges }) => edges[0]?.declaredBy) ? minScale / minDeclaredScale : 1.02
   const isMixed = new Set(graph.cards.map(({ namespace }) => namespace)).size > 1
   for (const hasFrames of isSmall && isMixed ? [true, false] : [false]) {
-    if (graph.cards.length > 48 || graph.links.length > 56) break
+    if (graph.cards.length > maxCards || graph.links.length > 56) break
     const layered = layeredLayout(graph, widths, { width, height, hasFrames })
     const limit = hasFrames ? 1.02 : slack
     if (layered === undefined || layered.width > width * limit || layered.height > height * limit) continue
@@ -41,7 +47,7 @@ export function layOut({ graph: whole, widths, ...view }: LayoutRequest): Layout
       minScale: limit > 1.02 ? scale : minScale,
     }
   }
-  if (graph.cards.length > 42 || graph.links.length > 130) return null
+  if (graph.cards.length > 42 || graph.links.length > maxLines) return null
   // A small graph is drawn at full size. A large one may be wider than the view while the details panel is open.
   const sizes = [
     ...(graph.cards.length <= 16 ? [view] : []),

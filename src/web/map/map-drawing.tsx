@@ -4,7 +4,7 @@ import type { Graph } from '#query/map/visible-graph'
 import { Loading } from '../parts/states'
 import { captionOf } from './card-caption'
 import type { CardWidths } from './geometry'
-import type { Layout } from './layout'
+import { type Layout, mayBeDrawn } from './layout'
 import { MapCanvas } from './map-canvas'
 import { MapMatrix } from './map-matrix'
 
@@ -41,9 +41,11 @@ function widthsOf(graph: Graph): CardWidths {
 export function MapDrawing({ graph, height, ...rest }: Props): ReactNode {
   const [arranged, setArranged] = useState(graph)
   const [size] = useState({ width: 1280, height })
-  const [layout, setLayout] = useState<Layout | null>()
+  const [layout, setLayout] = useState<Layout | null | undefined>(() => (mayBeDrawn(graph) ? undefined : null))
   const widths = useMemo(() => (layout ? widthsOf(graph) : new Map()), [graph, layout])
   useEffect(() => {
+    // Copying thousands of links to the worker takes longer than drawing their matrix.
+    if (!mayBeDrawn(arranged)) return setLayout(null)
     const { port1, port2 } = new MessageChannel()
     port1.onmessage = ({ data }) => setLayout(data)
     worker.onerror = () => setLayout(null)

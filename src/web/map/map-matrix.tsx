@@ -3,10 +3,9 @@ import type { ReactNode } from 'react'
 import type { Card, Graph, Link } from '#query/map/visible-graph'
 import { moveFocus } from './arrow-focus'
 import { bytesOf, isFailing, linkLabel, linkStyleOf } from './link-label'
+import { MatrixCells } from './matrix-cells'
 
 type Props = { readonly graph: Graph; readonly onSelect: (id: string) => void }
-
-const cell = 20
 
 export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNode {
   const isOneNamespace = new Set(cards.flatMap(({ namespace }) => namespace ?? [])).size === 1
@@ -26,7 +25,6 @@ export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNo
       .sort((a, b) => Number(first?.has(b.id)) - Number(first?.has(a.id)))
   }
   const [rows, columns] = [axis('from'), axis('to')]
-  const [ys, xs] = [rows, columns].map((list) => new Map(list.map(({ id }, index) => [id, index * cell])))
   const hasBytes = links.some((link) => bytesOf(link) > 0)
   const sizeOf = (link: Link): number => (hasBytes ? bytesOf(link) : link.connections)
   const peak = Math.max(1, ...links.map(sizeOf))
@@ -58,24 +56,14 @@ export function MapMatrix({ graph: { cards, links }, onSelect }: Props): ReactNo
         </small>
         <div className="columns">{headers(columns)}</div>
         <div className="rows">{headers(rows)}</div>
-        <svg width={columns.length * cell} height={rows.length * cell} aria-label="Connections">
-          {links.map((link) => (
-            // biome-ignore lint/a11y/noStaticElementInteractions: a card's details list the same links
-            <rect
-              key={link.id}
-              className={`cell ${linkStyleOf(link)}`}
-              opacity={isFailing(link) ? 1 : 0.4 + 0.6 * Math.cbrt(sizeOf(link) / peak)}
-              x={(xs?.get(link.to) ?? 0) + 2}
-              y={(ys?.get(link.from) ?? 0) + 2}
-              width={cell - 3}
-              height={cell - 3}
-              rx={3}
-              onClick={() => onSelect(link.id)}
-            >
-              <title>{`${endsOf(link)}: ${linkLabel(link)}`}</title>
-            </rect>
-          ))}
-        </svg>
+        <MatrixCells
+          rows={rows}
+          columns={columns}
+          links={links}
+          shareOf={(link) => sizeOf(link) / peak}
+          titleOf={(link) => `${endsOf(link)}: ${linkLabel(link)}`}
+          onSelect={onSelect}
+        />
       </div>
       {failing.length > 0 && (
         <section className="failures" aria-label="Failing links">

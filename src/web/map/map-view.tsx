@@ -4,7 +4,6 @@ import { type ReactNode, useMemo, useState } from 'react'
 import type { NetworkMap } from '#query/map/network-map'
 import type { SearchMatch } from '#query/map/search-map'
 import { type GraphOptions, visibleGraph } from '#query/map/visible-graph'
-import { readMap } from '../api/read-map'
 import { useServer } from '../api/use-server'
 import { AddressHistory } from '../flows/address-history'
 import { Checkbox, LiveButton, SegmentedControl } from '../parts/controls'
@@ -17,7 +16,7 @@ import { IncidentStrip } from '../top/top-view'
 import { CardDetails } from './card-details'
 import { LinkDetails } from './link-details'
 import { MapDrawing } from './map-drawing'
-import { type MapMode, useMapMode } from './map-mode'
+import { type MapMode, mapQuery, useMapMode } from './map-mode'
 import { MapSearch } from './map-search'
 import { useIncidents } from './use-incidents'
 
@@ -29,14 +28,13 @@ const emptyHints: Readonly<Record<MapMode, string>> = {
 }
 
 export function MapView(): ReactNode {
-  const { params, filters, range, update } = useUrl()
+  const { params, filters, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
   const { mode, hasRange } = useMapMode()
   const [isLive, setLive] = useState(true)
-  const query = { ...(mode === 'observed' ? filters : { namespace: filters.namespace ?? [] }), ...range, mode }
+  const query = mapQuery(params, hasFlows)
   const map = useQuery({
-    queryKey: ['map', query],
-    queryFn: ({ signal }) => readMap(query, signal),
+    ...query,
     refetchInterval: ({ state }) =>
       isLive &&
       ((mode === 'observed' || (mode === 'declared' && !hasFlows)) && (state.data?.edges.length ?? 0) < 500
@@ -140,7 +138,7 @@ export function MapView(): ReactNode {
       {hasStrip && map.data && <IncidentStrip />}
       {mode === 'unused' && <UnusedRulesNotice />}
       <QueryResultView query={map}>
-        {(loaded) => <MapBody key={JSON.stringify(query)} map={loaded} mode={mode} height={height} />}
+        {(loaded) => <MapBody key={JSON.stringify(query.queryKey)} map={loaded} mode={mode} height={height} />}
       </QueryResultView>
       {mode === 'observed' && map.data && <Histogram isLive={isLive} />}
     </>

@@ -7,6 +7,7 @@ import { useUrl } from '../shell/use-url'
 
 /** If a whole cluster is new, no connection stands out. */
 const maxPerKind = 5
+const none: Incidents = new Map()
 
 export function useIncidents(isEnabled: boolean): Incidents {
   const query = { ...useUrl().range, by: 'bytes' } as const
@@ -23,10 +24,10 @@ export function useIncidents(isEnabled: boolean): Incidents {
             ['stopped', data.gone],
           ] as const)
         : []
-    return new Map(
-      lists.flatMap(([kind, { items }]) =>
-        items.slice(0, maxPerKind).map(({ from, to }) => [`${from.id}>${to.id}`, kind] as const),
-      ),
+    const entries = lists.flatMap(([kind, { items }]) =>
+      items.slice(0, maxPerKind).map(({ from, to }) => [`${from.id}>${to.id}`, kind] as const),
     )
+    // A new object would make the map compute its graph again.
+    return entries.length === 0 ? none : new Map(entries)
   }, [data, isEnabled])
 }

@@ -27,12 +27,19 @@ export function useUrl(): UrlState {
     const [since, until] = [params.get('since'), params.get('until')]
     return {
       params,
-      filters: Object.fromEntries([...params.keys()].filter(isFilterName).map((name) => [name, params.getAll(name)])),
-      range: { since: since ?? '-24h', ...(until !== null && { until }) },
+      ...selectionOf(params),
       update: (changes, options) => navigate(path + changed(location.search, changes), options),
       link: (to, changes) => to + changed('', { since, until, ...changes }),
     }
   }, [search, path, navigate])
+}
+
+export function selectionOf(params: URLSearchParams): Pick<UrlState, 'filters' | 'range'> {
+  const until = params.get('until')
+  return {
+    filters: Object.fromEntries([...params.keys()].filter(isFilterName).map((name) => [name, params.getAll(name)])),
+    range: { since: params.get('since') ?? '-24h', ...(until !== null && { until }) },
+  }
 }
 
 function changed(search: string, changes: UrlChanges): string {
