@@ -1,5 +1,6 @@
 /** The health of an observed dependency, in total and for each backend, with the backend, client or node that differs. */
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import {
   assessHealth,
   countOf,
@@ -105,10 +106,11 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
   // A server also stalls when its client disappears, so only the pattern of an MTU black hole counts there.
   const stalled = new Set(mayBeMtuStall(signalsSince(servers, 0)) ? servers : [])
   const ownSet = new Set(own)
-  const all = (history: FlowHistory): readonly FailureTally[] =>
+  const all = memoize((history: FlowHistory) =>
     failuresOf(history).filter(({ kind }) =>
       kind === 'stalled' && history.flow.direction === 'INGRESS' ? stalled.has(history) : ownSet.has(history),
-    )
+    ),
+  )
   const histories = [...own, ...atServers]
   const hasLongStall = (signalsSince(own, 0)?.stalledMicros ?? 0) >= longStallMicros
   const opened = own.flatMap(openedOf)
@@ -130,8 +132,8 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
       : kinds
   return {
     histories,
-    failures: (history) => all(history).filter(({ kind }) => counted.includes(kind)),
-    opened: (history) => (ownSet.has(history) ? openedOf(history) : []),
+    failures: memoize((history: FlowHistory) => all(history).filter(({ kind }) => counted.includes(kind))),
+    opened: memoize((history: FlowHistory) => (ownSet.has(history) ? openedOf(history) : [])),
   }
 }
 
@@ -157,7 +159,7 @@ function describe(flows: DependencyFlows, measure: Measure, health: Health): Ass
   const { since, lastFailure, state, attempts, failed, failures } = health
   const end = isCurrent(state) ? Number.POSITIVE_INFINITY : lastFailure
   const inRun = ({ first, last }: { first: Instant; last: Instant }): boolean => last >= since && first <= end
-  const run = (history: FlowHistory): readonly FailureTally[] => measure.failures(history).filter(inRun)
+  const run = memoize((history: FlowHistory) => measure.failures(history).filter(inRun))
   const partOf = (name: string, histories: readonly FlowHistory[], tallies = histories.flatMap(run)): Part => {
     const unopened = countOf(tallies.filter(({ kind }) => isHandshakeFailure(kind)))
     const opened = countOf(histories.flatMap(measure.opened).filter(inRun))
@@ -192,7 +194,9 @@ function describe(flows: DependencyFlows, measure: Measure, health: Health): Ass
   const { kind, flow } = mainFailure(flows, measure.histories, run, lastFailure)
   const [signals, serverSignals] = [signalsSince(flows.own, since), signalsSince(flows.atServers, since)]
   return {
-    ...flows,
+    key: flows.key,
+    own: flows.own,
+    atServers: flows.atServers,
     flow,
     failuresByBackend,
     health: {
@@ -224,8 +228,11 @@ function mainFailure(
   lastFailure: Instant,
 ): { readonly kind: FailureKind; readonly flow: StoredFlow } {
   const recent = histories
-    .flatMap((history) => run(history).map((tally) => ({ ...tally, flow: history.flow })))
-    .filter(({ last }) => lastFailure - last <= 30 * microsPerSecond)
+    .flatMap((history) =>
+      run(history)
+        .filter(({ last }) => lastFailure - last <= 30 * microsPerSecond)
+        .map((tally) => ({ ...tally, flow: history.flow })),
+    )
     .sort((a, b) => b.last - a.last)
   const [main] = [...groupBy(recent, ({ kind }) => kind).values()].sort((a, b) => countOf(b) - countOf(a))
   const { kind = 'dropped', flow = own[0].flow } = main?.[0] ?? {}

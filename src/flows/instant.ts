@@ -81,11 +81,17 @@ function numberAt(text: string, start: number, end: number): number {
   return value
 }
 
+/** `toISOString` is slow, and the thousands of times in one response have few dates. */
+let lastDate = { day: Number.NaN, text: '' }
+
 /** Prints UTC without a zone, such as `2026-07-23T09:14:02.118377`. A zero fraction is omitted. */
 export function printWithoutZone(instant: Instant): string {
   const seconds = Math.floor(instant / microsPerSecond)
   const micros = instant - seconds * microsPerSecond
-  const text = new Date(seconds * 1000).toISOString().slice(0, -5)
+  const day = Math.floor(seconds / 86_400)
+  if (day !== lastDate.day) lastDate = { day, text: new Date(seconds * 1000).toISOString().slice(0, -13) }
+  const time = seconds - day * 86_400
+  const text = `${lastDate.text}${digits(Math.floor(time / 3600), 2)}:${digits(Math.floor(time / 60) % 60, 2)}:${digits(time % 60, 2)}`
   if (micros === 0) return text
   return `${text}.${micros % 1000 === 0 ? digits(micros / 1000, 3) : digits(micros, 6)}`
 }

@@ -28,7 +28,15 @@ import { markStalePods, markTerminated } from './owners/mark-terminated'
 import { ipOwnerAt, ownershipHistory } from './owners/ownership'
 import { putPod } from './owners/put-pod'
 import { deleteService, putService } from './owners/put-service'
-import { podAt, podByName, podByUid, readNamespaces, readNodesAndFamilies, readPods } from './owners/read-pods'
+import {
+  podAt,
+  podByName,
+  podByUid,
+  podDeaths,
+  readNamespaces,
+  readNodesAndFamilies,
+  readPods,
+} from './owners/read-pods'
 import { readServices, serviceByAddress, serviceByName } from './owners/read-services'
 import { readStorage } from './read-storage'
 import { streamConnections } from './reads/connections'
@@ -143,6 +151,7 @@ export function createStore(opened: Engine, notices: readonly string[], database
     extent: () => readNodesAndFamilies(engine),
     namespaces: () => readNamespaces(engine),
     podByUid: (uid) => podByUid(engine, uid),
+    podDeaths: (uids) => podDeaths(engine, uids),
     podAt: (address, at) => podAt(engine, address, at),
     holderAt: (address, at, target) => ipOwnerAt(engine, address, at, target),
     ownershipHistory: (address, page) => ownershipHistory(engine, address, page),

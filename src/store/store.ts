@@ -52,6 +52,8 @@ export type Store = {
   /** Every namespace with a pod, a Service or an edge, sorted. */
   readonly namespaces: () => Promise<readonly string[]>
   readonly podByUid: (uid: string) => Promise<StoredPod | undefined>
+  /** When each of these pods ended, by UID. Running and unknown pods are left out. */
+  readonly podDeaths: (uids: readonly string[]) => Promise<ReadonlyMap<string, Instant>>
   /** Returns the pod that owned the address at `at`, or without a time, the running or most recent owner. */
   readonly podAt: (address: string, at?: Instant) => Promise<StoredPod | undefined>
   /** Returns the pod or Service that owned the address, with the reason. */

@@ -23,20 +23,19 @@ export async function readDependencies(
   const end = Math.min(until ?? clock.now(), clock.now())
   // A shorter range must not change the state, which depends on the intervals between earlier failures.
   const range = { since: Math.min(since ?? end, end - recentFailureMicros), until: until ?? end + recentFailureMicros }
-  const assessed: AssessedDependency[] = []
-  let lookups = 0
-  for (const flows of groupDependencies(await store.traffic.histories(range))) {
-    const one = flows.own.some(({ flow }) => matchesFlow({ terms }, flow)) ? assessDependency(flows, end) : undefined
-    if (one === undefined) continue
-    const { uid, workload } = one.flow.pod
-    const isSilent = isCurrent(one.health.state) && end - lastFailureOf(one) > deletionDelayMicros
+  const assessed = groupDependencies(await store.traffic.histories(range)).flatMap((flows) =>
+    flows.own.some(({ flow }) => matchesFlow({ terms }, flow)) ? (assessDependency(flows, end) ?? []) : [],
+  )
+  const silent = assessed
+    .filter((one) => isCurrent(one.health.state) && end - lastFailureOf(one) > deletionDelayMicros)
     // The next pod of a Job will fail in the same way.
-    const mayBeGone =
-      isSilent && uid !== null && workload?.kind.endsWith('Job') !== true && lookups++ < 5 * maxPodLookups
-    const diedAt = mayBeGone ? (await store.podByUid(uid))?.diedAt : undefined
-    assessed.push(((diedAt ?? end) < end && assessDependency(flows, end, true)) || one)
-  }
-  return assessed
+    .filter(({ flow: { pod } }) => pod.uid !== null && pod.workload?.kind.endsWith('Job') !== true)
+    .slice(0, 5 * maxPodLookups)
+  const deaths = await store.podDeaths(silent.flatMap(({ flow }) => flow.pod.uid ?? []))
+  return assessed.map((one) => {
+    const isGone = (deaths.get(one.flow.pod.uid ?? '') ?? end) < end && silent.includes(one)
+    return (isGone && assessDependency(one, end, true)) || one
+  })
 }
 
 /** For a view of any range: the dependencies whose last failure is both recent and within the range. */

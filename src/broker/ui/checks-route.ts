@@ -1,7 +1,9 @@
 /** The findings of `check`, and the status of TrafficPolicy bindings. */
 import Type from 'typebox'
+import { memoize } from '#base/memoize'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { CheckResult } from '#checks/check-cluster'
+import { memoizePerContext } from '#context/context'
 import { printInstant } from '#flows/instant'
 import type { TrafficPolicyBinding } from '#model/traffic-policy/traffic-policy'
 import { describeProblem } from '#query/dependency/describe-problem'
@@ -14,6 +16,11 @@ import { readAccessConfig } from '../routes/v1-parameters'
 import { shareLiveCheck } from './live-check'
 import { objectCheckOf } from './object-findings'
 import { requireObjects, type UiBackend } from './ui-backend'
+
+/** Every open page polls for the findings, and callers share one result for a while. */
+const problemsOf = memoizePerContext((context) =>
+  memoize(({ findings }: CheckResult) => findings.map((one) => describeProblem(context, one))),
+)
 
 export function addChecksRoute(app: App, backend: UiBackend): void {
   const liveCheck = backend.broker && shareLiveCheck(backend, backend.broker)
@@ -32,7 +39,7 @@ export function addChecksRoute(app: App, backend: UiBackend): void {
         ? await liveCheck()
         : { result: await objectCheckOf(objects), context: objects, time: backend.clock.now() }
     return {
-      findings: result.findings.map((one) => describeProblem(context, one)),
+      findings: problemsOf(context)(result),
       checkedAt: printInstant(time),
       checked: printChecked(result),
       notChecked: [

@@ -11,7 +11,7 @@ import { allowedMap } from '#query/map/allowed-map'
 import { addFailureCauses } from '#query/map/connection-policies'
 import { declaredMap, inNamespaces, withSilenceNote } from '#query/map/declared-map'
 import { joinUsage } from '#query/map/join-usage'
-import type { NetworkMap } from '#query/map/network-map'
+import type { MapEdge, NetworkMap } from '#query/map/network-map'
 import { observedMap } from '#query/map/observed-map'
 import type { TrafficTotal } from '#query/map/traffic-total'
 import type { TrafficFilter } from '#store/reads/traffic-store'
@@ -83,7 +83,13 @@ export function addMapRoute(app: App, backend: UiBackend): void {
 }
 
 function mapRecord({ nodes, edges, notes }: NetworkMap): Static<typeof MapRecord> {
-  return { nodes, notes, edges: edges.map(({ cause, ...edge }) => ({ ...edge, ...(cause && causeFields(cause)) })) }
+  return { nodes, notes, edges: edges.map(edgeRecord) }
+}
+
+function edgeRecord(edge: MapEdge): Static<typeof MapRecord>['edges'][number] {
+  if (edge.cause === undefined) return edge as Omit<MapEdge, 'cause'>
+  const { cause, ...rest } = edge
+  return { ...rest, ...causeFields(cause) }
 }
 
 export async function readObservedMap(

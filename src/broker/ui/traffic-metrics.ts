@@ -6,7 +6,7 @@ import { failuresOfSignals } from '#flows/flow-history'
 import { type SignalName, signalTable } from '#flows/flow-signals'
 import { explainFailure } from '#query/map/connection-policies'
 import type { MapNode } from '#query/map/network-map'
-import { type ActivitySeries, mapNodesOfTotal } from '#query/map/top-connections'
+import { type ActivitySeries, mapNodeResolver } from '#query/map/top-connections'
 import type { App } from '../app'
 import type { Broker } from '../broker'
 import { readAgentConditions } from './capture-gaps'
@@ -89,12 +89,12 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
     },
   })
   const count = async (added: readonly ActivitySeries[]): Promise<void> => {
-    const directory = await directoryFor(backend, added, undefined)
+    const endsOf = mapNodeResolver(await directoryFor(backend, added, undefined))
     const now = broker.clock.now()
     for (const one of [connections, bytes, failures, ...measures.map((measure) => measure.counter)])
       one.expire(now - idleMicros)
     for (const series of added) {
-      const ends = mapNodesOfTotal(series, directory)
+      const ends = endsOf(series)
       const labels = {
         ...labelsOf('source', ends.from),
         ...labelsOf('destination', ends.to),

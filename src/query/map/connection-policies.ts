@@ -88,8 +88,9 @@ export function explainFailure(context: Context, { from, to, port, cause }: Fail
 export function addFailureCauses(context: Context, map: NetworkMap): NetworkMap {
   const nodes = new Map(map.nodes.map((node) => [node.id, node]))
   const edges = map.edges.map((edge) => {
+    if (edge.cause === undefined) return edge
     const [from, to] = [nodes.get(edge.from), nodes.get(edge.to)]
-    if (edge.cause === undefined || from === undefined || to === undefined) return edge
+    if (from === undefined || to === undefined) return edge
     const { cause, policies } = explainFailure(context, { from, to, port: edge.port, cause: edge.cause })
     return { ...edge, cause, ...(policies.length > 0 && { policies }) }
   })

@@ -25,8 +25,9 @@ export function correlateFailures<Total extends TrafficTotal>(
   const clientOf = ({ isIngress, own, peer }: Total): string => keyOf(isIngress ? peer : own)
   const failedByClient = groupBy(failed, clientOf)
   const ports = new Set(failed.map(({ port }) => port))
+  const namespaces = new Set(failed.map(({ own }) => own.namespace))
   const succeeded = groupBy(
-    sums.filter(({ isDropped, port }) => !isDropped && ports.has(port)),
+    sums.filter(({ isDropped, port, own }) => !isDropped && ports.has(port) && namespaces.has(own.namespace)),
     callOf,
   )
   // Unnamed servers outside the cluster share one total, which takes the state of the worst.

@@ -1,4 +1,5 @@
 /** Builds the map of observed traffic from flows that the store has summed by workload. */
+import { memoize } from '#base/memoize'
 import { isCurrent } from '#flows/assess-health'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, printInstant } from '#flows/instant'
@@ -38,24 +39,24 @@ export function observedMap(
   const drafts = new Map<string, Draft>()
   const add = (node: MapNode, addresses: readonly string[]): string => {
     const known = nodes.get(node.id) ?? node
-    nodes.set(node.id, known)
+    if (known === node) nodes.set(node.id, node)
     for (const address of addresses) {
       if (known.addresses.length < maxAddressesPerNode && !known.addresses.includes(address))
         known.addresses.push(address)
     }
     return known.id
   }
-  const unattributed = new Set(sums.flatMap((sum) => (sum.peer.kind === 'unattributed' ? sum.peerAddresses : [])))
+  const unattributed = new Set(
+    sums.filter(({ peer }) => peer.kind === 'unattributed').flatMap((sum) => sum.peerAddresses),
+  )
+  const resolveEnds = trafficEndResolver(directory, unattributed.size > maxUnattributedNodes)
   const now = sums.reduce((time, { lastSeen }) => Math.max(time, lastSeen ?? 0), knownNewest)
   for (const sum of correlateFailures(sums, directory, { now, dependencies })) {
-    const { ownNode, called, backend, port } = resolveTrafficEnds(
-      sum,
-      directory,
-      unattributed.size > maxUnattributedNodes,
-    )
+    const { ownNode, called, backend, port } = resolveEnds(sum)
     const own = add(ownNode, sum.ownAddresses)
     const peer = backend === undefined ? add(called, sum.peerAddresses) : add(backend.node, [])
-    const [from, to] = sum.isIngress ? [peer, own] : [own, peer]
+    const from = sum.isIngress ? peer : own
+    const to = sum.isIngress ? own : peer
     const key = `${from}>${to} ${port}`
     const draft = drafts.get(key) ?? { from, to, port, sums: [], atSource: noCounters(), atDestination: noCounters() }
     drafts.set(key, draft)
@@ -68,7 +69,7 @@ export function observedMap(
     if (calledPort) draft.servicePort ??= `${calledPort}/${sum.protocol}`
     count(sum.isIngress ? draft.atDestination : draft.atSource, sum)
   }
-  const edges = [...drafts.values()].map((draft) => ({ ...edgeOf(draft), ...historyOf(draft.sums) }))
+  const edges = [...drafts.values()].map((draft) => withHistory(edgeOf(draft), draft.sums))
   return { nodes: [...nodes.values()], edges, notes: [] }
 }
 
@@ -79,35 +80,48 @@ type Resolved = {
   readonly port: string
 }
 
-/** Finds the two map nodes of a traffic total. If the client called a Service with a known backend, the peer is that backend. */
-export function resolveTrafficEnds(
-  sum: TrafficTotal,
+/**
+ * The function finds the two map nodes of a traffic total. If the client called a Service with a known backend, the peer is
+ * that backend. Totals with the same endpoint object share its map node.
+ */
+export function trafficEndResolver(
   directory: DirectoryIndex,
   mergesUnattributed: boolean,
-): Resolved {
-  const called = peerNode(sum, directory, mergesUnattributed)
-  const isTranslated = (called.kind === 'service' || sum.detail?.backend !== undefined) && !sum.isIngress
-  const backend = isTranslated ? backendOf(sum, called, directory) : undefined
-  const number = backend?.port ?? sum.port
-  return { ownNode: podNode(sum.own), called, backend, port: number === 0 ? sum.protocol : `${number}/${sum.protocol}` }
+): (sum: TrafficTotal) => Resolved {
+  const nodeOf = memoize(podNode)
+  return (sum) => {
+    const isPod = sum.peer.kind === 'pod' && sum.detail?.lookup === undefined
+    const called = isPod ? nodeOf(sum.peer) : otherPeerNode(sum, directory, mergesUnattributed)
+    const isTranslated = (called.kind === 'service' || sum.detail?.backend !== undefined) && !sum.isIngress
+    const backend = isTranslated ? backendOf(sum, called, directory) : undefined
+    const number = backend?.port ?? sum.port
+    return {
+      ownNode: nodeOf(sum.own),
+      called,
+      backend,
+      port: number === 0 ? sum.protocol : `${number}/${sum.protocol}`,
+    }
+  }
 }
 
-function historyOf(sums: readonly TrafficTotal[]): Partial<MapEdge> {
-  let [first, last] = [Number.POSITIVE_INFINITY, 0]
-  const failed = mainFailureOf(sums.filter(({ isDropped }) => isDropped))
+/** Assigns to `edge`, because copying it with a spread is several times slower. */
+function withHistory(edge: { -readonly [Key in keyof MapEdge]: MapEdge[Key] }, sums: readonly TrafficTotal[]): MapEdge {
+  let first = Number.POSITIVE_INFINITY
+  let last = 0
   for (const sum of sums) {
     first = Math.min(first, sum.firstSeen ?? first)
     last = Math.max(last, sum.lastSeen ?? last)
   }
-  return {
-    ...(last > 0 && { firstSeen: printInstant(first), lastSeen: printInstant(last) }),
-    ...(sums.some(({ isEstimate }) => isEstimate) && { isEstimate: true }),
-    ...(failed?.lastSeen && {
-      cause: failureKindOf(failed),
-      lastFailure: printInstant(failed.lastSeen),
-      isFailing: isCurrent(failed.state ?? 'recovered'),
-    }),
+  if (last > 0) {
+    edge.firstSeen = printInstant(first)
+    edge.lastSeen = printInstant(last)
   }
+  if (sums.some(({ isEstimate }) => isEstimate)) edge.isEstimate = true
+  const dropped = sums.filter(({ isDropped }) => isDropped)
+  const failed = dropped.length === 0 ? undefined : mainFailureOf(dropped)
+  if (!failed?.lastSeen) return edge
+  const isFailing = isCurrent(failed.state ?? 'recovered')
+  return { ...edge, cause: failureKindOf(failed), lastFailure: printInstant(failed.lastSeen), isFailing }
 }
 
 const noCounters = (): Counters => ({ connections: 0, dropped: 0, bytes: null })
@@ -150,13 +164,12 @@ function podNode({ namespace, workload, name }: Omit<TrafficEndpoint, 'kind'>): 
   return objectNode(namespace ?? '(unknown)', workload ?? { kind: 'Pod', name: name ?? '' })
 }
 
-function peerNode(
+function otherPeerNode(
   { peer, peerAddresses: [address = ''], detail, isIngress }: TrafficTotal,
   directory: DirectoryIndex,
   mergesUnattributed: boolean,
 ): MapNode {
   if (detail?.lookup !== undefined) return externalNode('external', detail.lookup, 'Unresolved name')
-  if (peer.kind === 'pod') return podNode(peer)
   if (peer.kind === 'service') return objectNode(peer.namespace ?? '', { kind: 'Service', name: peer.name ?? '' })
   if (peer.kind === 'unattributed')
     return externalNode('unattributed', mergesUnattributed ? 'Unattributed IPs' : address, 'No pod at flow time')

@@ -8,7 +8,7 @@ import { type Instant, printInstant } from '#flows/instant'
 import { explainFailure } from './connection-policies'
 import { correlateFailures, failureKindOf, mainFailureOf, type RecentHealth } from './correlate-failures'
 import type { FailureCause, MapNode } from './network-map'
-import { resolveTrafficEnds } from './observed-map'
+import { trafficEndResolver } from './observed-map'
 import type { TrafficTotal } from './traffic-total'
 
 /** The traffic of one connection in the requested and the previous period. A period's times are null if it had no traffic. */
@@ -89,10 +89,16 @@ export function queryTop(
   const series = correlateFailures(activity.series, directory, { now: end, dependencies: activity.dependencies ?? [] })
   const groups = groupConnections(series.map(asSeries), directory)
   const all = groups.map((group) =>
-    totalsOf({ ...group, series: group.series.filter((one) => !one.isOpened) }, activity),
+    totalsOf(
+      group,
+      group.series.filter((one) => !one.isOpened),
+      activity,
+    ),
   )
   const active = all.filter(({ last }) => last > 0)
-  const failures = groups.flatMap((group) => failuresOf(context, group, activity))
+  const failures = groups
+    .filter((group) => group.series.some(({ isDropped }) => isDropped))
+    .flatMap((group) => failuresOf(context, group, activity))
   const isCompared = recordedSince <= since - (until - since) + activity.bucketMicros
   const size = (one: Totals): number => (by === 'bytes' ? (one.bytes ?? 0) : one.connections)
   const bySize = (a: Totals, b: Totals): number => size(b) - size(a) || b.connections - a.connections
@@ -150,16 +156,17 @@ export function clampTimesToRange(activity: Activity, now: Instant): Activity {
   return { ...activity, recordedSince, newest, asOf: now }
 }
 
-export function mapNodesOfTotal(sum: TrafficTotal, directory: DirectoryIndex): Ends {
-  // Only failed connections carry a sample address, so the address is left out when the peer is identified.
-  const { ownNode, called, backend, port } = resolveTrafficEnds(
-    sum.peerAddresses.length === 0 ? sum : { ...sum, peerAddresses: [] },
-    directory,
-    true,
-  )
-  const peer =
-    backend?.node ?? (sum.peerAddresses.length === 0 ? called : { ...called, addresses: [...sum.peerAddresses] })
-  return sum.isIngress ? { from: peer, to: ownNode, port } : { from: ownNode, to: peer, port }
+export function mapNodeResolver(directory: DirectoryIndex): (sum: TrafficTotal) => Ends {
+  const resolveEnds = trafficEndResolver(directory, true)
+  return (sum) => {
+    // Only failed connections carry a sample address, so the address is left out when the peer is identified.
+    const { ownNode, called, backend, port } = resolveEnds(
+      sum.peerAddresses.length === 0 ? sum : { ...sum, peerAddresses: [] },
+    )
+    const peer =
+      backend?.node ?? (sum.peerAddresses.length === 0 ? called : { ...called, addresses: [...sum.peerAddresses] })
+    return sum.isIngress ? { from: peer, to: ownNode, port } : { from: ownNode, to: peer, port }
+  }
 }
 
 function asSeries(total: TrafficTotal | ActivitySeries): ActivitySeries {
@@ -170,8 +177,9 @@ function asSeries(total: TrafficTotal | ActivitySeries): ActivitySeries {
 
 function groupConnections(series: readonly ActivitySeries[], directory: DirectoryIndex): readonly Group[] {
   const groups = new Map<string, Group>()
+  const endsOf = mapNodeResolver(directory)
   for (const one of series) {
-    const { from, to, port } = mapNodesOfTotal(one, directory)
+    const { from, to, port } = endsOf(one)
     const key = `${from.id}>${to.id} ${port}`
     const known = groups.get(key)?.series
     known?.push(one)
@@ -180,9 +188,9 @@ function groupConnections(series: readonly ActivitySeries[], directory: Director
   return [...groups.values()]
 }
 
-function totalsOf({ from, to, port, series }: Group, { bucketMicros }: Activity) {
+function totalsOf({ from, to, port }: Ends, series: readonly ActivitySeries[], { bucketMicros }: Activity) {
   const sent = { connections: 0, bytes: 0, previous: 0 }
-  const received = { ...sent }
+  const received = { connections: 0, bytes: 0, previous: 0 }
   let [first, firstEver, previousFirst] = [never, never, never]
   let [last, previousLast, buckets] = [0, 0, 0]
   for (const one of series) {
@@ -225,7 +233,7 @@ function failuresOf(context: Context, group: Group, activity: Activity): readonl
   if (latest === undefined) return []
   const { state = 'recovered', health } = latest
   const failed = group.series.filter(({ isDropped, isOpened }) => isDropped && !isOpened === !latest.isOpened)
-  const totals = totalsOf({ ...group, series: failed }, activity)
+  const totals = totalsOf(group, failed, activity)
   if (totals.last === 0) return []
   const recorded =
     failed.find(

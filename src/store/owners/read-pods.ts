@@ -52,6 +52,17 @@ export function podByUid(session: Session, uid: string): Promise<StoredPod | und
   return one(session, 'from pods p where p.uid = $1 order by p.is_dead, p.last_seen desc', [uid])
 }
 
+export async function podDeaths(session: Session, uids: readonly string[]): Promise<ReadonlyMap<string, Instant>> {
+  if (uids.length === 0) return new Map()
+  const { rows } = await session.query<{ uid: string; died_at: Instant }>({
+    text: `select uid, died_at from (
+        select distinct on (uid) uid, died_at from pods where uid = any($1::text[]) order by uid, is_dead, last_seen desc
+      ) newest where died_at is not null`,
+    values: [arrayLiteral(uids)],
+  })
+  return new Map(rows.map(({ uid, died_at }) => [uid, died_at]))
+}
+
 /** Without a time, returns the current or most recent owner of the address. */
 export function podAt(session: Session, address: string, at?: Instant): Promise<StoredPod | undefined> {
   const held = 'from pod_addresses a join pods p on p.pod_id = a.pod_id where a.address = $1'

@@ -188,10 +188,18 @@ function totalsSql(on: SqlConditions, range: Range): string {
   const [first, last] = usesHours(range)
     ? [Math.ceil(since / hourMicros) * hourMicros, Math.floor(until / hourMicros) * hourMicros]
     : [until, until]
-  const part = (minutes: number, from: Instant, to: Instant): string =>
-    `select * from traffic_buckets where minutes = ${minutes} and start >= ${on.instant(from)} and start < ${on.instant(to)}`
+  const parts = [
+    { minutes: 5, from: since, to: first },
+    { minutes: 60, from: first, to: last },
+    { minutes: 5, from: last, to: until },
+  ]
+    .filter(({ minutes, from, to }) => from < to || (minutes === 60 && since === until))
+    .map(
+      ({ minutes, from, to }) =>
+        `select * from traffic_buckets where minutes = ${minutes} and start >= ${on.instant(from)} and start < ${on.instant(to)}`,
+    )
   return `select series_id, sum(hits::float8) as hits, sum(bytes::float8) as bytes, count(*) as buckets, min(first_seen) as first_seen, max(last_seen) as last_seen
-    from (${part(5, since, first)} union all ${part(60, first, last)} union all ${part(5, last, until)}) b
+    from (${parts.join(' union all ')}) b
     group by 1 having sum(hits::float8) > 0 or (sum(hits::float8) = 0 and sum(bytes::float8) > 0)`
 }
 

@@ -52,11 +52,12 @@ export type FlowRow = {
   readonly signals: readonly (number | null)[] | null
 }
 
-export const flowColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_uid, f.pod_ip,
+const ownColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_seen, f.hits, f.pod_namespace, f.pod_name, f.pod_uid, f.pod_ip,
   f.pod_workload_kind, f.pod_workload_name, f.direction, f.protocol, f.own_port, f.peer_ip, f.peer_port, f.decision, f.peer_kind,
   f.peer_namespace, f.peer_name, f.peer_uid, f.peer_workload_kind, f.peer_workload_name, f.peer_resolved_at, f.peer_outcome,
   f.rejected_reason, f.rejected_kind, f.rejected_namespace, f.rejected_name, f.packets, f.bytes, f.detail, f.inferred_kind,
-  to_jsonb(f.signals) as signals,
+  to_jsonb(f.signals) as signals`
+export const flowColumns = `${ownColumns},
   (select l.labels from label_sets l where l.labels_id = f.pod_labels_id) as pod_labels,
   (select l.labels from label_sets l where l.labels_id = f.peer_labels_id) as peer_labels`
 
@@ -95,7 +96,9 @@ export async function flowRowsByKeys(session: Session, keys: readonly string[]):
   const { rows } = await session.query<FlowRow>({
     text: `with found as materialized (
         select f.* from unnest($1::date[], $2::uuid[]) wanted(day, flow_key) join flows f on f.day = wanted.day and f.flow_key = wanted.flow_key
-      ) select ${flowColumns} from found f order by f.first_seen, f.flow_id`,
+      ) select ${ownColumns}, own.labels as pod_labels, peer.labels as peer_labels from found f
+        left join label_sets own on own.labels_id = f.pod_labels_id left join label_sets peer on peer.labels_id = f.peer_labels_id
+      order by f.first_seen, f.flow_id`,
     values: [arrayLiteral(keys.map((key) => key.slice(0, 10))), arrayLiteral(keys.map((key) => key.slice(11)))],
   })
   return rows

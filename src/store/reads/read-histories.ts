@@ -1,4 +1,5 @@
 /** Reads the time slots of the dependencies that showed trouble in a range, with their flows. */
+import { groupBy } from '#base/group-by'
 import type { FlowHistory } from '#flows/flow-history'
 import { signalsFromValues } from '#flows/flow-signals'
 import { type Instant, microsPerSecond } from '#flows/instant'
@@ -15,6 +16,12 @@ const maxFlows = 10_000
 const slotsPerDependency = 1000
 
 type SlotRow = readonly [Instant, Instant, lastOpened: Instant | null, hits: number, signals: (number | null)[] | null]
+
+const slotsSql = `from flow_slots s
+  where (s.pod_end, s.peer_end, s.is_ingress, s.port) = (c.pod_end, c.peer_end, c.is_ingress, c.port)
+    and s.start >= ${instantSql(3)} and s.start < ${instantSql(2)} and s.last_seen >= ${instantSql(1)}`
+const slotsJsonSql = (signals: string): string =>
+  `json_agg(json_build_array(${['first_seen', 'last_seen', 'last_opened'].map(microsSql)}, hits, ${signals}))`
 
 /** If there are too many, dependencies with failures come before those that are only slow or lossy, and the newest first. */
 export async function readHistories(
@@ -33,33 +40,33 @@ export async function readHistories(
     text: `with chosen as materialized (
         select ${dependencyColumns}, row_number() over (order by last_failure desc nulls last, last_trouble desc) as rank
         from watched_dependencies where last_trouble >= ${instantSql(3)} order by rank limit ${maxDependencies}
-      ), slots as (
-        select c.rank, s.*, ${slotSeconds} * ceil(count(*) over (partition by c.rank) / ${slotsPerDependency}.0)::int4 as seconds
-        from chosen c cross join lateral (
-          select * from flow_slots s where (s.pod_end, s.peer_end, s.is_ingress, s.port) = (c.pod_end, c.peer_end, c.is_ingress, c.port)
-            and s.start >= ${instantSql(3)} and s.start < ${instantSql(2)} and s.last_seen >= ${instantSql(1)} offset 0
-        ) s
-      ), binned as (
-        select rank, day, flow_key, min(first_seen) as first, max(last_seen) as last, max(last_opened) as opened, sum(hits) as hits,
-          ${collectSignalsSql('signals::text')} as collected
-        from slots group by 1, 2, 3, date_bin(seconds * interval '1 second', start, timestamptz 'epoch')
       )
-      select day::text || ' ' || flow_key as key, json_agg(json_build_array(${['first', 'last', 'opened'].map(microsSql)}, hits,
-        ${mergeCollectedSignalsSql('collected')}))::text as slots
-      from binned group by day, flow_key order by min(rank) limit ${maxFlows}`,
+      select day::text || ' ' || flow_key as key, slots::text from chosen c
+        cross join lateral (select ceil(count(*) / ${slotsPerDependency}.0)::int4 as width ${slotsSql}) size
+        cross join lateral (
+          select day, flow_key, ${slotsJsonSql('signals')} as slots ${slotsSql} and width = 1 group by 1, 2
+          union all
+          select day, flow_key, ${slotsJsonSql(mergeCollectedSignalsSql('collected'))} from (
+            select day, flow_key, min(first_seen) as first_seen, max(last_seen) as last_seen, max(last_opened) as last_opened,
+              sum(hits) as hits, ${collectSignalsSql('signals::text')} as collected
+            ${slotsSql} and width > 1 group by 1, 2, date_bin(width * interval '${slotSeconds} seconds', start, timestamptz 'epoch')
+          ) binned group by 1, 2
+        ) flows
+      order by rank limit ${maxFlows}`,
     values: [since, until, watchedSince],
   })
-  const slots = new Map(rows.map((row) => [row.key, row.slots]))
+  // A flow has slots under two dependencies if its peer was resolved in between.
+  const slots = groupBy(rows, ({ key }) => key)
   return (await flowRowsByKeys(session, [...slots.keys()])).map((row) => ({
     flow: flowFromRow(row),
-    slots: (JSON.parse(slots.get(`${row.day} ${row.flow_key}`) ?? '[]') as readonly SlotRow[]).map(
-      ([first, last, lastOpened, hits, values]) => ({
+    slots: (slots.get(`${row.day} ${row.flow_key}`) ?? [])
+      .flatMap((one) => JSON.parse(one.slots) as readonly SlotRow[])
+      .map(([first, last, lastOpened, hits, values]) => ({
         first,
         last,
         lastOpened,
         hits,
         ...(values !== null && { signals: signalsFromValues(values) }),
-      }),
-    ),
+      })),
   }))
 }
