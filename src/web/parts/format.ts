@@ -8,8 +8,11 @@ const toSecond = new Intl.DateTimeFormat('en-US', { ...minutes, second: '2-digit
 
 export const printCount = (count: number): string => compact.format(count)
 
+/** `toLocaleString` creates a formatter for each call. */
+const grouped = new Intl.NumberFormat('en-US')
+
 export const plural = (count: number, noun: string): string =>
-  `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`
+  `${grouped.format(count)} ${noun}${count === 1 ? '' : 's'}`
 
 export { printBytes } from '#query/map/traffic-text'
 

@@ -3,7 +3,7 @@ import { defaultKeymap, history, historyKeymap } from '@codemirror/commands'
 import { yaml } from '@codemirror/lang-yaml'
 import { HighlightStyle, syntaxHighlighting } from '@codemirror/language'
 import { type Diagnostic, lintGutter, setDiagnostics } from '@codemirror/lint'
-import type { Extension } from '@codemirror/state'
+import type { ChangeSpec, Extension } from '@codemirror/state'
 import { drawSelection, EditorView, keymap, lineNumbers } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 import { type ReactNode, useEffect, useEffectEvent, useRef } from 'react'
@@ -76,7 +76,7 @@ export function YamlEditor({ text, diagnostics, selection, onChange }: Props): R
     // React can lag behind typing. An older typed text must not overwrite a newer one.
     if (shown !== text && typed.current.has(text)) return
     typed.current.clear()
-    if (shown !== text) view.dispatch({ changes: { from: 0, to: shown.length, insert: text }, userEvent: 'rule-list' })
+    if (shown !== text) view.dispatch({ changes: changeBetween(shown, text), userEvent: 'rule-list' })
     const clamp = (position: number): number => Math.min(position, text.length)
     view.dispatch(
       setDiagnostics(
@@ -93,4 +93,14 @@ export function YamlEditor({ text, diagnostics, selection, onChange }: Props): R
     })
   }, [selection])
   return <div className="editor" ref={host} />
+}
+
+/** Replaces only the part that differs, so the editor keeps its scroll position and parses nothing else again. */
+function changeBetween(old: string, text: string): ChangeSpec {
+  const shorter = Math.min(old.length, text.length)
+  let from = 0
+  while (from < shorter && old[from] === text[from]) from++
+  let kept = 0
+  while (from + kept < shorter && old.at(-1 - kept) === text.at(-1 - kept)) kept++
+  return { from, to: old.length - kept, insert: text.slice(from, text.length - kept) }
 }
