@@ -81,12 +81,13 @@ export async function readActivity(session: Session, filter: TrafficFilter, now:
   const range = alignRange(filter, now)
   const length = range.until - range.since
   const previous = { since: alignDown(range.since - length, now), until: range.since }
-  const [series, recordedSince, newest, upgradedAt] = await Promise.all([
+  const [series, recordedSince, newest] = await Promise.all([
     readSeries(session, filter, range, previous),
     readRecordedSince(session),
     readNewestFlowTime(session),
-    readUpgradeTime(session, range),
   ])
+  const isComplete = recordedSince !== undefined && recordedSince <= range.since
+  const upgradedAt = isComplete ? undefined : await readUpgradeTime(session, range)
   const bucketMicros = usesHours(range) ? hourMicros : shortBucketMicros
   return { ...range, series, recordedSince, newest, upgradedAt, bucketMicros }
 }
@@ -127,6 +128,7 @@ export async function readShortBuckets(
 
 export async function readNewestFlowTime(session: Session): Promise<Instant | undefined> {
   const { rows } = await session.query<{ time: Instant | null }>({
+    name: 'newest-flow-time',
     text: `select max(last_seen) as time from traffic_buckets
       where minutes = 60 and start = (select max(start) from traffic_buckets where minutes = 60)`,
   })
@@ -139,6 +141,7 @@ export async function readNewestFlowTime(session: Session): Promise<Instant | un
  */
 async function readRecordedSince(session: Session): Promise<Instant | undefined> {
   const { rows } = await session.query<{ time: Instant | null }>({
+    name: 'activity-recorded-since',
     text: `select greatest(min(first_seen), (select max(since) from activity_start)) as time from traffic_buckets
       where minutes = 60 and start = (select min(start) from traffic_buckets where minutes = 60) having count(*) > 0`,
   })

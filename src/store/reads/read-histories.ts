@@ -29,7 +29,7 @@ export async function readHistories(
   { since, until }: { readonly since: Instant; readonly until: Instant },
 ): Promise<readonly FlowHistory[]> {
   const watchedSince = since - watchRenewalSeconds * microsPerSecond
-  // Planning the main query costs more than this one, which is all that a healthy cluster needs.
+  // This cheap query is all that a healthy cluster needs.
   const watched = await session.query({
     name: 'has-watched-dependencies',
     text: `select 1 from watched_dependencies where last_trouble >= ${instantSql(1)} limit 1`,
@@ -37,6 +37,7 @@ export async function readHistories(
   })
   if (watched.rows.length === 0) return []
   const { rows } = await session.query<{ key: string; slots: string }>({
+    name: 'read-time-slots',
     text: `with chosen as materialized (
         select ${dependencyColumns}, row_number() over (order by last_failure desc nulls last, last_trouble desc) as rank
         from watched_dependencies where last_trouble >= ${instantSql(3)} order by rank limit ${maxDependencies}
