@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest'
 import type { Engine, Session } from '#store/engines/engine'
 import { runLateResolution } from '#store/owners/late-resolve'
-import { describePostgres } from './describe-stores'
+import { describeStores } from './describe-stores'
 import { egress, ingest, noon, putPod, second } from './fixtures'
 
 const rowsOfChunk = 2000
 
-describePostgres('late peer resolution with outdated planner statistics', (opened) => {
+describeStores('late peer resolution with outdated planner statistics', (opened) => {
   test('the job reads each flow once, and queues resolved flows for audit under their new key', async () => {
     const { engine, store } = opened()
     await putPod(store, 'shop/known', '10.0.9.9')
@@ -38,6 +38,19 @@ describePostgres('late peer resolution with outdated planner statistics', (opene
     })
     expect(rows).toEqual([{ waiting: rowsOfChunk }])
   })
+
+  test('flows that were first seen at the same time are not compared in pairs', async () => {
+    const { engine, store } = opened()
+    await putPod(store, 'shop/known', '10.0.9.9')
+    await ingest(store, [egress('10.0.9.9', noon - 1000 * second), egress('10.0.9.8', noon - 1000 * second)])
+    await engine.query({ text: 'vacuum analyze' })
+    const flows = Array.from({ length: 500 }, (_, index) => egress(`10.1.${index >> 8}.${index & 255}`, noon))
+    await ingest(store, flows)
+    const plans: string[] = []
+    await runLateResolution(explaining(engine, plans), noon + second, { windowSeconds: 600 })
+    expect(plans).toHaveLength(1)
+    expect(mostComparisons(plans.join('\n'))).toBeLessThan(10 * flows.length)
+  })
 })
 
 /** Runs EXPLAIN ANALYZE on each chunk and rolls it back, before the real run. */
@@ -57,7 +70,11 @@ function explaining(engine: Engine, plans: string[]): Engine {
       return query(statement)
     },
   })
-  return { ...engine, session: (work) => engine.session((session) => work(watch(session))) }
+  return {
+    ...engine,
+    session: (work) => engine.session((session) => work(watch(session))),
+    transaction: (work) => engine.transaction((session) => work(watch(session))),
+  }
 }
 
 /** Returns the largest number of rows that a join filter removed. */

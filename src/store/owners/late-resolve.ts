@@ -53,6 +53,8 @@ async function resolveChunk(
     // Statistics lag behind a burst of unresolved rows, and a nested loop planned for one row then takes 30 seconds. The
     // address lookups have no other plan and are unaffected.
     await inside.query({ text: 'set local enable_nestloop = off' })
+    // A merge join can use the chunk's order alone, and then compares all pairs of rows that have the same time.
+    await inside.query({ text: 'set local enable_mergejoin = off' })
     return inside.query<Chunk>({
       name: 'late-resolve',
       text: chunkText,
