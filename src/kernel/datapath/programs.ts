@@ -40,13 +40,17 @@ export function recordProgramFingerprint(bpf: Bpf, tables: DatapathMaps): void {
   writeNumberMapEntry(bpf, tables, numberMapIndexes.fingerprint, fingerprint())
 }
 
+let knownFingerprint: bigint | undefined
+
 /** Hashes only the code, because the tick rate and map IDs do not change while the array exists. */
 function fingerprint(): bigint {
+  if (knownFingerprint !== undefined) return knownFingerprint
   const hash = createHash('sha256')
   for (const linkLayer of linkLayers) {
     for (const direction of directions) {
       hash.update(datapathProgram({ direction, linkLayer, ticksPerSecond: 1, readsDirectly: true }).bytes)
     }
   }
-  return hash.digest().readBigUInt64LE(0)
+  knownFingerprint = hash.digest().readBigUInt64LE(0)
+  return knownFingerprint
 }
