@@ -19,6 +19,19 @@ const markCommonJs: TsdownPlugin = {
   },
 }
 
+/** One character beyond ASCII makes V8 decode a whole chunk, and keep it with two bytes per character. */
+const escapeUnicode: TsdownPlugin = {
+  name: 'escape-unicode',
+  generateBundle(_, bundle) {
+    const escaped = (unit: string) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`
+    // An escape has another meaning after a backslash, and in a raw template.
+    const unsafe = /\\[\x80-\uffff]|\.raw`[^`]*[\x80-\uffff]/
+    for (const chunk of Object.values(bundle)) {
+      if (chunk.type === 'chunk' && !unsafe.test(chunk.code)) chunk.code = chunk.code.replace(/[\x80-\uffff]/g, escaped)
+    }
+  },
+}
+
 const shared = {
   platform: 'node',
   target: 'node20',
@@ -39,7 +52,7 @@ export default defineConfig([
     alias: { '@opentelemetry/api': resolve('node_modules/@opentelemetry/api/dist/index.mjs') },
     outExtensions: () => ({ js: '.js' }),
     outputOptions: { dynamicImportInCjs: false, comments: { jsdoc: false } },
-    plugins: [moveSwaggerPages, markCommonJs, listBundledPackages()],
+    plugins: [moveSwaggerPages, markCommonJs, escapeUnicode, listBundledPackages()],
     copy: [{ from: 'node_modules/@fastify/swagger-ui/static', to: 'dist/swagger-ui' }],
   },
   { ...shared, entry: { 'embedded-worker': 'src/store/engines/embedded-worker.ts' }, format: 'esm' },
