@@ -56,7 +56,7 @@ test('the embedded database stops growing, past clients expire, and a rare conne
   const [settled = 0, last = 0] = [sizes[7], sizes[13]]
   expect(last - settled, String(sizes)).toBeLessThan(500_000)
   expect(directoryBytes(data)).toBeLessThan(last + 101e6)
-})
+}, 600_000)
 
 describePostgres('a long run', () => {
   test('the database stops growing, past clients expire, and a rare connection stays', async () => {

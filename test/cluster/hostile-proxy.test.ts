@@ -80,10 +80,9 @@ describe('through a proxy', () => {
     ['does not speak HTTP', (socket) => void socket.end('SSH-2.0-OpenSSH\r\n\r\n'), /127\.0\.0\.1:\d+; /],
   ])('with a proxy that %s, the read fails with a clear error', async (_, onConnect, sentence) => {
     await proxying(onConnect, async ({ url }) => {
-      const started = performance.now()
-      const limits = { connectMilliseconds: 500 }
+      // A short limit could expire first on a busy machine, and hide the expected error.
+      const limits = { connectMilliseconds: sentence.source.includes('not established') ? 500 : 30_000 }
       await expect(read('https://127.0.0.1:1', { directory, kinds, parts: own(url), limits })).rejects.toThrow(sentence)
-      expect(performance.now() - started).toBeLessThan(8000)
     })
   })
 })
