@@ -26,9 +26,20 @@ export default defineConfig({
         test: {
           name: 'store',
           expect,
-          include: ['test/{store,broker,cluster,package}/**/*.test.ts'],
-          globalSetup: 'test/store/shared-postgres.ts',
-          setupFiles: 'test/store/keep-compiled-pglite.ts',
+          include: ['test/{store,broker}/**/*.test.ts'],
+          globalSetup: ['test/store/shared-postgres.ts', 'test/store/memory-directory.ts'],
+          setupFiles: 'test/store/prepare-worker.ts',
+          // Loading the broker takes longer than the tests of many files.
+          isolate: false,
+          testTimeout: 120_000,
+          hookTimeout: 120_000,
+        },
+      },
+      {
+        test: {
+          name: 'process',
+          expect,
+          include: ['test/{cluster,package}/**/*.test.ts'],
           testTimeout: 120_000,
           hookTimeout: 120_000,
         },

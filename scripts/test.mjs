@@ -44,7 +44,7 @@ const firstFailures = []
 
 installPackages()
 buildProgram()
-const counts = chosenRuns().map(runProject).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 })
+const counts = chosenRuns().map(runProjects).reduce(addCounts, { passed: 0, failed: 0, skipped: 0 })
 for (const [reason, files] of skippedFiles) say(`\nSkipped (${reason}):\n  ${[...files].sort().join('\n  ')}`)
 for (const failure of firstFailures) say(`\nFailed: ${failure}`)
 process.exitCode = verdict(counts)
@@ -55,7 +55,7 @@ function chosenRuns() {
   if (flags.has('--update-cases')) {
     return [
       {
-        project: 'pure',
+        projects: ['pure'],
         filters: [
           'test/golden-cases/',
           'test/docs/pages.test.ts',
@@ -72,12 +72,13 @@ function chosenRuns() {
   }
   if (flags.has('--fast')) {
     const slow = slowTests.map((pattern) => `--exclude=${pattern}`)
-    return [{ project: 'pure', filters: [...slow, ...filters], env: {} }]
+    // The cache keeps transformed source files between runs.
+    return [{ projects: ['pure'], filters: [...slow, '--experimental.fsModuleCache=true', ...filters], env: {} }]
   }
   if (flags.has('--fuzz-model')) {
     return [
       {
-        project: 'pure',
+        projects: ['pure'],
         filters: ['.property.', '--testTimeout=0'],
         env: { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_FACTOR: '20' },
       },
@@ -85,17 +86,17 @@ function chosenRuns() {
   }
   if (flags.has('--fuzz-parsers')) {
     const env = { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_FACTOR: process.env.PORTOLAN_FUZZ_FACTOR ?? '100' }
-    return [{ project: 'pure', filters: ['test/parsers.property.test.ts', '--testTimeout=0', ...filters], env }]
+    return [{ projects: ['pure'], filters: ['test/parsers.property.test.ts', '--testTimeout=0', ...filters], env }]
   }
   const reason = installSystemTools()
   if (reason) say(`${reason}; they are skipped`)
   if (flags.has('--fuzz-broker')) {
     const env = { PORTOLAN_CRASHES: process.env.PORTOLAN_CRASHES ?? '100' }
-    return [{ project: 'store', filters: filters.length > 0 ? filters : ['test/broker/crash.test.ts'], env }]
+    return [{ projects: ['store'], filters: filters.length > 0 ? filters : ['test/broker/crash.test.ts'], env }]
   }
   if (flags.has('--fuzz-kube-proxy')) {
     const env = { PORTOLAN_SEED: chooseSeed(), PORTOLAN_FUZZ_ROUNDS: process.env.PORTOLAN_FUZZ_ROUNDS ?? '5' }
-    return [{ project: 'lab', filters: ['test/lab/kube-proxy.test.ts', ...filters], env }]
+    return [{ projects: ['lab'], filters: ['test/lab/kube-proxy.test.ts', ...filters], env }]
   }
   const fuzzed = [...flags].find((flag) => flag.startsWith('--fuzz-'))
   if (fuzzed !== undefined) {
@@ -104,9 +105,14 @@ function chosenRuns() {
       PORTOLAN_FUZZ_PACKETS: process.env.PORTOLAN_FUZZ_PACKETS ?? '10000',
       PORTOLAN_FUZZ_BPF_PACKETS: process.env.PORTOLAN_FUZZ_BPF_PACKETS ?? '5000000',
     }
-    return [{ project: 'kernel', filters: filters.length > 0 ? filters : fuzzFilters[fuzzed], env }]
+    return [{ projects: ['kernel'], filters: filters.length > 0 ? filters : fuzzFilters[fuzzed], env }]
   }
-  return ['pure', 'store', 'kernel', 'lab', 'browser'].map((project) => ({ project, filters, env: {} }))
+  // In a shared run, no worker waits for a project's last file. The kernel tests count packets, and need quiet neighbors.
+  return [['pure'], ['kernel'], ['browser', 'lab', 'process', 'store']].map((projects) => ({
+    projects,
+    filters,
+    env: {},
+  }))
 }
 
 function chooseSeed() {
@@ -115,15 +121,15 @@ function chooseSeed() {
   return seed
 }
 
-function runProject({ project, filters, env }) {
-  say(`\n── ${project} tests`)
-  const report = join(folder, `${project}.json`)
+function runProjects({ projects, filters, env }) {
+  say(`\n── ${projects.join(', ')} tests`)
+  const report = join(folder, `${projects[0]}.json`)
   const output = [
     flags.has('--fast') ? '--reporter=dot' : '--reporter=default',
     '--reporter=json',
     `--outputFile.json=${report}`,
   ]
-  const args = ['run', `--project=${project}`, '--passWithNoTests', ...output, ...filters]
+  const args = ['run', ...projects.map((name) => `--project=${name}`), '--passWithNoTests', ...output, ...filters]
   const code = runShown('node_modules/.bin/vitest', args, env)
   return readCounts(report, code)
 }

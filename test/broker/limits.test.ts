@@ -1,6 +1,6 @@
 import { connect, type Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, onTestFinished, test } from 'vitest'
 import { buildProgram, shortLived, startProcess } from './broker-process'
 import { flowPost } from './messages'
 import { openHttpBroker, type TestBroker, type TestBrokerOptions } from './running-broker'
@@ -69,33 +69,37 @@ test('too many requests get 429 with the time to wait, and health is still answe
   expect((await get('/health')).status).toBe(200)
 })
 
-test('10,000 idle connections do not block other requests, and are closed', async () => {
-  // Use a separate process, because both ends of the connections would exceed one process's file limit.
+/** Starts a separate process, because both ends of the connections would exceed one process's file limit. */
+async function withIdleConnections(headerTimeoutSeconds: number) {
   buildProgram()
-  const process = await startProcess(['--data', ':memory:', '--header-timeout', '30'], {}, shortLived)
-  const { get, post } = process
+  const args = ['--data', ':memory:', '--request-timeout', '300', '--header-timeout', `${headerTimeoutSeconds}`]
+  const process = await startProcess(args, {}, shortLived)
   const port = Number(new URL(process.url).port)
   const sockets: Socket[] = []
-  let closed = 0
-  for (let start = 0; start < 10_000; start += 500) {
-    await Promise.all(
-      Array.from({ length: 500 }, async () => {
-        const socket = connect(port, '127.0.0.1')
-        socket.resume().on('close', () => closed++)
-        socket.on('error', () => {})
-        sockets.push(socket)
-        await new Promise((done) => socket.once('connect', done))
-      }),
-    )
+  onTestFinished(async () => {
+    for (const socket of sockets) socket.destroy()
+    expect(await process.end('SIGTERM')).toBe(0)
+  })
+  while (sockets.length < 10_000) {
+    const added = Array.from({ length: 500 }, () => connect(port, '127.0.0.1').on('error', () => {}))
+    sockets.push(...added)
+    await Promise.all(added.map((socket) => new Promise((done) => socket.resume().once('connect', done))))
   }
+  return { ...process, sockets }
+}
+
+test('10,000 idle connections do not block other requests', async () => {
+  const { get, post } = await withIdleConnections(300)
   expect((await get('/health')).status).toBe(200)
   const row = flowPost({ peer: '203.0.113.1', time: new Date().toISOString() })
   expect((await post('/pod/traffic/batch', [row])).status).toBe(200)
   expect(await (await get('/metrics')).text()).toMatch(/^portolan_broker_connections 1000\d$/m)
-  while (closed < 10_000) await sleep(200)
+}, 180_000)
+
+test('10,000 idle connections are closed after the header timeout', async () => {
+  const { get, sockets } = await withIdleConnections(5)
+  await expect.poll(() => sockets.filter(({ closed }) => !closed).length, { timeout: 120_000, interval: 200 }).toBe(0)
   expect((await get('/health')).status).toBe(200)
-  for (const socket of sockets) socket.destroy()
-  expect(await process.end('SIGTERM')).toBe(0)
 }, 180_000)
 
 test('connections over the limit are closed', async () => {

@@ -23,10 +23,10 @@ type Kind = 'embedded' | 'postgres' | 'citus'
 /** Each store is opened once per test file, because opening is the slowest step. */
 const openedStores = new Map<Kind, OpenStore>()
 
-afterAll(async () => {
+async function closeStores(): Promise<void> {
   for (const { store } of openedStores.values()) await store.close()
   openedStores.clear()
-})
+}
 
 /** Each test begins with an empty database. */
 export function describeStores(title: string, suite: (opened: () => OpenStore) => void): void {
@@ -36,6 +36,8 @@ export function describeStores(title: string, suite: (opened: () => OpenStore) =
 }
 
 export function describePostgres(title: string, suite: (opened: () => OpenStore) => void): void {
+  // Test files share this module, so each one must register the hook.
+  afterAll(closeStores)
   const found = findPostgres()
   if (found.ok) {
     describe(title, () => onStore('postgres', suite))
