@@ -26,6 +26,18 @@ commands stay on one line. In a pipe, each table row is one line.
 | 4 | Internal error; \`PORTOLAN_DEBUG=1\` prints the stack |
 `
 
+/** Lists --from-pod and --to-pod, and the like, in the row of --pod. */
+function joinEnds(rows: string[][]): string[][] {
+  const isEnd = ([, text = '']: string[]): boolean => /^(Source|Destination): /.test(text)
+  return rows
+    .filter((row) => !isEnd(row))
+    .map(([flags = '', text = '']) => {
+      const name = /--(\S+)/.exec(flags)?.[1]
+      const hasEnds = rows.some((row) => isEnd(row) && row[0]?.startsWith(`--from-${name} `))
+      return [flags, hasEnds ? `${text}. For one end: \`--from-${name}\`, \`--to-${name}\`` : text]
+    })
+}
+
 test('the CLI reference matches the commands', async () => {
   const [, ...commands] = listCommands(buildProgram(await loadAllCommands(), quietIo, () => {}))
   const rowsOf = ({ command }: (typeof commands)[number]): string[][] => {
@@ -55,7 +67,9 @@ test('the CLI reference matches the commands', async () => {
   const isShared = (row: string[]): boolean => shared.some((one) => String(one) === String(row))
   const sections = commands.map((entry) => {
     const isBroker = entry.path === 'portolan broker'
-    const rows = rowsOf(entry).filter((row) => !isBroker || !new RegExp(`\`${longOf(row)}[ \`]`).test(configuration))
+    const rows = joinEnds(rowsOf(entry)).filter(
+      (row) => !isBroker || !new RegExp(`\`${longOf(row)}[ \`]`).test(configuration),
+    )
     const elsewhere = isBroker ? ' [Broker configuration](configuration.md) has the other options.' : ''
     const names = rows.filter(isShared).map((row) => `\`${longOf(row)}\``)
     const also = names.length === 0 ? '' : `\n[Shared options](#shared-options): ${names.join(', ')}.\n`
