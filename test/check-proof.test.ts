@@ -198,3 +198,53 @@ test.each<[string, Files, readonly string[]]>([
 ])('check weighs %s', async (_title, files, expected) => {
   expect(await problemsIn(files)).toEqual(expected)
 })
+
+const broken = (kind: string): string => `apiVersion: example.com/v1\nkind: ${kind}\nmetadata: {name: a}\nspec: [a\n`
+const stateful =
+  pods('db').replace('Deployment', 'StatefulSet').replace('spec: {', 'spec: {serviceName: db-headless, ') +
+  service('db-headless', '{port: 80}', 'app: db')
+const withMetrics = (name: string): string =>
+  namedWeb + service('web', `{name: http, port: 80}, {name: ${name}, port: 9150, targetPort: ${name}}`)
+const onOtherPort = pods('web') + service('web', '{port: 3100}')
+const podMonitor = (selector: string): string =>
+  object(
+    'monitoring.coreos.com/v1',
+    'PodMonitor',
+    'all',
+    `{namespaceSelector: {matchNames: [other]}, selector: ${selector}, podMetricsEndpoints: []}`,
+  )
+const withAction = object(
+  'networking.k8s.io/v1',
+  'Ingress',
+  'edge',
+  '{rules: [{http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: redirect, port: {name: use-annotation}}}}, {path: /, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}',
+)
+
+test.each<[string, Files, readonly string[]]>([
+  ['invalid YAML of a kind that Portolan does not read', { 'a.yaml': web, 'b.yaml': broken('Workflow') }, []],
+  ['invalid YAML of a release', { 'a.yaml': web, 'b.yaml': broken('HelmRelease') }, ['source.unreadable-file']],
+  ['a name with an uppercase placeholder', { 'a.yaml': pods('wipe-HOSTNAME') }, []],
+  ['a name in mixed case', { 'a.yaml': pods('wipeDisk') }, ['manifest.bad-name']],
+  ['a Service that only its name calls headless', { 'a.yaml': stateful }, []],
+  ['an absent metrics port name', { 'a.yaml': withMetrics('metrics') }, []],
+  ['another absent port name', { 'a.yaml': withMetrics('rpc') }, ['explain.target-port-in-no-pod']],
+  ['a URL without a port in a script', { 'a.yaml': onOtherPort + script('http://web') }, []],
+  [
+    'a URL with a wrong port in a script',
+    { 'a.yaml': onOtherPort + script('http://web:3101') },
+    ['check.dependency-port-missing'],
+  ],
+  [
+    'a monitor for any pod of another namespace',
+    { 'a.yaml': web + podMonitor('{matchExpressions: [{key: app, operator: Exists}]}') },
+    [],
+  ],
+  [
+    'a monitor for this pod in another namespace',
+    { 'a.yaml': web + podMonitor('{matchLabels: {app: web}}') },
+    ['check.monitor-selects-nothing'],
+  ],
+  ['an action before a rule with the same path', { 'a.yaml': web + withAction }, []],
+])('check weighs %s', async (_title, files, expected) => {
+  expect(await problemsIn(files)).toEqual(expected)
+})

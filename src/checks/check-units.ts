@@ -33,6 +33,7 @@ export function* checkUnits(
         completeness: request.completeness,
         units: contexts,
         isSample: values?.isSample,
+        sampleWords: values?.words,
         alternatives,
       }
       results.push(summarizeCheck(scope, yield* runRules(scope), request))

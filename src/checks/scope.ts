@@ -19,6 +19,8 @@ export type Scope = {
   readonly completeness?: 'complete' | 'partial' | undefined
   /** The objects come from values that only test a chart, and that need not be consistent. */
   readonly isSample?: boolean | undefined
+  /** The names and numbers in those values. */
+  readonly sampleWords?: readonly string[] | undefined
   /** Plain manifests that nothing deploys together, and that have alternatives among their `files` or in other `directories`. */
   readonly alternatives?: 'files' | 'directories' | undefined
   /** The cluster before a change. */

@@ -57,7 +57,7 @@ export function weighAbsentService(scope: Scope, resolution: Resolution, name: S
   // A route that is alone in `default` gets its namespace at deploy time.
   const isUnplaced = [podsByNamespace, servicesByNamespace].every((index) => !index(cluster).has('default'))
   if (isUnplaced && name.namespace === 'default' && client.kind === 'proxy') return { proof: 'possible', evidence }
-  const isNeeded = !isElsewhere && !isFallback(resolution)
+  const isNeeded = !isElsewhere && !isFallback(resolution) && scope.alternatives === undefined
   return mistake ?? { proof: isNeeded && hasUnroutedService(scope, resolution, name) ? 'likely' : 'possible' }
 }
 

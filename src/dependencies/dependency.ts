@@ -29,6 +29,8 @@ export type Dependency = {
   /** A host name, which the client resolves, or a Service that an object refers to. */
   readonly target: string | ServiceName
   readonly port?: number | undefined
+  /** Set if the port is not written, and is the default of a URL's scheme. */
+  readonly isDefaultPort?: true
   /** The request, if the user gave a URL. */
   readonly http?: HttpRequest
   /**

@@ -307,12 +307,14 @@ describeLab('check renders what a repository deploys', () => {
     expect((await check(twice, twice)).status).toBe('ok')
   })
 
-  test('a wrong route port is a note with test values, and an error with the values of the user', async () => {
+  test('a wrong route port is a note only if test values set it', async () => {
     const templated = route(80)
       .replace('number: 80', 'number: {{ .Values.port | default 80 }}')
       .replace('name: web', 'name: {{ .Release.Name }}')
     const files = { ...chart, 'chart/templates/route.yaml': templated, 'chart/ci/a-values.yaml': 'port: 81' }
     expect(await codes(files)).toEqual([])
+    const enabled = `{{ if .Values.port }}\n${templated.replace(/number: {{.*?}}/, 'number: 82 ')}{{ end }}`
+    expect(await codes({ ...files, 'chart/templates/route.yaml': enabled })).toEqual(['route.port-missing'])
     expect(
       await codes({ ...files, '.portolan.yaml': 'values: [{chart: chart, files: [chart/ci/a-values.yaml]}]' }),
     ).toEqual(['route.port-missing'])

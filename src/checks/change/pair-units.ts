@@ -11,8 +11,10 @@ export type UnitContext = {
   readonly context: Context
   /** The number of directories and releases that the unit combines. The default is 1. */
   readonly sources?: number | undefined
-  /** Set for a chart with other values than its defaults. `isSample` marks values that only test the chart. */
-  readonly values?: { readonly title: string; readonly isSample: boolean } | undefined
+  /** Set for a chart with other values than its defaults. `isSample` marks values that only test the chart, and `words` are theirs. */
+  readonly values?:
+    | { readonly title: string; readonly isSample: boolean; readonly words?: readonly string[] }
+    | undefined
   readonly alternatives?: Scope['alternatives']
 }
 

@@ -86,6 +86,7 @@ function faultOfAddress(
     pod,
   } = resolution
   const key = keyOf(service)
+  const isPartial = completenessIn(scope, 'Service', service.namespace) === 'partial' && scope.base === undefined
   const own = (): ReturnType<typeof servicesSelecting> => servicesSelecting(scope.context.cluster, workload)
   const unresolved = {
     code: 'check.dependency-unresolved',
@@ -150,11 +151,13 @@ function faultOfAddress(
       const isSpare = alternativesOf(scope, resolution).some(
         (one) => one.service === resolution.service && one.outcome.kind === 'ok' && one.dependency.port !== undefined,
       )
+      // A file can add the port to a URL later.
+      const isUnwritten = doubt === 'in-text' && resolution.dependency.isDefaultPort === true && isPartial
       return {
         ...noPort,
         message: `${refersToPort}, which has ${joinWithLimit(resolution.service?.ports.map((one) => `${one.port}/${one.protocol}`) ?? [])}`,
         hint: 'use a port of the Service, or add this port to it',
-        proof: isOwn || isSpare ? 'possible' : 'certain',
+        proof: isOwn || isSpare || isUnwritten ? 'possible' : 'certain',
       }
     }
     case 'denied':
@@ -197,7 +200,13 @@ function faultOfAddress(
       if (doubt !== 'discovery' || !/headless|(?:^|-)hl$/.test(service.name)) return undefined
       if (resolution.service === undefined || isHeadless(resolution.service)) return undefined
       const message = `Service ${key} is not headless, so its name resolves to one virtual IP instead of the pods`
-      return { ...unresolved, message, hint: 'set clusterIP: None in the Service', proof: 'likely' }
+      // Only the name of the Service suggests that a program needs the addresses of the pods.
+      return {
+        ...unresolved,
+        message,
+        hint: 'set clusterIP: None in the Service',
+        proof: isPartial ? 'possible' : 'likely',
+      }
     }
     default:
       return undefined

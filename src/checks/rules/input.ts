@@ -29,12 +29,15 @@ export const inputRule: Rule = {
     ...flowFindings,
   },
   kinds: [],
-  run: ({ context, alternatives }) =>
+  run: ({ context, alternatives, units }) =>
     [context, ...context.rules, proxySettingsOf(context.cluster), { findings: deletedServices(context) }]
       .flatMap(({ findings }) => findings)
       .map((finding) => weigh(context, weighPolicyField(context, faultOf(finding))))
       .map((fault) =>
-        alternatives !== undefined && isAcrossDirectories(context, fault) ? { ...fault, proof: 'possible' } : fault,
+        (alternatives !== undefined && isAcrossDirectories(context, fault)) ||
+        (units.length > 0 && hasPlaceholderName(fault))
+          ? { ...fault, proof: 'possible' }
+          : fault,
       ),
 }
 
@@ -57,6 +60,11 @@ function weigh(context: Context, fault: Fault): Fault {
     default:
       return fault
   }
+}
+
+/** In a repository, an uppercase word in a name is for the user or a script to replace. */
+function hasPlaceholderName({ code, object }: Fault): boolean {
+  return code === 'manifest.bad-name' && /(?:^|[-.])[A-Z][A-Z_]{2,}(?:$|[-.])/.test(object?.name ?? '')
 }
 
 /** Whether no other Service in the directory has the node port. The directories of a collection need not run together. */

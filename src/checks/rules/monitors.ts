@@ -90,7 +90,12 @@ function selectsNothing(scope: Scope, monitor: Monitor): Fault<Code> {
     namespaces.every(
       (namespace) => !mayBeDeployedTo(cluster, own, { namespace }) && !mayBeDeployedTo(cluster, { namespace }, own),
     )
-  const moved = monitoredBy(cluster, { ...monitor, namespaces: undefined }).find((one) => isPlaced(one.meta))
+  // A selector without label values matches unrelated objects.
+  const isSpecific =
+    Object.keys(selector.matchLabels).length + selector.matchExpressions.flatMap(({ values }) => values).length > 0
+  const moved = monitoredBy(cluster, { ...monitor, namespaces: undefined }).find(
+    (one) => isSpecific && isPlaced(one.meta),
+  )
   const evidence =
     (near && `; it differs by one character from the labels of ${describe(near)}`) ??
     (moved && `; ${describe(moved)} matches, but namespaceSelector does not include its namespace`) ??

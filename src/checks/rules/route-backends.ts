@@ -67,11 +67,11 @@ function weigh(scope: Scope, fault: Fault, resolution: Resolution): Fault {
     dependency: { client },
   } = resolution
   if (service === undefined || client.kind !== 'proxy') return fault
-  // Test values set the port of a route to exercise the template.
+  // A port that test values set only exercises the template.
   if (outcome.kind === 'no-port')
     return {
       ...fault,
-      ...(scope.isSample && { proof: 'possible' }),
+      ...(scope.sampleWords?.includes(String(client.backend.port)) && { proof: 'possible' }),
       isMismatch: true,
       cause: { kind: 'no-port', service },
     }

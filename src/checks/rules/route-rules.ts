@@ -78,7 +78,9 @@ function* unreachableRules(cluster: Cluster): Iterable<RuleFault> {
             : `the rule for ${what} gets no requests, because ${describeRule(other)} takes them first and sends them to ${target}`,
           // The manifests of one directory can be alternatives that are never deployed together.
           proof:
-            route.meta.uid === undefined && route.meta.origin.file !== other.route.meta.origin.file && host === ''
+            (route.meta.uid === undefined && route.meta.origin.file !== other.route.meta.origin.file && host === '') ||
+            // An action of the controller, such as a redirect to HTTPS, can apply to only some requests.
+            other.rule.extension === 'action'
               ? 'possible'
               : 'likely',
           cause: { kind: 'other', id: `rules for ${what} at ${entry.name}` },

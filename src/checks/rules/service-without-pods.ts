@@ -128,6 +128,9 @@ export function noPodsProof({ context, units, alternatives }: Scope, service: Se
   const isTypo = podsByNamespace(cluster)
     .get(meta.namespace)
     ?.some((pod) => isTypoOf(selector, pod.meta.labels))
+  // Plain manifests that are split into units can still be applied together.
+  if (!isTypo && alternatives !== undefined && units.some((unit) => selectedPods(unit.cluster, service).length > 0))
+    return 'possible'
   // A Service is almost always meant for the workload of the same name.
   if (
     isTypo ||
@@ -137,9 +140,6 @@ export function noPodsProof({ context, units, alternatives }: Scope, service: Se
   )
     return undefined
   if ([...cluster.pods.values()].some((pod) => labelsMatchSelector(selector, pod.meta.labels))) return 'likely'
-  // Plain manifests that are split into units can still be applied together.
-  if (alternatives !== undefined && units.some((unit) => selectedPods(unit.cluster, service).length > 0))
-    return 'possible'
   // The pods can be in a template that was not read.
   if (findings.some(({ code }) => code === 'source.unresolved-variable')) return 'possible'
   return hasCandidate(cluster, service) && meta.namespace !== 'kube-system' ? 'likely' : 'possible'

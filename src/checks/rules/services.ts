@@ -129,7 +129,8 @@ function weigh(scope: Scope, fault: Fault, { service, hasUnseenClients, isElsewh
     case 'explain.target-port-in-no-pod':
       return mayBeInjected(cluster, pods, portOf(service, fault)?.targetPort) ||
         isSpareHeadlessPort(scope, service, fault) ||
-        isLeftoverService(scope, service, fault)
+        isLeftoverService(scope, service, fault) ||
+        isUnscrapedPort(scope, service, fault)
         ? note
         : { ...fault, affects: nameClients(usesOf(context, meta, portOf(service, fault)?.port)) }
     case 'explain.target-port-undeclared': {
@@ -199,6 +200,21 @@ function isLeftoverService(scope: Scope, service: Service, fault: Fault): boolea
     resolutionsTo(context, meta).length === 0 &&
     selectedPods(context.cluster, service).every((pod) => isFromManifest(pod) && namedPorts(pod).length > 0) &&
     unservedPorts(context.cluster, service).length === 0
+  )
+}
+
+/** Charts keep the Service port of an exporter that is turned off. */
+function isUnscrapedPort(scope: Scope, service: Service, fault: Fault): boolean {
+  const { meta, ports } = service
+  const port = portOf(service, fault)
+  return (
+    completenessIn(scope, 'Pod', meta.namespace) === 'partial' &&
+    !isInBase(scope, fault.object) &&
+    port !== undefined &&
+    ports.length > 1 &&
+    isMetricsPort(service, ports.indexOf(port)) &&
+    unservedPorts(scope.context.cluster, service).length === 0 &&
+    !resolutionsTo(scope.context, meta).some(({ dependency }) => dependency.client.kind === 'scraper')
   )
 }
 

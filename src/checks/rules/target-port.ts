@@ -106,10 +106,12 @@ export function targetPortProof({ context, base }: Scope, service: Service, path
   // One undeclared port suggests a mistake. Several suggest that the author does not declare ports.
   if (undeclared.size > 1) return 'possible'
   const hasNamesake = port.name !== '' && isDeclared(port.name)
-  const isServed = ({ containerPort, name }: ContainerPort): boolean =>
-    service.ports.some(({ targetPort }) => targetPort === containerPort || targetPort === name)
   // A wrong number leaves the intended container port without a Service port. Otherwise, this is an extra port.
-  const isExtra = !hasNamesake && service.type === 'ClusterIP' && service.ports.length > 1 && declared.every(isServed)
+  const isExtra =
+    !hasNamesake &&
+    service.type === 'ClusterIP' &&
+    service.ports.length > 1 &&
+    unservedPorts(cluster, service).length === 0
   if (isExtra && !isUsed) return 'possible'
   const isOnlyPort =
     service.ports.length === 1 && declared.every((one) => one.containerPort === declared[0]?.containerPort)

@@ -23,7 +23,16 @@ export function settingDependencies(cluster: Cluster): readonly Dependency[] {
         const { port, setting: portPath } = (address.port === undefined && portFor(setting, ports)) || {
           port: address.port,
         }
-        return { client, from, path: setting, portPath, target: host, port, doubt: doubtOf(workload, address) }
+        return {
+          client,
+          from,
+          path: setting,
+          portPath,
+          target: host,
+          port,
+          doubt: doubtOf(workload, address),
+          ...(address.scheme !== undefined && { isDefaultPort: true }),
+        }
       })
     if (serviceName === undefined) return declared
     const target = { namespace: meta.namespace, name: serviceName }

@@ -37,7 +37,8 @@ export async function renderVariants(
       })
       // The chart and its dependencies count once, however many sets of values it has.
       const omitted = ('text' in part && part.omitted?.map((one) => ({ ...one, name: `part of ${plain.name}` }))) || []
-      const values = { title, isSample }
+      const sample = isSample ? await readSmallFile(join(boundary.directory, files[0] ?? '')) : undefined
+      const values = { title, isSample, words: sample?.match(/[\w-]+/g) ?? [] }
       parts.push(
         'text' in part
           ? { ...part, releases: [plain.name], omitted, values }

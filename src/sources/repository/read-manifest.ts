@@ -3,6 +3,8 @@ import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { kindTable } from '#manifests/kind-table'
 import { type ParsedText, parseManifestText } from '#manifests/parse-text'
+import { platformKinds } from '#manifests/platform-kinds'
+import { referenceKinds } from '#manifests/reference-kinds'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readPath } from '../read-text'
@@ -16,12 +18,12 @@ export const placeholder = /\{\{|\$\{|@[A-Z_]+@/
 /** Data files, templates and encrypted files are normal in a source tree, and are not findings. */
 export async function readManifest(path: string, { options, progress }: ManifestReader): Promise<ParsedText> {
   const nothing = { value: [], findings: [] }
-  const unreadable = (reason: string): ParsedText => {
+  const unreadable = (reason: string, isNote = false): ParsedText => {
     const finding = sourceFinding('source.unreadable-file', {
       message: `the file is skipped: ${reason}`,
       origin: { file: path },
     })
-    return { value: [], findings: [finding] }
+    return { value: [], findings: [isNote ? { ...finding, severity: 'info' } : finding] }
   }
   try {
     const { decoded } = await readPath(path, options, progress)
@@ -32,7 +34,7 @@ export async function readManifest(path: string, { options, progress }: Manifest
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
     if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken)))
       return { value: [], findings: templateNotes(text, path) }
-    if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message)
+    if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message, !mayAffectNetwork(text))
     return {
       ...parsed,
       findings: parsed.findings.filter((one) => isBroken(one) || one.code === 'manifest.duplicate-key'),
@@ -41,6 +43,15 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (error instanceof Failure) return unreadable(error.message)
     throw error
   }
+}
+
+/** A file in which no kind can be found can be anything. */
+function mayAffectNetwork(text: string): boolean {
+  const kinds = [...text.matchAll(/\bkind["']?: *["']?(\w+)/g)].map(([, kind = '']) => kind)
+  const isRead = (kind: string): boolean =>
+    [kindTable, platformKinds, referenceKinds].some((table) => table.has(kind)) ||
+    /^[a-z]|Policy$|List$|^(?:HelmRelease|Kustomization|Application(?:Set)?)$/.test(kind)
+  return kinds.length === 0 || kinds.some(isRead)
 }
 
 /** A template that is not valid YAML gets a note if it has a kind that Portolan checks. */
