@@ -278,6 +278,22 @@ describe('check with a change', () => {
     expect(codes(cluster.check({ apply, flows: flowsFrom('shop/web') }))).toEqual([])
   })
 
+  test('policies that keep every declared dependency close the other connections in one finding', () => {
+    const shop = deployment('shop')
+    const env = ['cart', 'pay'].map((name) => ({ name: `${name.toUpperCase()}_ADDR`, value: `${name}:80` }))
+    shop.spec.template.spec.containers[0].env = env
+    const cluster = analyzeDocuments([shop, ...['cart', 'pay'].flatMap((name) => [deployment(name), service(name)])])
+    const check = (payClient: string) =>
+      cluster.check({
+        apply: files(allow('cart', { podSelector: app('shop') }), allow('pay', { podSelector: app(payClient) })),
+      })
+    expect(check('shop').findings.filter(({ severity }) => severity !== 'info')).toMatchObject([
+      { hint: expect.stringContaining('no declared dependency is denied'), related: [{ object: { name: 'pay' } }] },
+    ])
+    expect(codes(check('cart'))).toContain('check.dependency-blocked')
+    expect(JSON.stringify(check('cart'))).not.toContain('no declared dependency is denied')
+  })
+
   test('lists resolved problems and does not fail on existing ones', () => {
     const result = withBase([service('cart'), service('typo')]).check({ apply: files(deployment('cart')) })
     expect(result).toMatchObject({ status: 'ok', change: { existing: 1, resolved: [{ object: { name: 'cart' } }] } })

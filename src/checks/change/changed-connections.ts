@@ -9,6 +9,7 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Context } from '#context/context'
 import { preparedPoliciesOf } from '#context/policies'
+import { resolutionsOf } from '#dependencies/resolve-dependency'
 import { keyOf } from '#model/meta'
 import { ownerOf } from '#policy/evaluate/pod-owner'
 import { classOf } from '#policy/evaluate/prepare-policies'
@@ -27,8 +28,10 @@ const maxListed = 100_000
 export type ConnectionChanges = {
   readonly connections: readonly MatrixChange[]
   readonly unlisted: readonly NamespaceChanges[]
-  readonly closed: readonly Finding[]
+  readonly closed: readonly ClosedFinding[]
 }
+
+type ClosedFinding = Finding & { readonly causeId?: string }
 
 export function changedConnections(
   before: Context,
@@ -73,15 +76,35 @@ export function changedConnections(
   }
   const counts = unlisted.result()
   const objects = indexObjects(after.cluster)
-  const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): Finding => {
+  const areUndeclared = losses.length > 0 && keepsDeclaredDependencies(after)
+  const closed = [...groupBy(losses, ({ cause }) => printRef(cause))].map(([key, own]): ClosedFinding => {
     const origin = objects.get(key)?.origin
+    const finding = lossFinding(own, recorded !== undefined, counts.length > 0)
     return {
-      ...lossFinding(own, recorded !== undefined, counts.length > 0),
+      ...(areUndeclared && own.every(({ kind }) => kind === 'workload') ? asUndeclared(finding) : finding),
       object: own[0].cause,
       ...(origin && { origin }),
     }
   })
   return { connections, unlisted: counts, closed }
+}
+
+/** Whether workloads declare dependencies, and policy is known to deny none of them. */
+function keepsDeclaredDependencies(context: Context): boolean {
+  const all = resolutionsOf(context)
+  return (
+    all.some(({ dependency, outcome }) => dependency.client.kind === 'workload' && outcome.kind === 'ok') &&
+    all.every(({ outcome, policyDoubt }) => outcome.kind !== 'denied' && policyDoubt === undefined)
+  )
+}
+
+/** Closing such connections is the purpose of least-privilege policies, so all of them are one finding. */
+function asUndeclared(finding: Finding): ClosedFinding {
+  return {
+    ...finding,
+    hint: `no declared dependency is denied, so act only on addresses in code or in unread Secrets: ${finding.hint}`,
+    causeId: 'undeclared connections closed',
+  }
 }
 
 /** Whether recorded flows can show that a lost connection is unused. That needs flows of that workload, and never applies to DNS. */
