@@ -180,6 +180,6 @@ test('an upstream DNS server that is down is one error, with the cluster’s DNS
   ] as const
   const nodes = { a: { dns: JSON.stringify({ seconds: 300, workloads: [], servers }) }, b: {}, c: {} }
   expect(await problems(await archive(nodes, { failures }))).toEqual([
-    expect.stringMatching(/^error flow\.\S+ api: connections to 198.51.100.53:53\/UDP fail/),
+    expect.stringMatching(/^error flow\.\S+ api: connections from \S+ to 198.51.100.53:53\/UDP fail/),
   ])
 })

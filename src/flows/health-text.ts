@@ -40,7 +40,9 @@ function printOutlier({ outlier, backends, kind, failed }: DependencyHealth): st
   const isPod = outlier.kind === 'client' || names.every((name) => name.includes('/'))
   const noun = outlier.kind === 'node' ? 'node' : isPod ? 'pod' : 'server'
   const preposition = outlier.kind !== 'backend' ? 'from' : kind === 'refused' || kind === 'closed' ? 'by' : 'at'
-  return `, ${extent} ${preposition} ${noun}${names.length > 1 ? 's' : ''} ${joinWithLimit(names, 3)}`
+  const named = backends.filter(({ pod = '' }) => names.includes(pod))
+  const isDeleted = named.length === names.length && named.every(({ phase }) => phase === 'deleted')
+  return `, ${extent} ${preposition} ${isDeleted ? 'the deleted ' : ''}${noun}${names.length > 1 ? 's' : ''} ${joinWithLimit(names, 3)}`
 }
 
 /** Says what the flows of older agents, of Hubble and of plugins that bypass the capture hook cannot show. */

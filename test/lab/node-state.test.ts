@@ -179,7 +179,7 @@ describeLab(`node state through the broker (seed ${seed})`, () => {
       )
       .toEqual(
         [
-          /^flow\.failing: Pod shop\/client: connections to Service shop\/closed .*nothing listens/,
+          /^flow\.failing: connections from shop\/client to Service shop\/closed .*nothing listens/,
           new RegExp(
             `^flow.prediction-differs: .*left the client on node a and never reached pod shop/api .* on node ${b.name}`,
           ),

@@ -34,6 +34,8 @@ export type ExplainFinding = Finding & {
   readonly observation?: string
   /** For such a finding: the client pod or IP, the Service, DNS name or IP that it called, and the port. */
   readonly connection?: {
+    /** The client as the message names it: a workload, if the counts are those of all its pods. */
+    readonly client: string
     readonly source: string
     readonly target: string
     readonly port: number

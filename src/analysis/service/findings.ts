@@ -66,7 +66,7 @@ export const explainFindings = {
   },
   'explain.no-endpoints': {
     severity: 'error',
-    meaning: 'A port of the Service has no endpoint that takes new connections.',
+    meaning: 'The Service has no ready endpoint for a port.',
     fix: 'Correct the selector or the labels of the pods, or find out why the pods are not ready.',
   },
   'explain.only-terminating': {

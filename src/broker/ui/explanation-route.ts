@@ -54,7 +54,7 @@ export function addExplanationRoute(app: App, backend: UiBackend, broker: Broker
     const context = mayReadNodeState(reply.request)
       ? await withNodesOfPath(broker, objects, pathOfFailure(failure))
       : objects
-    const { fault: _fault, policy: _policy, ...result } = explainFailure(context, failure)
+    const { fault: _fault, policy: _policy, isPredictedToWork: _works, ...result } = explainFailure(context, failure)
     const gaps = nodeStateOf(context).gaps.map((gap) => coverageGapOf(gap).message)
     return {
       ...result,

@@ -3,6 +3,7 @@
 import type { ExplainFinding } from '#analysis/service/explanation'
 import type { FindingWithRelated } from '#analysis/service/group-by-cause'
 import { type Finding, printOrigin, printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 
@@ -30,13 +31,13 @@ export function problemLines(problem: FindingWithRelated, style: ProblemStyle): 
     // List the cause of a recorded failure even though it is only a warning.
     problem.observation !== undefined
   const others = related.filter((one) => one.observation === undefined && isListed(one))
-  const observations = related.flatMap(({ observation }) => observation ?? [])
-  // A path that should work is not a cause, so it follows the observation.
-  const [first = '', second = '', ...rest] = evidence
-  const causes = first.startsWith('Predicted: allowed') ? [second, first, ...rest] : evidence
+  // The pods of one workload share their counts.
+  const byConnection = groupBy(related, connectionKey)
+  byConnection.delete(connectionKey(problem))
+  const observations = [...byConnection.values()].flatMap(([{ observation }]) => observation ?? [])
   return [
     ...printLabeledField(style, label, [headline(problem)], tone),
-    ...printLabeledField(style, 'Cause  ', truncate(causes, 3, style)),
+    ...printLabeledField(style, 'Cause  ', truncate(evidence, 3, style)),
     ...printLabeledField(style, indent, [place]).map((line) => colorize(style, 'faint', line)),
     ...printLabeledField(
       style,
@@ -62,7 +63,14 @@ function subjectOf({ object }: Finding): string {
   return object === undefined ? '' : printRef(object)
 }
 
-export function headline(finding: Finding): string {
+function connectionKey({ connection, observation }: ExplainFinding): string {
+  if (connection === undefined) return observation ?? ''
+  return `${connection.client} ${connection.target} ${connection.port}/${connection.protocol}`
+}
+
+/** The message of a recorded failure names both ends. Its object is the client, which is rarely at fault. */
+export function headline(finding: Finding & Pick<ExplainFinding, 'connection'>): string {
+  if (finding.connection !== undefined) return finding.message
   const subject = subjectOf(finding)
   return finding.message.startsWith(subject) ? finding.message : `${subject}: ${finding.message}`
 }

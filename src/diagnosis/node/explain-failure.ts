@@ -30,6 +30,7 @@ import { findUnmodeledFault } from './unmodeled-fault'
 
 export type Diagnosis = Cause & {
   readonly predicted: string
+  readonly isPredictedToWork?: boolean
   readonly observed: string
   /** The prediction allows the connection, although it still fails. */
   readonly disagrees: boolean
@@ -83,7 +84,7 @@ export function explainFailure(context: Context, failure: RecordedFailure): Diag
   const reason = cause.message.includes(because[0].sentence) ? '' : `: ${because[0].sentence}`
   const predicted = `${kind}${leg === reply && leg !== undefined ? ' (reply)' : ''}${reason}`
   const disagrees = leg === undefined && ['lost-between-nodes', 'reply-lost', 'unknown'].includes(cause.cause)
-  return { evidence: [], ...cause, predicted, observed, disagrees }
+  return { evidence: [], ...cause, predicted, isPredictedToWork: leg === undefined, observed, disagrees }
 }
 
 export const notPredicted = 'not needed, because the recorded traffic shows the cause'

@@ -7,6 +7,7 @@ import { printEndpoint } from '#base/ip'
 import type { Context } from '#context/context'
 import { isHandshakeFailure, minRepeats } from '#flows/assess-health'
 import { severeLossShare } from '#flows/find-degradation'
+import { workloadOfPod } from '#flows/pod-workload'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { idOfCause } from '#model/cause'
 import { keyOf, refOf } from '#model/meta'
@@ -27,7 +28,7 @@ export function failureFinding<Cause extends Candidate>(
   others: readonly Cause[] = [],
 ): CausedFinding<Cause> {
   const diagnosis = explainFailure(context, failure)
-  const { cause, message, predicted, observed, disagrees, evidence, hint } = diagnosis
+  const { cause, message, observed, disagrees, hint } = diagnosis
   const server = nodeStateOf(context).network.podsByIp.get(failure.destination)
   const [namespace, name = ''] = (failure.pod ?? server?.name)?.split('/') ?? []
   const service = addressedService(context, failure)
@@ -40,10 +41,10 @@ export function failureFinding<Cause extends Candidate>(
   const target = isLookup
     ? `${failure.name}`
     : `${service === undefined ? named : `Service ${keyOf(service.meta)} port ${failure.port}`}/${failure.protocol}`
-  const subject = `connections${failure.pod === undefined ? ` from ${clientName(context, failure)}` : ''} to ${target}`
+  const client = clientName(context, failure)
   const symptom = isLookup
-    ? `${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
-    : `${subject} ${verbOf(failure, cause)}`
+    ? `${client} ${cause === 'past' ? 'could not' : 'cannot'} resolve ${target}`
+    : `connections from ${client} to ${target} ${verbOf(failure, cause)}`
   const finding: ExplainFinding = {
     ...diagnosisFinding(disagrees ? 'flow.prediction-differs' : (codes[cause] ?? 'flow.failing'), {
       ...(namespace !== undefined && { object: { kind: 'Pod', namespace, name } }),
@@ -51,13 +52,10 @@ export function failureFinding<Cause extends Candidate>(
       hint,
     }),
     severity: severityOf(failure, cause),
-    evidence: [
-      ...(predicted === notPredicted ? [] : [`Predicted: ${predicted}`]),
-      `Observed: ${observed}`,
-      ...evidence,
-    ],
-    observation: `${failure.pod ?? failure.source} to ${target}: ${observed}`,
+    evidence: evidenceOf(diagnosis),
+    observation: `${failure.pod === undefined ? failure.source : client} to ${target}: ${observed}`,
     connection: {
+      client,
       source: failure.pod ?? failure.source,
       target:
         service === undefined || isLookup
@@ -86,7 +84,20 @@ const codes: Partial<Record<Diagnosis['cause'], Parameters<typeof diagnosisFindi
   'unknown-name': 'flow.name-unresolved',
 }
 
-function clientName({ cluster }: Context, { source }: RecordedFailure): string {
+/** A path that should work is not a cause, so it follows the observation, and has details only if nothing else explains. */
+function evidenceOf({ predicted, isPredictedToWork, observed, disagrees, evidence }: Diagnosis): readonly string[] {
+  const observation = `Observed: ${observed}`
+  if (predicted === notPredicted) return [observation, ...evidence]
+  if (!isPredictedToWork) return [`Predicted: ${predicted}`, observation, ...evidence]
+  return [observation, `Predicted: ${disagrees ? predicted : 'allowed by the rules and policies'}`, ...evidence]
+}
+
+function clientName({ cluster }: Context, { pod, source, health }: RecordedFailure): string {
+  if (pod !== undefined) {
+    const meta = cluster.pods.get(pod)?.meta
+    const isOfWorkload = health !== undefined && (health.outlier?.kind ?? 'backend') === 'backend'
+    return meta && isOfWorkload ? `${meta.namespace}/${workloadOfPod(meta).name}` : pod
+  }
   const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(source))
   return node === undefined ? source : `node ${node.meta.name} or clients behind it`
 }

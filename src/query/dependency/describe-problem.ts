@@ -32,7 +32,7 @@ export function describeProblem(context: Context, problem: FindingWithRelated): 
   const others = related.filter((one) => one.observation === undefined && one.severity !== 'info')
   return {
     ...finding,
-    summary: summaryOf(problem, recorded[0]?.observed),
+    summary: summaryOf(problem, recorded[0]?.observed?.split(';')[0]),
     evidence: [...evidence],
     also: [
       ...new Set(

@@ -30,7 +30,12 @@ export function FindingList({
               <Badge tone={severities[severity][0]}>{severities[severity][1]}</Badge>
             </span>
             <div>
-              {showsObject && object && <ObjectLink object={object} />}
+              {/* The object of a recorded failure is the client, which is rarely at fault. */}
+              {showsObject && code.startsWith('flow.') && dependencies[0] ? (
+                <b>{dependencies[0].title}</b>
+              ) : (
+                showsObject && object && <ObjectLink object={object} />
+              )}
               {(said === undefined || findings.length > 1 || !(message.includes(said) || said.includes(message))) && (
                 <p>{message}</p>
               )}

@@ -197,7 +197,10 @@ describeLab('incidents after the handshake', () => {
     expectFinding('192.168.77.1:9000', /^error .*node a dropped the packets, because it has no free source port/))
 
   test('check reports a name that never resolves, and not one that resolves through the search path', () =>
-    expectFinding('resolve', /^error cannot resolve orders: a Service with that name is in namespace data/))
+    expectFinding(
+      'resolve',
+      /^error shop\/client cannot resolve orders: a Service with that name is in namespace data/,
+    ))
 
   test('top lists the same incidents, and none of the healthy traffic', async () => {
     const broken = Object.keys(scenarios).filter((name) => scenarios[name]?.expected && name !== 'pinned')
