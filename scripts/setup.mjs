@@ -17,6 +17,7 @@ const systemPackages = [
   'chromium',
   'conntrack',
   'containerd',
+  'fish',
   'fonts-liberation',
   'gcc',
   'iperf3',
@@ -33,6 +34,7 @@ const systemPackages = [
   'runc',
   'tcpdump',
   'tcpreplay',
+  'zsh',
 ]
 
 /** Prints progress to stderr, so that stdout contains only results. */

@@ -8,8 +8,9 @@ import type { NameKind } from './complete-names'
 type Entry = { readonly path: string; readonly command: Command }
 
 const printers = {
-  bash: printBash,
-  zsh: (entries: readonly Entry[]): string => `autoload -U +X bashcompinit && bashcompinit\n${printBash(entries)}`,
+  bash: (entries: readonly Entry[]): string => printBash(entries, '-a'),
+  zsh: (entries: readonly Entry[]): string =>
+    `autoload -U +X bashcompinit && bashcompinit\n${printBash(entries, '-A')}`,
   fish: printFish,
 } as const
 
@@ -60,7 +61,8 @@ const bashNames = (kind: NameKind | undefined): string | undefined => kind && `$
 const fishNames = (kind: NameKind | undefined): string | undefined =>
   kind && `(portolan completion fish --names ${kind} -- (commandline -op) 2>/dev/null)`
 
-function printBash(entries: readonly Entry[]): string {
+/** zsh runs the same script, but its `read` has another flag for an array. */
+function printBash(entries: readonly Entry[], arrayFlag: '-a' | '-A'): string {
   const cases = entries.flatMap(({ path, command }) => [
     ...command.options
       .filter(({ required }) => required)
@@ -73,9 +75,9 @@ function printBash(entries: readonly Entry[]): string {
     `"${path}:"*) choices="${takesServices.test(path) ? bashNames('services') : wordsOf(command)}"`,
   ])
   return `_portolan_names() {
-  local words
-  read -ra words <<< "\${COMP_LINE-\${COMP_WORDS[*]}}"
-  "\${COMP_WORDS[0]}" completion bash --names "$1" -- "\${words[@]}" 2>/dev/null </dev/null
+  local typed
+  read -r ${arrayFlag} typed <<< "\${COMP_LINE-\${COMP_WORDS[*]}}"
+  "\${COMP_WORDS[0]}" completion bash --names "$1" -- "\${typed[@]}" 2>/dev/null </dev/null
 }
 _portolan() {
   local called=portolan current=\${COMP_WORDS[COMP_CWORD]} choices word
