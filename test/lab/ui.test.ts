@@ -1,7 +1,9 @@
 /** `portolan ui` against a real API server. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { parse } from 'yaml'
 import { buildProgram } from '../broker/broker-process'
 import { patiently, startServer } from '../browser/steps'
+import { runWords } from '../run-words'
 import { describeLab } from './describe-lab'
 import { type Lab, startLab } from './lab'
 
@@ -60,6 +62,18 @@ describeLab('portolan ui with a kubeconfig', () => {
     expect(stages.slice(0, 2)).toMatchObject([
       { text: expect.stringContaining('DB_URL') },
       { status: 'failed', text: expect.stringContaining('no port 5433') },
+    ])
+  })
+
+  test('the API server accepts the policies that generate --declared drafts from its objects', async () => {
+    const containers = [{ name: 'app', image: 'app', env: [{ name: 'DB_URL', value: 'postgres://db:5432/shop' }] }]
+    const metadata = { name: 'billing', labels: { app: 'billing' } }
+    await lab.apply([{ apiVersion: 'v1', kind: 'Pod', metadata, spec: { containers } }])
+    const words = ['generate', 'networkpolicy', 'default/db', '--declared', '--kubeconfig', lab.kubeconfig]
+    const policy = parse((await runWords(words)).out)
+    const path = '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies?dryRun=All'
+    expect((await lab.api('POST', path, policy)).spec.ingress).toMatchObject([
+      { from: [{ podSelector: { matchLabels: { app: 'billing' } } }], ports: [{ port: 5432 }] },
     ])
   })
 

@@ -116,6 +116,7 @@ function trafficOf(connection: DeclaredConnection, usesFqdns: boolean): readonly
     const about = `Service ${name} (any pod of its namespace on port ${port}, because it is not in the input)`
     return add({ kind: 'namespace', namespace }, wide(about, 'source'), `: ${about}`)
   }
+  if (outcome.kind === 'no-port') return omit('its Service lacks the port')
   // A pod that lacks the named target port is not a backend for it.
   if (typeof port === 'string' && resolution.backends?.some((pod) => resolvePort(pod, port) !== undefined)) return []
   const target = endOfPod(callee.pod, service && keyOf(service.meta))
