@@ -49,11 +49,14 @@ test.each([
   expect([code, (out + err).replaceAll(/\s+/g, ' ')]).toEqual([expected, expect.stringContaining(text)])
 })
 
-test('top --declared is unknown, and not OK, if the input declares nothing', async () => {
+test.each([
+  ['declares nothing', [], /^UNKNOWN +0 declared dependencies/],
+  ['lacks the Service', [{ name: 'DB_URL', value: 'postgres://db.data.svc:5432' }], /^UNKNOWN .*1 unknown/],
+])('top --declared is unknown, and not OK, if the input %s', async (_, env, expected) => {
   const directory = mkdtempSync(join(tmpdir(), 'declared-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))
-  const pod = '{apiVersion: v1, kind: Pod, metadata: {name: web}, spec: {containers: [{name: web}]}}'
-  writeFileSync(join(directory, 'pod.yaml'), `---\n${pod}\n`)
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'web' }, spec: { containers: [{ name: 'web', env }] } }
+  writeFileSync(join(directory, 'pod.yaml'), JSON.stringify(pod))
   const { out, code } = await runWords(['top', '--from', directory])
-  expect([code, out]).toEqual([3, expect.stringMatching(/^UNKNOWN +0 declared dependencies/)])
+  expect([code, out]).toEqual([3, expect.stringMatching(expected)])
 })
