@@ -11,10 +11,11 @@ import {
   isCurrent,
   isHandshakeFailure,
   minRepeats,
+  type Tally,
 } from './assess-health'
 import { findDegradation, mayBeMtuStall } from './find-degradation'
 import type { StoredFlow } from './flow'
-import { type FlowHistory, failuresOf, openedOf, signalsSince } from './flow-history'
+import { type FlowHistory, failuresOf, openedOf, signalsSince, talliesOfSignal } from './flow-history'
 import type { FlowSignals } from './flow-signals'
 import { type DependencyFlows, serverAddressOf } from './group-dependencies'
 import { type Instant, microsPerSecond, printInstant } from './instant'
@@ -130,10 +131,14 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
     stalled.size > 0 && kinds.includes('stalled')
       ? kinds.filter((kind) => kind !== 'timeout' && kind !== 'closed')
       : kinds
+  // A client that keeps its connections open reconnects only to a backend that fails, so its requests are the attempts.
+  const countsRequests = counted.every((kind) => kind === 'timeout' || kind === 'closed')
+  const attemptsOf = (history: FlowHistory): readonly Tally[] =>
+    countsRequests ? [...openedOf(history), ...talliesOfSignal(history, 'laterResponses')] : openedOf(history)
   return {
     histories,
     failures: memoize((history: FlowHistory) => all(history).filter(({ kind }) => counted.includes(kind))),
-    opened: memoize((history: FlowHistory) => (ownSet.has(history) ? openedOf(history) : [])),
+    opened: memoize((history: FlowHistory) => (ownSet.has(history) ? attemptsOf(history) : [])),
   }
 }
 
@@ -144,10 +149,10 @@ function failureMeasure({ own, atServers }: DependencyFlows): Measure {
 function isHung(own: readonly FlowHistory[], since: Instant, until: Instant): boolean {
   const during = own.map(({ flow, slots }) => ({ flow, slots: slots.filter(({ first }) => first <= until) }))
   const parts = [...groupBy(during, ({ flow }) => serverAddressOf(flow))].map(([name = '', histories]) => {
-    const { timeouts = 0, responses = 0, slowResponses = 0 } = signalsSince(histories, since) ?? {}
+    const { timeouts = 0, responses = 0, slowResponses = 0, laterResponses = 0 } = signalsSince(histories, since) ?? {}
     // A request that times out was also counted as slow.
-    const quick = responses - Math.max(0, slowResponses - timeouts)
-    return { name, failed: timeouts, attempts: timeouts + responses, quick }
+    const quick = laterResponses + responses - Math.max(0, slowResponses - timeouts)
+    return { name, failed: timeouts, attempts: timeouts + responses + laterResponses, quick }
   })
   const sum = (key: 'failed' | 'quick'): number => parts.reduce((total, part) => total + part[key], 0)
   return differing(parts) !== undefined || sum('failed') >= Math.max(minRepeats, 4 * sum('quick'))

@@ -2,7 +2,7 @@
 import { groupBy } from '#base/group-by'
 import type { FailureTally, Tally } from './assess-health'
 import { type FlowHistory, openedOf, signalsSince, talliesOfSignal } from './flow-history'
-import type { FlowSignals } from './flow-signals'
+import type { FlowSignals, SignalName } from './flow-signals'
 import { type DependencyFlows, serverAddressOf } from './group-dependencies'
 import { type Instant, microsPerSecond } from './instant'
 
@@ -19,6 +19,7 @@ const minLossShare = 0.02
 export const severeLossShare = 0.05
 const minRetransmits = 10
 const minResponses = 5
+const minLaterResponses = 10
 /** Every path carries smaller segments: IPv6 requires an MTU of 1280, and tunnels take less than 250 bytes. */
 const minMtuStallBytes = 1000
 
@@ -32,7 +33,7 @@ export function findDegradation({ own, atServers }: DependencyFlows, now: Instan
       some,
       signals: signalsSince(some, since) ?? {},
     }))
-  const measure = (kind: Degradation['kind'], name: 'retransmits' | 'slowResponses') => (history: FlowHistory) =>
+  const measure = (kind: Degradation['kind'], name: SignalName) => (history: FlowHistory) =>
     talliesOfSignal(history, name)
       .filter(({ last }) => last >= since)
       .map((tally) => ({ ...tally, kind }))
@@ -46,6 +47,17 @@ export function findDegradation({ own, atServers }: DependencyFlows, now: Instan
     }
   // Long polling is slow at every backend, so a backend is slow only in comparison with the others.
   const servers = byServer(own)
+  // The pods of a StatefulSet, such as Kafka's brokers, get different requests.
+  if (peer?.kind === 'pod' && peer.workload?.kind === 'Deployment' && differInLaterResponses(servers))
+    return {
+      kind: 'slow',
+      histories: own,
+      failures: measure('slow', 'slowLaterResponses'),
+      opened: (history) => [
+        ...talliesOfSignal(history, 'laterResponses'),
+        ...talliesOfSignal(history, 'slowLaterResponses'),
+      ],
+    }
   const fast = servers.filter(({ signals: { responses = 0, slowResponses = 0 } }) => slowResponses * 10 < responses)
   const usual = signalsSince(
     fast.flatMap(({ some }) => some),
@@ -58,6 +70,15 @@ export function findDegradation({ own, atServers }: DependencyFlows, now: Instan
     responseMicros >= (5 * responses * (usual.responseMicros ?? 0)) / (usual.responses ?? 1)
   if (!servers.some(({ signals }) => isSlow(signals))) return undefined
   return { kind: 'slow', histories: own, failures: measure('slow', 'slowResponses'), opened: openedOf }
+}
+
+/** A proxy keeps its connections open, so it has too few first responses to compare. */
+function differInLaterResponses(servers: readonly { readonly signals: FlowSignals }[]): boolean {
+  const counts = servers.map(({ signals }) => [signals.laterResponses ?? 0, signals.slowLaterResponses ?? 0] as const)
+  return (
+    counts.some(([quick, slow]) => slow >= minLaterResponses && slow >= 4 * quick) &&
+    counts.some(([quick, slow]) => quick >= minLaterResponses && quick > 10 * slow)
+  )
 }
 
 function isLossy({ retransmits = 0, segments = 0 }: FlowSignals): boolean {

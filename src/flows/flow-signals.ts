@@ -30,6 +30,8 @@ export const signalTable = {
   unresolved: count('Lookups of a name that got NXDOMAIN for every search domain'),
   failedAt: { unit: 'instant', merge: 'max', meaning: 'The last failure that a signal shows, in Unix microseconds' },
   idleCloses: count('Of the idle resets, those on a connection that the server had closed during the pause'),
+  laterResponses: count('Quick responses to later requests on a connection, of which at most two per second are seen'),
+  slowLaterResponses: count('Responses to such requests that took over a second, on a connection without DNAT'),
 } as const satisfies Record<string, SignalDefinition>
 
 export type SignalName = keyof typeof signalTable

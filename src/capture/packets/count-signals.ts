@@ -16,8 +16,11 @@ export type SignalCounter = {
   readonly isUrgent: (connection: Connection) => boolean
 }
 
-/** How the earlier connections to one server address and port went. */
-type ServerHabit = { fast: number; slow: number; greetings: number }
+/**
+ * How the earlier connections to one server address and port went. `keepAliveClients` got quick responses on a reused
+ * connection, so they have opened too few connections for the counts to show anything.
+ */
+type ServerHabit = { fast: number; slow: number; greetings: number; keepAliveClients: Set<string> | undefined }
 
 const bits = { handshake: 1, response: 2, slow: 4, end: 8, reset: 16, stall: 32, abandoned: 64 } as const
 /** A client that closes sooner did not wait for a response. */
@@ -32,6 +35,7 @@ const minIdleTimeoutMicros = 1.5 * microsPerSecond
 /** The sizes of an encrypted TLS alert, by cipher. A pool that notices a closed connection sends one as it discards it. */
 const tlsAlertBytes = [23, 24, 31, 37, 40, 53, 69, 85]
 const maxServers = 8192
+const maxKeepAliveClients = 32
 
 export function createSignalCounter(isOpen: (connection: Connection) => boolean | undefined): SignalCounter {
   const habits = new Map<string, Map<number, ServerHabit>>()
@@ -46,13 +50,37 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       habits.clear()
       servers = 1
     }
-    const habit = { fast: 0, slow: 0, greetings: 0 }
+    const habit = { fast: 0, slow: 0, greetings: 0, keepAliveClients: undefined }
     habits.set(address, (habits.get(address) ?? new Map()).set(port, habit))
     return habit
   }
 
   /** A log stream gets no response and a long poll a late one, so silence is a failure only if the server is usually fast. */
-  const isResponsive = ({ fast, slow }: ServerHabit): boolean => fast >= 2 && fast > slow
+  function isResponsive(connection: Connection, direction: Direction): boolean {
+    const { fast, slow, keepAliveClients } = habitOf(connection, direction)
+    if (fast >= 2 && fast > slow) return true
+    return fast >= slow && keepAliveClients?.has(clientOf(connection, direction)) === true
+  }
+
+  function countLaterResponses(
+    connection: Connection,
+    tcp: TcpProgress,
+    direction: Direction,
+    signals: FlowSignals,
+  ): void {
+    const replies = direction === 'EGRESS' ? tcp.repliesReceived : tcp.repliesSent
+    const { conntrack } = connection
+    // Only a client that picks the pods itself spreads its requests evenly, so that their times can be compared.
+    const isDirect = direction === 'EGRESS' && (typeof conntrack !== 'object' || conntrack.dnat === undefined)
+    if (isDirect && tcp.lateReplies > 0) signals.slowLaterResponses = tcp.lateReplies
+    tcp.repliesReceived = tcp.repliesSent = tcp.lateReplies = 0
+    if (replies === 0) return
+    signals.laterResponses = replies
+    const habit = habitOf(connection, direction)
+    if (habit.keepAliveClients === undefined || habit.keepAliveClients.size > maxKeepAliveClients)
+      habit.keepAliveClients = new Set()
+    habit.keepAliveClients.add(clientOf(connection, direction))
+  }
 
   function countFirstResponse(
     connection: Connection,
@@ -89,7 +117,7 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       hasGivenUp &&
       !hasServerClosed &&
       clientEnd - Math.max(asked, lastRequest) >= minWaitMicros &&
-      isResponsive(habit)
+      isResponsive(connection, direction)
     if (response > 0 && !hasTimedOut) {
       const micros = Math.max(0, response - asked)
       signals.responses = 1
@@ -99,10 +127,15 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       if (isGreeting) habit.greetings += 1
     } else if (hasTimedOut) signals.timeouts = 1
     else if (hasServerClosed) {
-      if (request > 0 && request < serverEnd && (serverEnd - lastRequest < replyMicros || isResponsive(habit)))
+      if (
+        request > 0 &&
+        request < serverEnd &&
+        (serverEnd - lastRequest < replyMicros || isResponsive(connection, direction))
+      )
         signals.closedWithoutResponse = 1
     } else {
-      const isOverdue = asked > 0 && clientEnd === 0 && age - asked >= slowResponseMicros && isResponsive(habit)
+      const isOverdue =
+        asked > 0 && clientEnd === 0 && age - asked >= slowResponseMicros && isResponsive(connection, direction)
       if (isOverdue && isNew(tcp, bits.slow)) signals.slowResponses = 1
       return
     }
@@ -141,6 +174,7 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       if (tcp.segments > 0) signals.segments = tcp.segments
       if (tcp.retransmits > 0) signals.retransmits = tcp.retransmits
       tcp.segments = tcp.retransmits = 0
+      countLaterResponses(connection, tcp, direction, signals)
       if (hasWholeHandshake(connection, tcp)) {
         if (direction === 'EGRESS' && isNew(tcp, bits.handshake)) {
           signals.handshakes = 1
@@ -159,7 +193,7 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       if (isStalled(tcp) && !(tcp.counted & bits.abandoned)) return true
       if (tcp.counted & (bits.response | bits.slow) || tcp.sentEndAt > 0 || tcp.receivedEndAt > 0) return false
       const hasAsked = direction === 'EGRESS' && tcp.firstSentAt > 0 && hasWholeHandshake(connection, tcp)
-      return hasAsked && isResponsive(habitOf(connection, direction))
+      return hasAsked && isResponsive(connection, direction)
     },
     isUrgent(connection) {
       const { tcp } = connection
@@ -169,6 +203,10 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
       return hasEnd && !(tcp.counted & bits.response) && isNew(tcp, bits.end)
     },
   }
+}
+
+function clientOf({ tuple }: Connection, direction: Direction): string {
+  return tupleAddress(tuple, direction === 'EGRESS' ? 'local' : 'remote')
 }
 
 function isNew(tcp: TcpProgress, bit: number): boolean {

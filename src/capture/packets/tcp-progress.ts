@@ -1,5 +1,6 @@
 /** When each end of a TCP connection sent data or closed, and whether the pod's data is acknowledged. */
 import { packetKindBits, toPodBitShift } from '#bpf/capture/capture-maps'
+import { slowResponseMicros } from '#flows/flow-signals'
 import { microsPerSecond } from '#flows/instant'
 import type { ConnectionActivity } from '#kernel/capture/packet-tap'
 
@@ -32,12 +33,18 @@ export type TcpProgress = {
   /** Counters since the last report. */
   segments: number
   retransmits: number
+  /** The map reads, after the first exchange, in which the peer quickly replied to the pod's data, and the reverse. */
+  repliesReceived: number
+  repliesSent: number
+  /** The peer's data that followed the pod's data after a second or more. */
+  lateReplies: number
   /** The signals that were counted, one bit each. */
   counted: number
 }
 
 const minIdleMicros = 2 * microsPerSecond
 const stallMicros = microsPerSecond
+const lateReplyMicros = microsPerSecond
 
 export function newTcpProgress(): TcpProgress {
   return {
@@ -61,6 +68,9 @@ export function newTcpProgress(): TcpProgress {
     bytes: 0,
     segments: 0,
     retransmits: 0,
+    repliesReceived: 0,
+    repliesSent: 0,
+    lateReplies: 0,
     counted: 0,
   }
 }
@@ -73,6 +83,7 @@ export function addProgress(progress: TcpProgress, activity: ConnectionActivity,
     progress.resumedAt = offset + firstData
     progress.idleMicros = offset - progress.lastEventAt
   }
+  if (progress.firstSentAt > 0 && progress.firstReceivedAt > 0) addReplies(progress, activity, offset)
   addSequences(progress, activity, offset)
   progress.bytes = Math.min(1e6, progress.bytes + activity.bytes)
   if (acceptedAfter > 0) progress.acceptedAt ||= offset + acceptedAfter
@@ -89,6 +100,17 @@ export function addProgress(progress: TcpProgress, activity: ConnectionActivity,
   progress.firstSentAt ||= progress.lastSentAt
   progress.firstReceivedAt ||= progress.lastReceivedAt
   progress.lastEventAt = Math.max(offset + 1, progress.lastSentAt, progress.lastReceivedAt)
+}
+
+/** A map read has only the first data of each direction, so it shows one exchange, and a delay only to within one read. */
+function addReplies(progress: TcpProgress, activity: ConnectionActivity, offset: number): void {
+  const { sentDataAfter: sent, receivedDataAfter: received } = activity
+  if (received === 0) return
+  const isSentFirst = sent > 0 && sent < received
+  const isAwaited = !isSentFirst && progress.lastSentAt > progress.lastReceivedAt
+  if (isAwaited && offset + received - progress.lastSentAt >= lateReplyMicros) progress.lateReplies += 1
+  if (sent > 0 && Math.abs(received - sent) < slowResponseMicros)
+    progress[isSentFirst ? 'repliesReceived' : 'repliesSent'] += 1
 }
 
 /** Sequence numbers wrap around, so they are compared by the sign of their 32-bit difference. */

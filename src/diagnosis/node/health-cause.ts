@@ -133,7 +133,7 @@ export function lossAtPodCause(context: Context, health: DependencyHealth): Caus
 function printLatency({ backends }: DependencyHealth, slow: readonly BackendHealth[]): string {
   const [own] = slow.flatMap(({ responseMillis }) => responseMillis ?? [])
   const others = backends.flatMap((one) => (slow.includes(one) ? [] : (one.responseMillis ?? [])))
-  if (own === undefined || others.length === 0) return ''
+  if (own === undefined || others.length === 0 || own < 2 * Math.max(...others)) return ''
   return `: its first response takes ${printMicros(own * 1000)}, against ${printMicros(Math.max(...others) * 1000)}`
 }
 

@@ -15,7 +15,7 @@ const signal = (name: SignalName): string => signalSql('signals', name)
 /** Retransmissions to a deleted pod are stored with the time of its end, so a failure has a time of its own. */
 const time = `coalesce(timestamptz 'epoch' + ${signal('failedAt')} * interval '1 microsecond', seen)`
 const isFailure = `decision = 'DROP' or ${signal('failedAt')} is not null`
-const isDegraded = `${signal('slowResponses')} > 0 or ${signal('retransmits')} * 100 >= ${signal('segments')}`
+const isDegraded = `${signal('slowResponses')} > 0 or ${signal('slowLaterResponses')} > 1 or ${signal('retransmits')} * 100 >= ${signal('segments')}`
 const renewal = `interval '${watchRenewalSeconds} seconds'`
 
 /** Common table expressions over the rows of `keyed`. `now` is SQL for the current time. */
