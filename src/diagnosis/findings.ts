@@ -32,7 +32,8 @@ export const diagnosisFindings = {
   },
   'flow.not-listening': {
     severity: 'warning',
-    meaning: 'A ready endpoint has listening sockets, but none that accepts connections on the target port.',
+    meaning:
+      'A ready endpoint has listening sockets, but none on the target port. An error if no sidecar can redirect it.',
     fix: 'Correct the targetPort, or the address and port that the program listens on.',
   },
   'flow.rollout': {

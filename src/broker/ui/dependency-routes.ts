@@ -8,6 +8,7 @@ import { queryAllowRule } from '#query/dependency/allow-rule'
 import { describeProblem } from '#query/dependency/describe-problem'
 import { explainDependency, parseQuestion } from '#query/dependency/explain-dependency'
 import { connectionMatcher, type SelectedDependency } from '#query/dependency/select-dependency'
+import { worstHop } from '#query/dependency/url-evidence'
 import { replaceFlagsWithFieldNames } from '#query/map/describe-path'
 import { AllowRuleRecord, DependencyRecord, Question } from '#wire/dependency-record'
 import { timeParameter } from '#wire/flow-query'
@@ -40,14 +41,15 @@ export function addDependencyRoutes(app: App, backend: UiBackend): void {
     withFieldNames(async () => {
       const { context: objects } = requireObjects(backend)
       const question = parseQuestion(objects, query)
-      const { selected } = question
+      const { hops } = question
       const range = broker && readTrafficFilter({ since, until }, broker, reply)
       if (broker !== undefined && range === undefined) return reply
-      const [problems, recorded, context] = await Promise.all([
+      const [problems, context] = await Promise.all([
         objectFindingsOf(objects),
-        broker && range && selected && readDependencyTraffic(broker, objects, selected, range),
-        broker && selected ? withEvidence(broker, objects, selected, mayReadNodeState(reply.request)) : objects,
+        broker && hops.length > 0 ? withEvidence(broker, objects, hops, mayReadNodeState(reply.request)) : objects,
       ])
+      const selected = worstHop(context, hops)
+      const recorded = broker && range && selected && (await readDependencyTraffic(broker, objects, selected, range))
       const result = explainDependency(question, { context, problems, observed: recorded?.observed })
       const { source, to, port, protocol } = selected ?? {}
       const isConnection = source && to && port !== undefined && protocol
@@ -76,19 +78,19 @@ export function addDependencyRoutes(app: App, backend: UiBackend): void {
 async function withEvidence(
   broker: Broker,
   context: Context,
-  selected: SelectedDependency,
+  hops: readonly SelectedDependency[],
   readsNodes: boolean,
 ): Promise<Context> {
   const all = await readFailures(broker, { since: broker.clock.now() - recentFailureMicros, to: [] })
-  const failures = all.filter(connectionMatcher(context, selected))
-  const { clients, servers, service } = selected
+  const failures = [...new Set(hops.flatMap((hop) => all.filter(connectionMatcher(context, hop))))]
+  const [clients, servers] = [hops[0]?.clients ?? [], hops.flatMap((hop) => hop.servers)]
   const failing = failures.flatMap(({ pod = '', backend = '', destination }) => [
     context.cluster.pods.get(pod),
     servers.find(({ podIPs }) => podIPs.some((ip) => ip === destination || backend.includes(ip))),
   ])
   const pods = [...failing, clients[0], servers[0], ...clients, ...servers]
   const nodes = readsNodes ? [...new Set(pods.flatMap((pod) => pod?.nodeName ?? []))].slice(0, maxNodesPerRequest) : []
-  const addresses = service === undefined ? [] : readyAddresses(context, service).slice(0, 3)
+  const addresses = hops.flatMap(({ service }) => (service ? readyAddresses(context, service).slice(0, 3) : []))
   return withNodes(broker, context, { nodes, addresses, failures })
 }
 

@@ -1,11 +1,11 @@
 /** `portolan explain URL`: follows a request from the load balancer to the pods. */
-import { groupByCause } from '#analysis/service/group-by-cause'
 import { colorize, printLabeledField, type TextColor, wrapText } from '#base/terminal'
 import type { Context } from '#context/context'
 import type { Report } from '#context/report'
-import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
+import { readyAddresses } from '#diagnosis/node/failure-service'
 import { serviceAddresses } from '#model/service'
-import { explainWithNodes } from '#query/node/explain-with-nodes'
+import type { SelectedDependency } from '#query/dependency/select-dependency'
+import { hopsOfUrl, withUrlEvidence } from '#query/dependency/url-evidence'
 import { queryExplainUrl, type UrlRequest, type UrlResult, type UrlStage } from '#query/service/explain-url'
 import { type ProblemStyle, problemLines } from '../check/print-problem'
 import type { ExitCode } from '../command'
@@ -17,58 +17,26 @@ import { printCoverage, printReport } from '../print-report'
 type Flags = ContextFlags & NodeFlags & { readonly output: string }
 
 export async function runExplainUrl(io: Io, context: Context, request: UrlRequest, flags: Flags): Promise<ExitCode> {
-  const report = await withTraffic(io, flags, context, queryExplainUrl(context, request))
+  const predicted = queryExplainUrl(context, request)
+  const hops = hopsOfUrl(context, request)
+  const report =
+    hops.length === 0 ? predicted : withUrlEvidence(await readEvidence(io, flags, context, hops), predicted, hops)
   return printReport(io, report, flags.output, () =>
     print(report, { ...terminalStyle(io), isWide: flags.output === 'wide' }),
   )
 }
 
-/** Adds what the agents recorded between the controller and the first backend. */
-async function withTraffic(
-  io: Io,
-  flags: Flags,
-  given: Context,
-  report: Report<UrlResult>,
-): Promise<Report<UrlResult>> {
-  const { result } = report
-  const key = result.route.backends.map(({ namespace, name }) => `${namespace}/${name}`)[0] ?? ''
-  const service = given.cluster.services.get(key)
-  if (service === undefined) return report
-  const context = await addNodeState(io, flags, given, () => ({
+/** Reads the nodes of the proxy and the backends, and the failures that the agents recorded between them. */
+function readEvidence(io: Io, flags: Flags, context: Context, hops: readonly SelectedDependency[]): Promise<Context> {
+  const pods = hops.flatMap(({ clients, servers }) => [...clients, ...servers])
+  return addNodeState(io, flags, context, () => ({
+    nodes: [...new Set(pods.flatMap(({ nodeName }) => nodeName ?? []))],
     // The agents also read the listeners of the pods among these addresses.
-    addresses: [...serviceAddresses(service), ...readyAddresses(given, service).slice(0, 3)],
-    failures: { to: destinationsOfService(given, service) },
+    addresses: hops.flatMap(({ service }) =>
+      service ? [...serviceAddresses(service), ...readyAddresses(context, service).slice(0, 3)] : [],
+    ),
+    failures: { to: hops.flatMap(({ addresses }) => addresses) },
   }))
-  if (context.nodes?.failures === undefined) return report
-  const layer = explainWithNodes(context, { service: key }).result.layers.find(
-    (one) => one.layer === 'recorded-failures',
-  )
-  const own = (layer?.findings ?? []).filter(
-    ({ severity, object, observation }) =>
-      severity !== 'info' &&
-      // A finding about the listeners of the backends has no recorded client.
-      (observation === undefined ||
-        result.controllerPods.length === 0 ||
-        result.controllerPods.includes(`${object?.namespace}/${object?.name}`)),
-  )
-  const [first, ...rest] = groupByCause(own)
-  const isFailing = first?.severity === 'error'
-  const stage: UrlStage = {
-    stage: 'traffic',
-    status: isFailing ? 'failed' : first ? 'warning' : 'ok',
-    text: first?.observation ?? first?.message ?? 'the agents recorded no failure from the controller to this Service',
-  }
-  const isNew = isFailing && report.status !== 'failed'
-  return {
-    ...report,
-    status: isFailing ? 'failed' : report.status,
-    result: {
-      ...result,
-      sentence: isNew ? `${result.method} ${result.url}: ${first.message}` : result.sentence,
-      stages: [...result.stages, stage],
-      findings: [...result.findings, ...(first ? [first, ...rest] : [])],
-    },
-  }
 }
 
 const verdicts = { ok: ['OK     ', 'good'], failed: ['FAIL   ', 'bad'], unknown: ['UNKNOWN  ', 'unsure'] } as const

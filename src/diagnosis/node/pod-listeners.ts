@@ -4,7 +4,7 @@ import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#context/context'
 import { keyOf, refOf } from '#model/meta'
 import { type PodListeners, parsePodListeners } from '#model/pod-listeners'
-import type { Service } from '#model/service'
+import type { Service, ServicePort } from '#model/service'
 import { diagnosisFinding } from '../findings'
 import { slicesOfService } from './failure-service'
 import { nodeStateOf } from './node-state'
@@ -52,13 +52,18 @@ export function listenerMismatch({ ports, others }: PodListeners, port: number):
   }
 }
 
-/** The listeners of a Service's ready endpoints, and a warning for each that lacks its target port. */
+/**
+ * The listeners of a Service's ready endpoints, and a finding for each that lacks its target port. It is an error if the
+ * port is the one in question or the only one, and no other container can have redirected it.
+ */
 export function serviceListeners(
   context: Context,
   service: Service,
-): { readonly facts: readonly string[]; readonly findings: readonly ExplainFinding[] } {
+  wanted: ServicePort | undefined = service.ports.length === 1 ? service.ports[0] : undefined,
+): { readonly facts: readonly string[]; readonly findings: readonly ExplainFinding[]; readonly isRead: boolean } {
   const facts = new Set<string>()
   const findings: ExplainFinding[] = []
+  let isRead = false
   for (const { endpoints, ports } of slicesOfService(context, service))
     for (const address of endpoints.flatMap((one) => (one.conditions.ready === false ? [] : one.addresses))) {
       const listeners = listenersOf(context, address)
@@ -66,20 +71,25 @@ export function serviceListeners(
       if (typeof listeners === 'string') facts.add(`the listeners of pod ${pod?.name} were not read: ${listeners}`)
       // A sandbox such as gVisor keeps its sockets outside the node's kernel, so an empty list proves nothing.
       if (typeof listeners !== 'object' || listeners.ports.length + listeners.others.length === 0) continue
+      isRead = true
       facts.add(
         `pod ${pod?.name} listens on ${joinWithLimit([...listeners.ports.map(String), ...listeners.others], 5)}`,
       )
       if (listeners.ports.some((port) => sidecarPorts.includes(port))) continue
-      for (const { port, protocol } of ports) {
+      const { containers = [], initContainers = [] } = context.cluster.pods.get(pod?.name ?? '') ?? {}
+      const isCertain = wanted !== undefined && containers.length + initContainers.length === 1
+      for (const { name, port, protocol } of ports) {
+        if (wanted !== undefined && (name ?? '') !== (wanted.name ?? '')) continue
         const mismatch = protocol === 'TCP' && port !== undefined ? listenerMismatch(listeners, port) : undefined
         if (mismatch === undefined) continue
         const message = `pod ${pod?.name} ${mismatch.text}`
         findings.push({
           ...diagnosisFinding('flow.not-listening', { object: refOf(service.meta), message, hint: mismatch.hint }),
+          ...(isCertain && { severity: 'error' }),
           evidence: [],
           causeId: `flow not-listening Service ${keyOf(service.meta)}`,
         })
       }
     }
-  return { facts: [...facts], findings }
+  return { facts: [...facts], findings, isRead }
 }

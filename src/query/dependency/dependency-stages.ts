@@ -20,14 +20,14 @@ import { queryDns } from '../service/dns'
 import type { UrlStage } from '../service/explain-url'
 import { connectionMatcher, type SelectedDependency } from './select-dependency'
 
-export type Stage = Omit<UrlStage, 'stage'> & {
-  readonly stage: UrlStage['stage'] | 'name' | 'nodes' | 'response'
+export type Stage = UrlStage & {
   readonly findings?: readonly FindingWithRelated[]
 }
 
 /** What the agents recorded of the dependency. Absent without a broker. */
 export type Observed = {
-  readonly connections: number
+  /** Absent if only the failures were read. */
+  readonly connections?: number
   readonly responseTime?: string
   readonly addresses: readonly string[]
 }
@@ -211,10 +211,13 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
         text: 'no agents record traffic, so nothing is known of the nodes or the response',
       },
     ]
-  const { service } = selected
+  const { service, servicePort } = selected
   const all = context.nodes ? runWithProgress(checkNodes(context, service ? [service] : [])) : []
   const faults = all.filter(({ severity, code }) => severity !== 'info' && code !== 'node.not-read')
-  const listeners = service && context.nodes ? serviceListeners(context, service) : { facts: [], findings: [] }
+  const listeners =
+    service && context.nodes
+      ? serviceListeners(context, service, servicePort)
+      : { facts: [], findings: [], isRead: false }
   const known = [...faults, ...listeners.findings, ...given.flatMap(({ findings = [] }) => findings)]
   const failures = (recordedFailuresOf(context) ?? []).filter(connectionMatcher(context, selected))
   const recorded = failures
@@ -252,14 +255,17 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
     const index = stages.findLastIndex(({ stage }) => stage === wanted)
     const { stage, status, text, findings = [] } = stages.at(index) as Stage
     const shown = (cause ?? finding) as ExplainFinding & Partial<FindingWithRelated>
-    const others = findings.filter((one) => one.message !== shown.message)
+    const others = findings.filter((one) => one.message !== shown.message && one.code !== 'flow.not-listening')
     const isFailed =
       status === 'failed' || finding.severity === 'error' || (diagnosis.cause === 'policy' && selected.source !== '')
     stages.splice(index, 1, {
       stage,
       status: isFailed ? 'failed' : 'warning',
       text: status === 'failed' && findings.length > 0 && stage !== 'nodes' ? text : diagnosis.message,
-      findings: [{ ...shown, related: cause ? [finding] : [] }, ...others],
+      findings: [
+        { ...shown, ...(finding.severity === 'error' && { severity: 'error' }), related: cause ? [finding] : [] },
+        ...others,
+      ],
     })
   }
   return stages
@@ -283,15 +289,27 @@ function nodesStage({ context }: StageInput, faults: readonly ExplainFinding[], 
     : { stage: 'nodes', status: 'ok', text: `no fault in the state of ${joinWithLimit(read)}` }
 }
 
-function listenerStage({ facts, findings }: ReturnType<typeof serviceListeners>, { connections }: Observed): Stage {
+function listenerStage(
+  { facts, findings, isRead }: ReturnType<typeof serviceListeners>,
+  { connections = 0 }: Observed,
+): Stage {
   const [mismatch] = findings
-  if (mismatch !== undefined)
-    return { stage: 'listener', status: 'warning', text: mismatch.message, findings: [alone(mismatch)] }
-  if (connections > 0) return { stage: 'listener', status: 'ok', text: facts[0] ?? 'the pods accept connections' }
-  return { stage: 'listener', status: 'skipped', text: facts[0] ?? 'no connection was accepted in this time range' }
+  if (mismatch !== undefined) {
+    const status = mismatch.severity === 'error' ? 'failed' : 'warning'
+    return { stage: 'listener', status, text: mismatch.message, findings: [alone(mismatch)] }
+  }
+  if (connections > 0 || isRead)
+    return { stage: 'listener', status: 'ok', text: facts[0] ?? 'the pods accept connections' }
+  return { stage: 'listener', status: 'skipped', text: facts[0] ?? 'the listeners of the pods are not known' }
 }
 
 function responseStage({ connections, responseTime }: Observed): Stage {
+  if (connections === undefined)
+    return {
+      stage: 'response',
+      status: 'ok',
+      text: 'no connection is failing; the agents do not see HTTP status codes',
+    }
   if (connections === 0)
     return { stage: 'response', status: 'skipped', text: 'no connection succeeded in this time range' }
   const time = responseTime === undefined ? '' : `; the first response takes ${responseTime}`

@@ -12,11 +12,10 @@ import { isUrl } from '#routes/http-request'
 import { parseUrlRequest, queryExplainUrl } from '../service/explain-url'
 import { objectStages, type Stage, type StageInput, withEvidence } from './dependency-stages'
 import { type DependencyRequest, isHostName, type SelectedDependency, selectDependency } from './select-dependency'
+import { hopsOfUrl, worstHop } from './url-evidence'
 
-/** For a URL, `selected` is the hop from the proxy to the backend. It is absent if no route leads to a Service. */
-export type Question =
-  | { readonly url: string; readonly selected: SelectedDependency | undefined }
-  | { readonly url?: undefined; readonly selected: SelectedDependency }
+/** For a URL, the hops are those from the proxy to each backend Service of the route. Otherwise there is one. */
+export type Question = { readonly url?: string; readonly hops: readonly SelectedDependency[] }
 
 export type DependencyExplanation = {
   readonly title: string
@@ -31,14 +30,7 @@ export type DependencyExplanation = {
 export function parseQuestion(context: Context, request: DependencyRequest): Question {
   const url =
     (request.source ?? '') === '' || isInternet(request.source ?? '') ? entryUrlOf(context, request.to) : undefined
-  if (url === undefined) return { selected: selectDependency(context, request) }
-  const { entry, resolutions } = resolveRequest(context, parseUrlRequest({ url }))
-  const [{ service, ports } = {}] = resolutions
-  if (service === undefined) return { url, selected: undefined }
-  const [proxy] = entry?.pods ?? []
-  const to = `${service.meta.namespace}/svc/${service.meta.name}`
-  const source = proxy && workloadIdOfPod(proxy.meta)
-  return { url, selected: selectDependency(context, { source, to, port: ports?.[0]?.port.toString() }) }
+  return url === undefined ? { hops: [selectDependency(context, request)] } : { url, hops: hopsOfUrl(context, { url }) }
 }
 
 /** A bare host name is a URL only if a route has that host. */
@@ -56,7 +48,8 @@ export function entryUrlOf(context: Context, to: string): string | undefined {
 }
 
 export function explainDependency(question: Question, input: Omit<StageInput, 'selected'>): DependencyExplanation {
-  const { url, selected } = question
+  const { url } = question
+  const selected = worstHop(input.context, question.hops)
   const report = url === undefined ? undefined : queryExplainUrl(input.context, { url }).result
   const predicted: readonly Stage[] = report?.stages ?? (selected ? objectStages({ ...input, selected }) : [])
   const stages = selected ? withEvidence(predicted, { ...input, selected }) : predicted

@@ -194,7 +194,9 @@ export function connectionMatcher({ cluster }: Context, selected: SelectedDepend
   const ports = new Set([port, servicePort?.nodePort, ...behind])
   const isClient = ({ pod, source: ip }: Recorded): boolean => {
     if (clients.length === 0) return source === '' || ip === source || (pod === undefined && isInternet(source))
-    return pod !== undefined && (cluster.pods.has(pod) ? pods.has(pod) : pod.startsWith(`${selected.sourceName}-`))
+    // Only the server records the connections of a host-network pod, as those of a node.
+    if (pod === undefined) return clients.some(({ hostNetwork }) => hostNetwork)
+    return cluster.pods.has(pod) ? pods.has(pod) : pod.startsWith(`${selected.sourceName}-`)
   }
   return (one) =>
     isClient(one) &&

@@ -25,7 +25,17 @@ import { rolloutNotes } from './explain-causes'
 export type UrlRequest = RequestOptions & { readonly url: string }
 
 export type UrlStage = {
-  readonly stage: 'load-balancer' | 'listener' | 'route' | 'controller' | 'service' | 'policy' | 'pods' | 'traffic'
+  readonly stage:
+    | 'load-balancer'
+    | 'listener'
+    | 'route'
+    | 'controller'
+    | 'service'
+    | 'policy'
+    | 'pods'
+    | 'name'
+    | 'nodes'
+    | 'response'
   readonly status: 'ok' | 'warning' | 'failed' | 'unknown' | 'skipped'
   readonly text: string
 }
@@ -45,8 +55,6 @@ export type UrlResult = {
       readonly port: number | string | undefined
     }[]
   }
-  /** The pods of the proxy, as `NAMESPACE/NAME`, if the input shows them. */
-  readonly controllerPods: readonly string[]
   readonly stages: readonly UrlStage[]
   readonly findings: readonly FindingWithRelated[]
   readonly coverage: Coverage
@@ -114,7 +122,6 @@ export function queryExplainUrl(context: Context, given: UrlRequest): Report<Url
       sentence: `${request.method} ${printRequest(request)}: ${outcome}`,
       ...(httpStatus !== undefined && { httpStatus }),
       route: { ...(winner && { object: refOf(winner.route.meta), path: winner.rule.path }), backends },
-      controllerPods: match.entry?.pods.map(({ meta }) => keyOf(meta)) ?? [],
       stages: steps.map(({ stage, status, text }) => ({ stage, status, text })),
       findings: [
         ...new Set([...(failure?.findings ?? []), ...steps.flatMap(({ findings = [] }) => findings)]),

@@ -22,7 +22,7 @@ const responders = {
   forgets: (socket) => (socket.bytesRead > 1 ? socket.resetAndDestroy() : socket.write('ok')),
   expires: (socket) => socket.setTimeout(2000, () => socket.destroy()).write('ok'),
   /** It responds at once, except to a long poll. */
-  mixed: (socket) => socket.bytesRead === 1 && socket.write('ok'),
+  mixed: (socket, data) => data.length === 1 && socket.write('ok'),
   sink: ignore,
   /** Like iperf3: it responds on a control connection, and closes an upload without a response. */
   uploads: (socket) => (socket.bytesRead === 1 ? socket.write('ok') : socket.bytesRead > 200_000 && socket.destroy()),
@@ -39,7 +39,7 @@ function serve({ port, behavior, host = '::' }) {
     udp.bind(port)
     return
   }
-  const accept = (socket) => socket.on('error', ignore).on('data', () => responders[behavior](socket))
+  const accept = (socket) => socket.on('error', ignore).on('data', (data) => responders[behavior](socket, data))
   createServer(accept).listen(port, host)
 }
 
@@ -54,8 +54,33 @@ function request(call, finish = (socket) => socket.destroy(), timeout = call.tim
   closeAfter(socket, timeout)
 }
 
+const pools = new Map()
+
+/** Like a proxy: it sends each host a request on an idle connection, and opens one only if there is none. */
+function keepsAlive({ hosts, port, timeout = 4000 }) {
+  for (const host of hosts) {
+    const key = `${host} ${port}`
+    const idle = pools.get(key) ?? pools.set(key, []).get(key)
+    const socket = idle.pop() ?? open({ host, port })
+    const timer = closeAfter(socket, timeout)
+    socket.once('data', () => {
+      clearTimeout(timer)
+      idle.push(socket)
+    })
+    socket.write('?')
+  }
+}
+
+function cancelsPoll(call) {
+  const poll = open(call).resume()
+  poll.write('poll')
+  closeAfter(poll, 1000)
+}
+
 const callers = {
   request,
+  keepsAlive,
+  cancelsPoll,
   resets: (call) => request(call, (socket) => socket.resetAndDestroy()),
   pauses: (call) => request(call, (socket) => setTimeout(() => socket.write('?'), 3000), 8000),
   /** A pool that does not watch its idle connections. */
@@ -67,9 +92,7 @@ const callers = {
     ),
   mixes(call) {
     request(call)
-    const poll = open(call).resume()
-    poll.write('poll')
-    closeAfter(poll, 1000)
+    cancelsPoll(call)
   },
   uploads(call) {
     request(call)

@@ -76,7 +76,15 @@ const scenarios: Readonly<Record<string, Scenario>> = {
   discards: { servers: ['expires', 'expires'], call: { behavior: 'reuses', size: 24, every: 1000 } },
   cancels: { servers: ['poll', 'poll'], call: { timeout: 1000 } },
 }
-const portOf = (name: string): number => 8000 + Object.keys(scenarios).indexOf(name)
+/** The behavior of each of two pods behind an ingress controller, which calls them directly and keeps its connections. */
+const routed = {
+  'kept-hung': ['good', 'hung'],
+  'kept-slow': ['good', 'slow'],
+  'kept-polls': ['mixed', 'mixed'],
+  'kept-healthy': ['good', 'good'],
+  unused: [],
+}
+const portOf = (name: string): number => 8000 + Object.keys({ ...scenarios, ...routed }).indexOf(name)
 const service = (name: string, app: string, port: number, protocol = 'TCP', namespace = 'shop') => ({
   apiVersion: 'v1',
   kind: 'Service',
@@ -112,6 +120,44 @@ describeLab('incidents after the handshake', () => {
     await expect.poll(refreshed, { timeout: 90_000, interval: 3000 }).toEqual([expect.stringMatching(expected)])
   }
 
+  async function startSite(servers: LabProcess[]): Promise<{ readonly proxy: Host; readonly hosts: string[] }> {
+    const labels = { app: 'site' }
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: 'none' }] } }
+    const paths = Object.keys(routed).map((name) => ({
+      path: `/${name}`,
+      pathType: 'Prefix',
+      backend: { service: { name, port: { number: portOf(name) } } },
+    }))
+    const [apiVersion, metadata] = ['networking.k8s.io/v1', { name: 'site', namespace: 'shop' }]
+    await lab.apply([
+      {
+        apiVersion: 'apps/v1',
+        kind: 'Deployment',
+        metadata,
+        spec: { replicas: 2, selector: { matchLabels: labels }, template },
+      },
+      { apiVersion, kind: 'IngressClass', metadata: { name: 'nginx' }, spec: { controller: 'k8s.io/ingress-nginx' } },
+      {
+        apiVersion,
+        kind: 'Ingress',
+        metadata,
+        spec: { ingressClassName: 'nginx', rules: [{ host: 'shop.example', http: { paths } }] },
+      },
+      ...Object.keys(routed).map((name) => service(name, 'site', portOf(name))),
+    ])
+    const hosts: string[] = []
+    for (const index of [0, 1]) {
+      const pod = await lab.startPod({ namespace: 'shop', selector: 'app=site', node: 'b' })
+      const plan = Object.entries(routed).flatMap(([name, behaviors]) =>
+        behaviors[index] === undefined ? [] : { port: portOf(name), behavior: behaviors[index] },
+      )
+      servers.push(await start(pod, 'serve', plan))
+      hosts.push(pod.ip)
+    }
+    const controller = { 'app.kubernetes.io/name': 'ingress-nginx' }
+    return { hosts, proxy: await lab.addPod({ namespace: 'shop', name: 'proxy', node: 'a', labels: controller }) }
+  }
+
   beforeAll(async () => {
     lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables', wiring: 'bridge' }] })
     recorder = await startRecorder(lab)
@@ -145,6 +191,7 @@ describeLab('incidents after the handshake', () => {
       servers.push(await start(pod, 'serve', [...plan, { port: 53, behavior: 'dns' }]))
       await lab.waitForProxies(pod.ip, pod.ipv6)
     }
+    const site = await startSite(servers)
     await start(cache, 'serve', [{ port: 6379, behavior: 'good' }])
     await start(lab.hub, 'serve', [{ port: 9000, behavior: 'poll' }])
     await Promise.all(['a', 'b'].map((node) => recorder.startAgent(node)))
@@ -172,6 +219,20 @@ describeLab('incidents after the handshake', () => {
       { behavior: 'request', host: '192.168.77.1', port: 9000, timeout: 6000 },
       ...['orders', 'api.data'].map((name) => ({ behavior: 'resolves', host: ip('dns'), name, every: 1000 })),
     ])
+    await start(site.proxy, 'call', [
+      ...['kept-hung', 'kept-slow', 'kept-polls', 'kept-healthy'].map((name) => ({
+        behavior: 'keepsAlive',
+        hosts: site.hosts,
+        port: portOf(name),
+        timeout: name === 'kept-hung' ? 1500 : 20_000,
+        every: 500,
+      })),
+      ...site.hosts.map((host) => ({ behavior: 'cancelsPoll', host, port: portOf('kept-polls'), every: 2000 })),
+    ])
+    await eventually('later responses on the connections of the proxy', async () => {
+      const flows = await recorder.flows(`direction=EGRESS&from.pod=shop/proxy&port=${portOf('kept-hung')}`)
+      return flows.filter(({ signals }) => signals?.laterResponses).length === 2
+    })
     await eventually('responses on every port that breaks', async () => {
       const flows = await recorder.flows('direction=EGRESS&from.pod=shop/client')
       const responses = (port: number) =>
@@ -202,9 +263,26 @@ describeLab('incidents after the handshake', () => {
       /^error shop\/client cannot resolve orders: a Service with that name is in namespace data/,
     ))
 
+  test.each([
+    [
+      'kept-hung',
+      1,
+      /^FAIL [^✓]* pod shop\/site-\S+ accepts connections and sends no response.* \d+ of \d+ got no response, all at pod/,
+    ],
+    ['kept-slow', 0, /^OK [^✓]* but pod shop\/site-\S+ is much slower than the other backends/],
+    ['unused', 1, /^FAIL [^✓]* pod shop\/site-\S+ listens on 80\d\d, .* not 80\d\d .* ✗ listener/],
+    ['kept-healthy', 0, /^OK [^,]* ✓ controller .* ✓ nodes .* ✓ listener .* ✓ response/],
+  ])('explain follows the URL /%s to the listeners and the responses of the pods', async (name, code, expected) => {
+    async function explain() {
+      const result = await live('explain', `http://shop.example/${name}`)
+      return [result.code, result.out.replace(/\s+/g, ' ')]
+    }
+    await expect.poll(explain, { interval: 3000 }).toEqual([code, expect.stringMatching(expected)])
+  })
+
   test('top lists the same incidents, and none of the healthy traffic', async () => {
     const broken = Object.keys(scenarios).filter((name) => scenarios[name]?.expected && name !== 'pinned')
-    const ports = [...broken.map(portOf), 6379, 9000].map((port) => `${port}/TCP`)
+    const ports = [...[...broken, 'kept-hung', 'kept-slow'].map(portOf), 6379, 9000].map((port) => `${port}/TCP`)
     const failing = async () => {
       const { items } = (
         (await (await fetch(`${recorder.url}/api/v1/top?namespace=shop&limit=100`)).json()) as TopRecord
