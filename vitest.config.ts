@@ -27,7 +27,11 @@ export default defineConfig({
           name: 'store',
           expect,
           include: ['test/{store,broker}/**/*.test.ts'],
-          globalSetup: ['test/store/shared-postgres.ts', 'test/store/memory-directory.ts'],
+          globalSetup: [
+            'test/store/shared-postgres.ts',
+            'test/store/memory-directory.ts',
+            'test/store/compiled-worker.ts',
+          ],
           setupFiles: 'test/store/prepare-worker.ts',
           // Loading the broker takes longer than the tests of many files.
           isolate: false,

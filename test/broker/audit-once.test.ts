@@ -7,7 +7,7 @@ import type { AuditSummaryRecord } from '../../src/wire/audit-record'
 import { findPostgres } from '../store/postgres'
 import { createDatabase } from '../store/shared-postgres'
 import { webFromFrontend } from './audit-policies'
-import { type BrokerProcess, buildProgram, startProcess } from './broker-process'
+import { type BrokerProcess, buildProgram, shortLived, startProcess } from './broker-process'
 import { flowPost, podPost } from './messages'
 import { openBroker, type TestBroker } from './running-broker'
 
@@ -91,7 +91,7 @@ async function killWhileJudging(args: readonly string[]): Promise<void> {
   let broker: BrokerProcess | undefined
   const kills = 3
   for (let round = 0; round <= kills; round++) {
-    broker = await startProcess(args, env)
+    broker = await startProcess(args, env, shortLived)
     const times = [`${ago(3600)}Z`, ago(1)] as const
     if (round === 0) {
       await postEnds(broker, times)

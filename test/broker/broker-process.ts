@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { clientOf } from './running-broker'
+import { clientOf } from './broker-client'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
 
@@ -19,7 +19,7 @@ export function buildProgram(): void {
   if (done.status !== 0) throw new RangeError(`the program was not built: ${done.stderr}`)
 }
 
-/** Skips WebAssembly optimization, which would take half the startup time of a process that is about to be killed. */
+/** Skips WebAssembly optimization, which would take half the startup time of a short-lived process. */
 export const shortLived = ['--liftoff-only'] as const
 
 export async function startProcess(

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { clientOf } from './running-broker'
+import { clientOf } from './broker-client'
 
 export type ClockedBroker = ReturnType<typeof clientOf> & {
   readonly pid: number

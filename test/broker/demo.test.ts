@@ -11,7 +11,7 @@ import { readFrom } from '../../src/sources/read-from'
 import type { EdgeRecord } from '../../src/wire/edge-record'
 import { quietIo, runWords } from '../run-words'
 import { expectToFit, tooWide } from '../support/terminal-width'
-import { buildProgram } from './broker-process'
+import { buildProgram, shortLived } from './broker-process'
 
 const root = join(fileURLToPath(import.meta.url), '../../..')
 
@@ -21,7 +21,7 @@ function startDemo(
   args: readonly string[],
   env: NodeJS.ProcessEnv = {},
 ): { readonly child: ChildProcess; readonly ended: Promise<Ended> } {
-  const child = spawn(process.execPath, ['bin/portolan.js', 'demo', ...args], {
+  const child = spawn(process.execPath, [...shortLived, 'bin/portolan.js', 'demo', ...args], {
     cwd: root,
     env: { ...process.env, ...env },
   })

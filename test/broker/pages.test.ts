@@ -7,7 +7,7 @@ import { scopesByTokenVariable } from '../../src/broker/auth/tokens'
 import { numericSettingSpecs } from '../../src/broker/settings'
 import { filterNames } from '../../src/wire/flow-query'
 import { runWords } from '../run-words'
-import { buildProgram, startProcess } from './broker-process'
+import { buildProgram, shortLived, startProcess } from './broker-process'
 import { flowPost, podPost } from './messages'
 import { openHttpBroker } from './running-broker'
 
@@ -61,7 +61,7 @@ test('the flow queries in the quickstart work', async () => {
   expect(commands).toHaveLength(2)
   buildProgram()
   const directory = mkdtempSync(join(tmpdir(), 'portolan-readme-'))
-  const broker = await startProcess(['--data', join(directory, 'flows')])
+  const broker = await startProcess(['--data', join(directory, 'flows')], {}, shortLived)
   const hourAgo = new Date(Date.now() - 3_500_000).toISOString().slice(0, -5)
   await broker.send(
     '/pod/spec',

@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { buildTokenRegistry, type ConfiguredToken } from '../../src/broker/auth/tokens'
 import { openLog } from '../../src/broker/log'
 import { readSettings, type Settings } from '../../src/broker/settings'
-import { type BrokerOptions, type RunningBroker, startBroker } from '../../src/broker/start-broker'
+import { type BrokerOptions, startBroker } from '../../src/broker/start-broker'
 import type { ObjectFeed } from '../../src/sources/object-feed'
 import { openStore } from '../../src/store/open-store'
 import type { Store } from '../../src/store/store'
 import { createDatabase } from '../store/shared-postgres'
+import { clientOf } from './broker-client'
 import { type ManualClock, manualClock } from './manual-clock'
 
 export type TestBroker = {
@@ -74,28 +75,4 @@ export async function openBroker(options: TestBrokerOptions = {}): Promise<TestB
 export async function openHttpBroker(options: TestBrokerOptions = {}): Promise<TestBroker> {
   if (process.env.PORTOLAN_TEST_POSTGRES_URL === undefined) return openBroker(options)
   return openBroker({ ...options, database: (await createDatabase()).url() })
-}
-
-export function clientOf({ url }: Pick<RunningBroker, 'url'>) {
-  const get = (path: string, headers: Record<string, string> = {}): Promise<Response> =>
-    fetch(`${url}${path}`, { headers })
-  const post = (path: string, body: unknown, headers: Record<string, string> = {}): Promise<Response> =>
-    fetch(`${url}${path}`, {
-      method: 'POST',
-      headers: { 'Content-Type': 'application/json', ...headers },
-      body: typeof body === 'string' ? body : JSON.stringify(body),
-    })
-  const bodyOf = async <Body>(response: Response): Promise<Body> => {
-    const text = await response.text()
-    if (response.status !== 200) throw new RangeError(`${response.status} ${text}`)
-    return JSON.parse(text) as Body
-  }
-  return {
-    url,
-    get,
-    post,
-    read: async <Body>(path: string, headers?: Record<string, string>) => bodyOf<Body>(await get(path, headers)),
-    send: async <Body>(path: string, body: unknown, headers?: Record<string, string>) =>
-      bodyOf<Body>(await post(path, body, headers)),
-  }
 }

@@ -41,7 +41,14 @@ export type Lab = ControlPlane &
 export async function startLab(options: LabOptions = {}): Promise<Lab> {
   const binaries = await installBinaries(options.release ?? currentRelease)
   const directory = mkdtempSync(join(tmpdir(), 'portolan-lab-'))
-  const env = { PATH: binaries.path, HOME: directory, LC_ALL: 'C', KUBECONFIG: join(directory, 'admin.conf') }
+  // The Kubernetes programs use less CPU time if they collect garbage less often.
+  const env = {
+    PATH: binaries.path,
+    HOME: directory,
+    LC_ALL: 'C',
+    GOGC: '400',
+    KUBECONFIG: join(directory, 'admin.conf'),
+  }
   const hub = createHost('hub', env)
   const nodes = createNodes(hub, options.nodes ?? [], env)
   const hosts = new Set([hub, ...nodes])

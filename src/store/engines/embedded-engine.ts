@@ -186,6 +186,8 @@ function makeWorker(start: WorkerStartOptions): Worker {
   // PostgreSQL's memory is outside the JavaScript heap, which needs little of the default 48 MB.
   const options = { workerData: start, resourceLimits: { maxYoungGenerationSizeMb: 6 } }
   if (isBuilt) return new Worker(new URL('./embedded-worker.mjs', import.meta.url), options)
+  // The store tests open a hundred databases, so they compile the worker once.
+  if (process.env.PORTOLAN_TEST_WORKER !== undefined) return new Worker(process.env.PORTOLAN_TEST_WORKER, options)
   const source = new URL('./embedded-worker.ts', import.meta.url).href
   const loader = pathToFileURL(
     createRequire(import.meta.url)
