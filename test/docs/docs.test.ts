@@ -38,13 +38,23 @@ async function allFindings(): Promise<ReadonlyMap<string, Meaning>> {
   return new Map([...codes, ...Object.entries(allCodes)])
 }
 
+const rowOf = ([code, { severity, meaning }]: [string, Meaning]): string => `| \`${code}\` | ${severity} | ${meaning} |`
+
+/** Findings that share a long fix get a table of their own, which states the fix once. */
 function printFindingsPage(codes: ReadonlyMap<string, Meaning>): string {
   const sorted = [...codes].sort(([a], [b]) => (a < b ? -1 : 1))
   const sections = [...groupBy(sorted, ([code]) => code.split('.')[0])].map(([prefix, members]) => {
-    const rows = members.map(
-      ([code, { severity, meaning, fix }]) => `| \`${code}\` | ${severity} | ${meaning} | ${fix} |`,
+    const shared = [...groupBy(members, ([, { fix }]) => fix)].filter(
+      ([fix, same]) => fix.length * (same.length - 1) > 100,
     )
-    return `## ${prefix}\n\n| Code | Severity | Cause | Fix |\n|---|---|---|---|\n${rows.join('\n')}\n`
+    const rows = members
+      .filter(([, { fix }]) => !shared.some(([one]) => one === fix))
+      .map((member) => `${rowOf(member)} ${member[1].fix} |`)
+    const tables = shared.map(
+      ([fix, same]) =>
+        `\nFix for the next table: ${fix}\n\n| Code | Severity | Cause |\n|---|---|---|\n${same.map(rowOf).join('\n')}\n`,
+    )
+    return `## ${prefix}\n\n| Code | Severity | Cause | Fix |\n|---|---|---|---|\n${rows.join('\n')}\n${tables.join('')}`
   })
   return `# Findings
 
