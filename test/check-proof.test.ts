@@ -224,6 +224,7 @@ test.each<[string, Files, readonly string[]]>([
   ['invalid YAML of a kind that Portolan does not read', { 'a.yaml': web, 'b.yaml': broken('Workflow') }, []],
   ['invalid YAML of a release', { 'a.yaml': web, 'b.yaml': broken('HelmRelease') }, ['source.unreadable-file']],
   ['a name with an uppercase placeholder', { 'a.yaml': pods('wipe-HOSTNAME') }, []],
+  ['a port with an uppercase placeholder', { 'a.yaml': web.replaceAll('80', 'PORT') }, []],
   ['a name in mixed case', { 'a.yaml': pods('wipeDisk') }, ['manifest.bad-name']],
   ['a Service that only its name calls headless', { 'a.yaml': stateful }, []],
   ['an absent metrics port name', { 'a.yaml': withMetrics('metrics') }, []],

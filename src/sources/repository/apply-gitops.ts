@@ -77,7 +77,10 @@ function isTemplate({ kind, value }: RawObject): boolean {
       valueAtPath(container, 'ports'),
     ),
   ]
-  return /\$\{|\{\{/.test(JSON.stringify(evaluated))
+  // An uppercase word in place of a port number is for the user or a script to replace.
+  const text = JSON.stringify(evaluated)
+  const [, field] = /"(port|containerPort)":"[A-Z][A-Z_]+"/.exec(text) ?? []
+  return /\$\{|\{\{/.test(text) || field === 'containerPort' || (field === 'port' && kind === 'Service')
 }
 
 /** A skipped workload can still supply pods, and a skipped Service a backend. An unknown API group makes Portolan read it as a pod creator. */
