@@ -243,6 +243,9 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
       ? { stage: 'response', status: 'skipped', text: share ?? 'connections fail at an earlier stage' }
       : responseStage(observed),
   ]
+  // The absence of failures says nothing about requests that cannot arrive.
+  if (observed.connections === undefined && recorded.length === 0 && stages.some(({ status }) => status === 'failed'))
+    stages.splice(-1, 1, { stage: 'response', status: 'skipped', text: 'not reached' })
   for (const { finding, cause, diagnosis } of recorded.toReversed()) {
     const wanted = stageOfCause[diagnosis.cause]
     // Without a source or a DNS name, the objects predict nothing for these two stages.
