@@ -15,6 +15,20 @@ describe('reading one YAML document', () => {
     })
   })
 
+  test.each([
+    ['  args: ["\n    one\n    two\n  "]', [' one two ']],
+    ["  args:\n  - 'one\ntwo'", ['one two']],
+    ['  args: [\n  one,\n{b: two,\nc: three}\n]', ['one', { b: 'two', c: 'three' }]],
+  ])('indentation inside quotes and brackets is ignored, as in kubectl: %j', (text, args) => {
+    expect(parse(`a:\n${text}\n  next: |\n    kept\n      as is\n`)).toEqual({
+      value: { a: { args, next: 'kept\n  as is\n' } },
+    })
+  })
+
+  test('a quote or a bracket that is never closed is still an error', () => {
+    for (const open of ['"', '[']) expect(parse(`a:\n  b: ${open}one\n  c: 2\nd: 3\n`)).toHaveProperty('reason')
+  })
+
   test('merge keys are supported, as in kubectl', () => {
     expect(parse('base: &b {x: 1, y: 2}\nown: {<<: *b, y: 3}')).toMatchObject({ value: { own: { x: 1, y: 3 } } })
   })

@@ -65,7 +65,7 @@ export function parseYaml(document: YamlDocument): YamlValue | YamlProblem {
   try {
     return { value: load(document.text, { schema, ...limits }) }
   } catch (error) {
-    return loadWithDuplicates(document, error) ?? loadUnderIndented(document.text) ?? explain(document, error)
+    return loadWithDuplicates(document, error) ?? loadUnderIndented(document.text, error) ?? explain(document, error)
   }
 }
 
@@ -120,22 +120,32 @@ function isEqual(a: unknown, b: unknown, depth = 3): boolean {
 /** A quoted value that spans lines, from the line of its key to the closing quote. */
 const quotedValue = /^( *(?:- +)*)[\w./-]+: +(?:"(?:[^"\\]|\\[\s\S])*"|'(?:[^']|'')*')/gm
 
-/** A list or map whose closing bracket is in the column of its key. */
-const bracketedValue = /^(( *)[\w./-]+: +[[{] *\n(?:\2 .*\n)*)(\2[\]}])/gm
+/** Each line that `quotedValue` misses costs one more parse of the document. */
+const maxReparsedCharacters = 20_000_000
+const maxReparses = 500
+const deepIndent = ' '.repeat(200)
 
 /**
- * Retries YAML with an under-indented quoted string, which kubectl accepts. Indenting the string's lines does not change
- * its value.
+ * Retries YAML with under-indented lines inside quotes or brackets, where kubectl ignores indentation. Indenting those
+ * lines does not change the value.
  */
-function loadUnderIndented(text: string): { readonly value: unknown } | undefined {
-  try {
-    const indented = text
-      .replace(quotedValue, (whole, indent: string) => whole.replaceAll('\n', `\n${' '.repeat(indent.length + 1)}`))
-      .replace(bracketedValue, '$1 $3')
-    return indented === text ? undefined : { value: load(indented, { schema, ...limits }) }
-  } catch {
-    return undefined
+function loadUnderIndented(text: string, first: unknown): { readonly value: unknown } | undefined {
+  const isUnderIndented = (error: unknown): error is YAMLException =>
+    error instanceof YAMLException && error.reason === 'deficient indentation'
+  if (!isUnderIndented(first)) return undefined
+  let indented = text.replace(quotedValue, (whole, indent: string) =>
+    whole.replaceAll('\n', `\n${' '.repeat(indent.length + 1)}`),
+  )
+  for (let tries = 0; tries < Math.min(maxReparses, 1 + maxReparsedCharacters / text.length); tries++) {
+    try {
+      return { value: load(indented, { schema, ...limits }) }
+    } catch (error) {
+      if (!isUnderIndented(error) || error.mark === undefined) return undefined
+      const start = indented.lastIndexOf('\n', error.mark.position - 1) + 1
+      indented = indented.slice(0, start) + deepIndent + indented.slice(start)
+    }
   }
+  return undefined
 }
 
 /** Limits the number of YAML values, because js-yaml needs hundreds of bytes for each, however short it is. */
