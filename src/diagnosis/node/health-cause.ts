@@ -21,9 +21,11 @@ export const endedCause = ({ failure }: RecordedFailure): Cause => ({
 })
 
 /** The backends with failures, without those that the comparison has cleared. */
-export function failingBackends({ backends, outlier }: DependencyHealth): readonly BackendHealth[] {
+export function failingBackends({ backends, outlier, kind }: DependencyHealth): readonly BackendHealth[] {
   if (outlier?.kind === 'backend') return backends.filter(({ pod, address }) => outlier.names.includes(pod ?? address))
-  const failing = backends.filter(({ failed }) => failed > 0)
+  // Healthy backends also have some slow responses.
+  const slow = kind === 'slow' ? backends.filter(({ failed, attempts }) => failed * 2 >= attempts) : []
+  const failing = slow.length > 0 ? slow : backends.filter(({ failed }) => failed > 0)
   return failing.length > 0 ? failing : backends.filter(({ phase }) => phase !== undefined)
 }
 
