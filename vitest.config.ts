@@ -28,8 +28,8 @@ export default defineConfig({
           expect,
           include: ['test/{store,broker}/**/*.test.ts'],
           globalSetup: [
-            'test/store/shared-postgres.ts',
             'test/store/memory-directory.ts',
+            'test/store/shared-postgres.ts',
             'test/store/compiled-worker.ts',
           ],
           setupFiles: 'test/store/prepare-worker.ts',

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdtempSync, rmSync, statfsSync } from 'node:fs'
 
 const memory = '/dev/shm'
-const neededBytes = 4e9
+const neededBytes = 8e9
 
 /** Vitest's global setup. The workers inherit the environment. */
 export function setup(): void {

@@ -8,7 +8,9 @@ export type TestDatabase = { readonly url: (database?: string) => string }
 /** Vitest's global setup. The workers inherit the environment. */
 export async function setup() {
   if (!findPostgres().ok) return undefined
-  const server = await startPostgres(['fsync=off', 'max_connections=200'])
+  const memory = process.env.PORTOLAN_TEST_TMPDIR
+  const settings = ['fsync=off', 'max_connections=200']
+  const server = await startPostgres(settings, memory && `${memory}/postgres`)
   process.env.PORTOLAN_TEST_POSTGRES_URL = server.url()
   return server.remove
 }
