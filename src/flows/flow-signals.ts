@@ -22,7 +22,7 @@ export const signalTable = {
   timeouts: count('Connections that the client closed after waiting in vain for a server that usually responds'),
   closedWithoutResponse: count('Connections that the server closed after a request, without a response'),
   idleResets: count('Connections that were reset in reply to the first request after a pause'),
-  idleMicros: { unit: 'microseconds', merge: 'min', meaning: 'The shortest pause before such a reset' },
+  idleMicros: { unit: 'microseconds', merge: 'min', meaning: 'The shortest pause before such a reset or a stall' },
   stalls: count('Connections on which the pod retransmitted for over a second without an acknowledgment'),
   stalledBytes: { unit: 'bytes', merge: 'min', meaning: 'The payload of the smallest segment that stalled' },
   stalledMicros: { unit: 'microseconds', merge: 'max', meaning: 'The longest stall' },
@@ -32,6 +32,7 @@ export const signalTable = {
   idleCloses: count('Of the idle resets, those on a connection that the server had closed during the pause'),
   laterResponses: count('Quick responses to later requests on a connection, of which at most two per second are seen'),
   slowLaterResponses: count('Responses to such requests that took over a second, on a connection without DNAT'),
+  idleStalls: count('Of the stalls, those of the first request after a pause'),
 } as const satisfies Record<string, SignalDefinition>
 
 export type SignalName = keyof typeof signalTable

@@ -161,6 +161,10 @@ export function createSignalCounter(isOpen: (connection: Connection) => boolean 
     if (isFirst) {
       signals.stalls = 1
       signals.stalledBytes = tcp.segmentBytes
+      if (isClient && tcp.idleBeforeWaiting > 0) {
+        signals.idleStalls = 1
+        signals.idleMicros = tcp.idleBeforeWaiting
+      }
     }
     if (isFirst || (isClient && !isOver)) signals.stalledMicros = (isOver ? tcp.lastSentAt : age) - tcp.waitingSince
     if (isOver || !isClient) tcp.counted |= bits.abandoned

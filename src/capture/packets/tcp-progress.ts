@@ -23,6 +23,8 @@ export type TcpProgress = {
   acknowledged: number
   /** Since when sent data has been waiting for an acknowledgment. */
   waitingSince: number
+  /** The pause before that data, if it was long. */
+  idleBeforeWaiting: number
   /** The map reads that showed a retransmission since then, and their segments. */
   resends: number
   resentSegments: number
@@ -62,6 +64,7 @@ export function newTcpProgress(): TcpProgress {
     nextSequence: 0,
     acknowledged: 0,
     waitingSince: 0,
+    idleBeforeWaiting: 0,
     resends: 0,
     resentSegments: 0,
     segmentBytes: 0,
@@ -129,12 +132,14 @@ function addSequences(progress: TcpProgress, activity: ConnectionActivity, offse
     progress.acknowledged = activity.acknowledged
     // Retransmissions count as loss only once they succeed. Those of a stall say nothing about the loss rate.
     if (!isStalled(progress)) progress.retransmits += progress.resentSegments
-    progress.resentSegments = progress.resends = 0
+    progress.resentSegments = progress.resends = progress.idleBeforeWaiting = 0
     progress.waitingSince = ((progress.acknowledged - progress.nextSequence) | 0) < 0 ? offset + 1 : 0
   } else if (resent > 0) progress.resends += 1
   if (segments > 0 && (resent > 0 || progress.resends === 0)) progress.segmentBytes = activity.segmentBytes
   const isWaiting = ((progress.acknowledged - progress.nextSequence) | 0) < 0 || progress.acknowledged === 0
-  if (segments > 0 && isWaiting) progress.waitingSince ||= offset + activity.sentDataAfter
+  if (segments === 0 || !isWaiting || progress.waitingSince > 0) return
+  progress.waitingSince = offset + activity.sentDataAfter
+  if (progress.waitingSince === progress.resumedAt) progress.idleBeforeWaiting = progress.idleMicros
 }
 
 export function isStalled({ resends, waitingSince, lastSentAt }: TcpProgress): boolean {

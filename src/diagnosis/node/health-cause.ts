@@ -177,6 +177,14 @@ function stallCause(context: Context, failure: RecordedFailure, health: Dependen
       message: `an open connection still goes to the deleted ${deleted}, and its data has been unacknowledged for ${time}`,
       hint: 'restart the client; to reconnect by itself, it needs a request timeout or TCP_USER_TIMEOUT',
     }
+  const { stalls = 0, idleStalls = 0, idleMicros = 0, responses = 0 } = health.signals ?? {}
+  // A new firewall rule also stalls idle connections, but then no new connection gets a response.
+  if (idleStalls >= Math.max(minRepeats, 0.8 * stalls) && responses >= minRepeats)
+    return {
+      cause: 'stalled',
+      message: `after ${printMicros(idleMicros)} or more without traffic, a firewall or NAT gateway drops the packets to ${server}, while new connections work`,
+      hint: 'send TCP keepalives more often than that, or set the idle timeout of the client’s connection pool below it',
+    }
   return {
     cause: 'stalled',
     message: `${server} stopped acknowledging data on an open connection for ${time}`,

@@ -82,7 +82,7 @@ const callers = {
   keepsAlive,
   cancelsPoll,
   resets: (call) => request(call, (socket) => socket.resetAndDestroy()),
-  pauses: (call) => request(call, (socket) => setTimeout(() => socket.write('?'), 3000), 8000),
+  pauses: (call) => request(call, (socket) => setTimeout(() => socket.write('?'.repeat(call.size ?? 1)), 3000), 8000),
   /** A pool that does not watch its idle connections. */
   reuses: (call) =>
     request(

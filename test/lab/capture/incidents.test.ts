@@ -44,6 +44,11 @@ const scenarios: Readonly<Record<string, Scenario>> = {
     call: { behavior: 'reuses', size: 14, every: 1000 },
     expected: /^error .*closed connections after [\d.]+ s without traffic, and the client then sent requests on them/,
   },
+  forgotten: {
+    servers: ['good', 'good'],
+    call: { behavior: 'pauses', size: 300, every: 1000 },
+    expected: /^error .*after [\d.]+ s or more without traffic, a firewall or NAT gateway drops the packets/,
+  },
   mtu: {
     servers: ['large', 'large'],
     call: { bytes: 20_000 },
@@ -200,6 +205,7 @@ describeLab('incidents after the handshake', () => {
       'nft',
       `table bridge wire { chain forward { type filter hook forward priority 0;
         tcp sport { ${portOf('mtu')}, ${portOf('mtu6')} } meta length > 1400 drop
+        tcp dport ${portOf('forgotten')} meta length > 300 drop
         tcp sport ${portOf('lossy')} tcp flags & syn == 0 numgen inc mod 10 0 drop
       }; }`,
     ])
