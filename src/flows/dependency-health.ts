@@ -81,13 +81,18 @@ const hangWindowMicros = 30 * microsPerSecond
 
 /** Returns undefined for a healthy dependency. `isGone` means that the pod which recorded the failures was deleted. */
 export function assessDependency(flows: DependencyFlows, now: Instant, isGone = false): AssessedDependency | undefined {
+  // Rare failures need a long pause to end, but not once the last client is gone.
+  const hasNoClient = isGone && flows.own.every(({ slots }) => slots.every(({ last }) => now - last > hangWindowMicros))
   const assess = (measure: Measure): Health => {
     const failures = measure.histories.flatMap(measure.failures)
     const endsBySilence =
       isGone ||
       flows.own[0].flow.outcome?.kind === 'rejected' ||
       failures.every(({ kind }) => ['unresolved', 'stalled', 'slow', 'lossy'].includes(kind))
-    return assessHealth({ failures, opened: measure.histories.flatMap(measure.opened), endsBySilence }, now)
+    return assessHealth(
+      { failures, opened: measure.histories.flatMap(measure.opened), endsBySilence },
+      hasNoClient ? Number.POSITIVE_INFINITY : now,
+    )
   }
   const failed = failureMeasure(flows)
   const health = assess(failed)
