@@ -100,6 +100,40 @@ test.each(['explain shop/api', 'path shop/web shop/svc/api'])(
   },
 )
 
+const external = { ...unrouted, destination: '198.51.100.7', port: 443, name: 'pay.example.net', arrival: 'unknown' }
+
+test('explain warns if the calls of the Service’s own pods fail', async () => {
+  const path = await withFailures([{ ...external, pod: 'shop/api', source: '10.244.2.5' }])
+  expect(await run(path, 'explain shop/api')).toEqual({
+    code: 0,
+    out: expect.stringMatching(/1 warning WARN connections from shop\/api to pay\.example\.net/),
+  })
+})
+
+test('explain counts the calls to a deleted pod of the Service, and not to one of a similar workload', async () => {
+  const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'api', controller: true }
+  const api = pod('shop/api-1', '10.244.2.6')
+  Object.assign(api.metadata, { labels: { app: 'api' }, ownerReferences: [owner] })
+  const explain = async (formerPod: string) =>
+    run(
+      await withFailures([{ ...direct, destination: '10.244.2.99', formerPod }], [...objects, api]),
+      'explain shop/api',
+    )
+  expect((await explain('shop/api-0')).out).toMatch(/^FAIL .* deleted pod shop\/api-0/)
+  expect((await explain('shop/api-cache-0')).out).toContain('recorded no failed connection')
+})
+
+test('explain gives the failed calls of pods for a URL outside the cluster', async () => {
+  const path = await withFailures([external])
+  expect(await run(path, 'explain https://pay.example.net/v1')).toEqual({
+    code: 1,
+    out: expect.stringMatching(/^FAIL GET \S+ connections from shop\/web to pay\.example\.net .* did not reply/),
+  })
+  expect((await run(path, 'explain https://other.example.net/')).out).toContain(
+    'is outside the cluster, run portolan path',
+  )
+})
+
 test('explain does not repeat an unanswered connection as a conntrack warning', async () => {
   const conntrack = [1, 2, 3, 4, 5]
     .map(

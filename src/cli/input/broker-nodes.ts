@@ -18,6 +18,8 @@ export type NodeSelection = SnapshotRequest & {
     readonly since?: string | undefined
     readonly until?: string | undefined
     readonly to?: readonly string[]
+    /** Also read those to other destinations. The list is limited, so they must not replace the ones in `to`. */
+    readonly includesOthers?: true
   }
   /** The other nodes that are needed to explain the failures. */
   readonly nodesOfFailures?: (failures: readonly RecordedFailure[]) => readonly string[]
@@ -83,8 +85,14 @@ export async function readBrokerNodes(
 
 async function readFailures(
   client: BrokerClient,
-  { since, until, to }: NonNullable<NodeSelection['failures']>,
+  { since, until, to, includesOthers }: NonNullable<NodeSelection['failures']>,
 ): Promise<NodeEvidence['failures']> {
+  if (includesOthers && to !== undefined) {
+    const [own, all] = await Promise.all([{ to }, {}].map((some) => readFailures(client, { since, until, ...some })))
+    const isOwn = ({ destination, backend = '' }: RecordedFailure): boolean =>
+      own?.some((one) => one.destination === destination && (one.backend ?? '') === backend) === true
+    return own && [...own, ...(all ?? []).filter((one) => !isOwn(one))]
+  }
   if (to?.length === 0) return []
   const query = new URLSearchParams({
     ...(since && { since }),

@@ -5,8 +5,14 @@ import type { Report } from '#context/report'
 import { readyAddresses } from '#diagnosis/node/failure-service'
 import { serviceAddresses } from '#model/service'
 import type { SelectedDependency } from '#query/dependency/select-dependency'
-import { hopsOfUrl, withUrlEvidence } from '#query/dependency/url-evidence'
-import { queryExplainUrl, type UrlRequest, type UrlResult, type UrlStage } from '#query/service/explain-url'
+import { hopsOfUrl, withCallsToHost, withUrlEvidence } from '#query/dependency/url-evidence'
+import {
+  parseUrlRequest,
+  queryExplainUrl,
+  type UrlRequest,
+  type UrlResult,
+  type UrlStage,
+} from '#query/service/explain-url'
 import { type ProblemStyle, problemLines } from '../check/print-problem'
 import type { ExitCode } from '../command'
 import type { ContextFlags } from '../input/read-context'
@@ -19,15 +25,21 @@ type Flags = ContextFlags & NodeFlags & { readonly output: string }
 export async function runExplainUrl(io: Io, context: Context, request: UrlRequest, flags: Flags): Promise<ExitCode> {
   const predicted = queryExplainUrl(context, request)
   const hops = hopsOfUrl(context, request)
-  const report =
-    hops.length === 0 ? predicted : withUrlEvidence(await readEvidence(io, flags, context, hops), predicted, hops)
+  const evidence = await readEvidence(io, flags, context, { hops, host: parseUrlRequest(request).host })
+  const report = hops.length === 0 ? withCallsToHost(evidence, predicted) : withUrlEvidence(evidence, predicted, hops)
   return printReport(io, report, flags.output, () =>
     print(report, { ...terminalStyle(io), isWide: flags.output === 'wide' }),
   )
 }
 
-/** Reads the nodes of the proxy and the backends, and the failures that the agents recorded between them. */
-function readEvidence(io: Io, flags: Flags, context: Context, hops: readonly SelectedDependency[]): Promise<Context> {
+/** Reads the nodes of the proxy and the backends, or of the pods whose calls to the host fail, and the recorded failures. */
+function readEvidence(
+  io: Io,
+  flags: Flags,
+  context: Context,
+  { hops, host }: { readonly hops: readonly SelectedDependency[]; readonly host: string },
+): Promise<Context> {
+  if (hops.length === 0 && context.cluster.nodes.size === 0) return Promise.resolve(context)
   const pods = hops.flatMap(({ clients, servers }) => [...clients, ...servers])
   return addNodeState(io, flags, context, () => ({
     nodes: [...new Set(pods.flatMap(({ nodeName }) => nodeName ?? []))],
@@ -35,7 +47,9 @@ function readEvidence(io: Io, flags: Flags, context: Context, hops: readonly Sel
     addresses: hops.flatMap(({ service }) =>
       service ? [...serviceAddresses(service), ...readyAddresses(context, service).slice(0, 3)] : [],
     ),
-    failures: { to: hops.flatMap(({ addresses }) => addresses) },
+    failures: { to: hops.flatMap(({ addresses }) => addresses), includesOthers: true },
+    nodesOfFailures: (failures) =>
+      failures.flatMap(({ name, pod = '' }) => (name === host && context.cluster.pods.get(pod)?.nodeName) || []),
   }))
 }
 

@@ -8,7 +8,7 @@ import { asServiceName, serviceOfHost } from '#context/targets/other-names'
 import { hostOfTarget, splitPort } from '#context/targets/target-syntax'
 import { destinationsOfService, readyAddresses } from '#diagnosis/node/failure-service'
 import type { Cluster } from '#model/cluster'
-import { isHeadless, serviceAddresses } from '#model/service'
+import { serviceAddresses } from '#model/service'
 import { entryUrlOf } from '#query/dependency/explain-dependency'
 import { explainWithNodes, requestedService } from '#query/node/explain-with-nodes'
 import { withPodCauses } from '#query/service/explain-causes'
@@ -126,8 +126,8 @@ async function runExplain(io: Io, given: Context, { name, options, isFamilyGiven
     return {
       // The agents also read the listeners of the pods among these addresses.
       addresses: [...serviceAddresses(service), ...readyAddresses(given, service).slice(0, 3)],
-      // The clients of a headless Service can call addresses that it no longer has.
-      failures: isHeadless(service) ? {} : { to: destinationsOfService(given, service) },
+      // Clients can call addresses that the Service no longer has, and the calls of its own pods can fail.
+      failures: { to: destinationsOfService(given, service), includesOthers: true },
       ...(node !== undefined && { nodes: [node] }),
     }
   })

@@ -256,7 +256,7 @@ function observedCause(context: Context, failure: RecordedFailure, report: PathR
         hint: 'check the links and the drop counters (ip -s link) of both nodes, and whether the pod is overloaded',
       }
     )
-  if (walk.request.verdict.because[0].code === 'path.left-cluster')
+  if (['path.left-cluster', 'cilium.left'].includes(walk.request.verdict.because[0].code))
     return {
       cause: 'outside',
       message: `the packets left the cluster from node ${from}, and ${target} ${failure.failure === 'refused' ? 'refused them' : 'did not reply'}`,

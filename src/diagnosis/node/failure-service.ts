@@ -6,6 +6,7 @@ import { canonicalIp, parseEndpoint, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { type Context, memoizePerContext } from '#context/context'
 import { slicesOf } from '#context/environment/endpoint-slices'
+import { workloadOfPod } from '#flows/pod-workload'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { Cluster } from '#model/cluster'
 import { type EndpointSlice, serviceNameLabel } from '#model/endpoint-slice'
@@ -16,6 +17,7 @@ import { type Service, serviceAddresses } from '#model/service'
 type Connection = Pick<RecordedFailure, 'destination' | 'port' | 'protocol'> & {
   readonly failure?: string
   readonly name?: string
+  readonly formerPod?: string
 }
 
 /** The Service whose address or node port the client connected to. */
@@ -41,12 +43,19 @@ export function servicesOfFailure(context: Context, connection: Connection): rea
   const [, name, namespace] = /([^.]+)\.([^.]+)\.svc\./.exec(connection.name ?? '') ?? []
   const named = context.cluster.services.get(`${namespace}/${name}`)
   if (named !== undefined) return [named]
-  const { destination, port, protocol } = connection
+  const { destination, port, protocol, formerPod } = connection
+  // A deleted pod is known only by its name, which begins with that of its workload.
+  const isFormerPodOf = (service: Service): boolean =>
+    formerPod !== undefined &&
+    selectedPods(context.cluster, service).some(({ meta }) => {
+      const prefix = `${meta.namespace}/${workloadOfPod(meta).name}-`
+      return formerPod.startsWith(prefix) && formerPod.split('-').length === keyOf(meta).split('-').length
+    })
   return [...context.cluster.services.values()].filter((service) =>
     slicesOfService(context, service).some(
       ({ ports, endpoints }) =>
         ports.some((own) => own.port === port && own.protocol === protocol) &&
-        endpoints.some(({ addresses }) => addresses.includes(destination)),
+        (endpoints.some(({ addresses }) => addresses.includes(destination)) || isFormerPodOf(service)),
     ),
   )
 }

@@ -1,11 +1,14 @@
 /** Adds what the agents know to the explanation of a URL: the nodes, the listeners and the responses of its backends. */
+import { groupByCause } from '#analysis/service/group-by-cause'
 import type { Context } from '#context/context'
 import type { Report } from '#context/report'
 import { resolveRequest } from '#dependencies/resolve-request'
+import { failureFinding, raiseUnexplained } from '#diagnosis/node/failure-finding'
 import { recordedFailuresOf } from '#diagnosis/node/failure-service'
+import { outgoingFailures } from '#diagnosis/node/outgoing-failures'
 import { serviceListeners } from '#diagnosis/node/pod-listeners'
 import { workloadIdOfPod } from '#flows/pod-workload'
-import { parseUrlRequest, type UrlRequest, type UrlResult } from '../service/explain-url'
+import { parseUrlRequest, type UrlRequest, type UrlResult, type UrlStage } from '../service/explain-url'
 import { type Stage, withEvidence } from './dependency-stages'
 import { connectionMatcher, type SelectedDependency, selectDependency } from './select-dependency'
 
@@ -41,7 +44,9 @@ export function withUrlEvidence(
   const predicted = result.stages.map(
     (one): Stage => (one.status === 'failed' || one.status === 'warning' ? { ...one, findings: result.findings } : one),
   )
-  const stages = withEvidence(predicted, { context, selected, problems: [], observed: { addresses: [] } })
+  const stages = withEvidence(predicted, { context, selected, problems: [], observed: { addresses: [] } }).map((one) =>
+    one.stage === 'response' && one.status === 'ok' ? withOutgoingFailures(context, selected, one) : one,
+  )
   const added = stages.filter((one) => !predicted.includes(one))
   const [failed, unknown, warning] = (['failed', 'unknown', 'warning'] as const).map((status) =>
     added.find((one) => one.status === status),
@@ -66,4 +71,37 @@ export function withUrlEvidence(
       findings: findings.filter((one, index) => findings.findIndex(({ message }) => message === one.message) === index),
     },
   }
+}
+
+function withOutgoingFailures(context: Context, { service, servers }: SelectedDependency, stage: Stage): Stage {
+  const findings = groupByCause(service ? outgoingFailures(context, service, servers) : [])
+  const [first] = findings
+  if (first === undefined) return stage
+  return {
+    ...stage,
+    status: 'warning',
+    text: `the backend’s own calls to ${first.connection?.target.replace('/svc/', '/')} fail`,
+    findings,
+  }
+}
+
+/** A host that no route has can be a server outside the cluster, and then the failed calls of pods explain it. */
+export function withCallsToHost(context: Context, report: Report<UrlResult>): Report<UrlResult> {
+  const { result } = report
+  const { host, port } = parseUrlRequest(result)
+  const failures = (recordedFailuresOf(context) ?? []).filter(
+    (one) =>
+      one.name?.replace(/\.$/, '') === host && (one.port === port || one.failure === 'unresolved') && !one.isRecovered,
+  )
+  const findings = groupByCause(failures.map((failure) => raiseUnexplained(failureFinding(context, failure).finding)))
+  const first = findings.find(({ severity }) => severity !== 'info')
+  if (first === undefined || result.route.object !== undefined) return report
+  const { httpStatus: _httpStatus, ...rest } = result
+  const stages: readonly UrlStage[] = [
+    { stage: 'route', status: 'skipped', text: 'no Ingress or HTTPRoute has this host, and pods call it' },
+    { stage: 'response', status: 'failed', text: first.observation ?? first.message },
+  ]
+  const sentence = `${result.method} ${result.url}: ${first.message}`
+  const coverage = { ...result.coverage, assumptions: [] }
+  return { ...report, status: 'failed', result: { ...rest, sentence, stages, findings, coverage } }
 }

@@ -1,5 +1,6 @@
 /** `explain` with node state: real rules and conntrack entries, the faults of the nodes, and recorded failures. */
 
+import { selectedPods } from '#analysis/service/cluster-index'
 import { buildExplainLayer, type ExplainFinding, type Layer } from '#analysis/service/explanation'
 import { summarizeLayers } from '#analysis/service/summarize'
 import { groupBy } from '#base/group-by'
@@ -15,6 +16,7 @@ import { checkNodes } from '#diagnosis/node/check-nodes'
 import { failureFinding, raiseUnexplained } from '#diagnosis/node/failure-finding'
 import { recordedFailuresOf, servicesOfFailure } from '#diagnosis/node/failure-service'
 import { coverageGapOf, nodeStateOf, parseRulesOfNode } from '#diagnosis/node/node-state'
+import { outgoingFailures } from '#diagnosis/node/outgoing-failures'
 import { serviceListeners } from '#diagnosis/node/pod-listeners'
 import { hasProxyRules, ruleTexts, withoutPolicyDenials } from '#diagnosis/node/snapshot-rules'
 import {
@@ -149,7 +151,11 @@ function withRecordedFailures(
     ),
     buildExplainLayer('recorded-failures', {
       facts: [fact, ...(failed === 0 ? [payloadNote] : []), ...partial, ...listeners.facts],
-      findings: [...findings, ...listeners.findings],
+      findings: [
+        ...findings,
+        ...listeners.findings,
+        ...outgoingFailures(context, service, selectedPods(context.cluster, service)),
+      ],
     }),
   ]
 }

@@ -231,6 +231,7 @@ function entrySteps(context: Context, match: ResolvedRequest, request: HttpReque
   const { candidate, why } = nearest ?? {}
   const evidence =
     why === undefined ? [] : [candidate === undefined ? why : `the nearest is ${describeRule(candidate)}, but ${why}`]
+  const hasHost = candidate !== undefined && request.host.endsWith(candidate.host.replace('*', ''))
   const own = diagnosisFinding('route.no-match', {
     message: `no Ingress or HTTPRoute matches ${printRequest(request)}`,
     ...(candidate && {
@@ -238,10 +239,11 @@ function entrySteps(context: Context, match: ResolvedRequest, request: HttpReque
       origin: candidate.route.meta.origin,
       path: candidate.rule.path,
     }),
-    hint:
+    hint: `${hasHost ? '' : `if ${request.host} is outside the cluster, run portolan path POD ${printRequest(request)}; otherwise `}${
       context.cluster.routes.size === 0
-        ? 'the input has no Ingress or HTTPRoute; add one, or read the cluster that has it'
-        : 'correct the URL, or the host, path or parentRefs of the route',
+        ? 'add an Ingress or HTTPRoute, because the input has none'
+        : 'correct the URL, or the host, path or parentRefs of the route'
+    }`,
   })
   const rejections = find(
     (one) =>
