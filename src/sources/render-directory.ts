@@ -169,7 +169,8 @@ function parseFailureKind(stderr: string): RenderFailureKind {
   if (/external plugins disabled|unable to find plugin|--enable-helm|requires kubeVersion/.test(stderr))
     return 'environment'
   if (stderr.includes('parse error at (')) return 'syntax'
-  return stderr.includes('execution error at (') ? 'values' : 'files'
+  // `required` and `fail` give the first message. A function that gets an unset value gives the others.
+  return /execution error at \(|invalid value; expected|wrong type for value/.test(stderr) ? 'values' : 'files'
 }
 
 /** Kustomize 5 prints the identity of an object as `KIND.VERSION.GROUP/NAME.NAMESPACE`. */

@@ -47,6 +47,8 @@ export type TcpProgress = {
 const minIdleMicros = 2 * microsPerSecond
 const stallMicros = microsPerSecond
 const lateReplyMicros = microsPerSecond
+/** The reply to a WebSocket or HTTP/2 ping is smaller, even with TLS, and no response to it follows. */
+const minRequestBytes = 50
 
 export function newTcpProgress(): TcpProgress {
   return {
@@ -110,7 +112,8 @@ function addReplies(progress: TcpProgress, activity: ConnectionActivity, offset:
   const { sentDataAfter: sent, receivedDataAfter: received } = activity
   if (received === 0) return
   const isSentFirst = sent > 0 && sent < received
-  const isAwaited = !isSentFirst && progress.lastSentAt > progress.lastReceivedAt
+  const isAwaited =
+    !isSentFirst && progress.lastSentAt > progress.lastReceivedAt && progress.segmentBytes >= minRequestBytes
   if (isAwaited && offset + received - progress.lastSentAt >= lateReplyMicros) progress.lateReplies += 1
   if (sent > 0 && Math.abs(received - sent) < slowResponseMicros)
     progress[isSentFirst ? 'repliesReceived' : 'repliesSent'] += 1

@@ -29,13 +29,13 @@ export const inputRule: Rule = {
     ...flowFindings,
   },
   kinds: [],
-  run: ({ context, alternatives, units }) =>
+  run: ({ context, alternatives, units, base }) =>
     [context, ...context.rules, proxySettingsOf(context.cluster), { findings: deletedServices(context) }]
       .flatMap(({ findings }) => findings)
       .map((finding) => weigh(context, weighPolicyField(context, faultOf(finding))))
       .map((fault) =>
         (alternatives !== undefined && isAcrossDirectories(context, fault)) ||
-        (units.length > 0 && hasPlaceholderName(fault))
+        (units.length > 0 && base === undefined && hasPlaceholderName(fault))
           ? { ...fault, proof: 'possible' }
           : fault,
       ),

@@ -1,6 +1,7 @@
 /** Declaring a container port is optional, so other evidence decides whether an undeclared targetPort is a fault. */
 
 import { selectedPods, servicesByNamespace } from '#analysis/service/cluster-index'
+import { preparedPoliciesOf } from '#context/policies'
 import { podSetsByNamespace } from '#dependencies/pod-sets'
 import { resolutionsTo } from '#dependencies/resolve-dependency'
 import type { Cluster } from '#model/cluster'
@@ -99,7 +100,9 @@ export function targetPortProof({ context, base }: Scope, service: Service, path
   if (mentioned.includes(port.targetPort)) return 'possible'
   if (base?.cluster.services.get(keyOf(service.meta))?.ports.some((one) => one.port === port.port) === true)
     return 'certain'
-  if (isPolicyForOtherPort(cluster, service, port)) return 'certain'
+  const { policies } = preparedPoliciesOf(context).base
+  const hasOtherPolicies = policies.some(({ source }) => source.object.kind !== 'NetworkPolicy')
+  if (isPolicyForOtherPort(cluster, service, port) && !hasOtherPolicies) return 'certain'
   // Clients of a headless Service connect directly to a pod, so its port is often a placeholder that nothing uses.
   if (isHeadless(service) && !isUsed) return 'possible'
   const undeclared = new Set(service.ports.map(({ targetPort }) => targetPort).filter((one) => !isDeclared(one)))

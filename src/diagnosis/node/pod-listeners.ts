@@ -4,7 +4,7 @@ import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#context/context'
 import { keyOf, refOf } from '#model/meta'
 import { type PodListeners, parsePodListeners } from '#model/pod-listeners'
-import type { Service, ServicePort } from '#model/service'
+import { isHeadless, type Service, type ServicePort } from '#model/service'
 import { diagnosisFinding } from '../findings'
 import { slicesOfService } from './failure-service'
 import { nodeStateOf } from './node-state'
@@ -71,13 +71,14 @@ export function serviceListeners(
       if (typeof listeners === 'string') facts.add(`the listeners of pod ${pod?.name} were not read: ${listeners}`)
       // A sandbox such as gVisor keeps its sockets outside the node's kernel, so an empty list proves nothing.
       if (typeof listeners !== 'object' || listeners.ports.length + listeners.others.length === 0) continue
-      isRead = true
       facts.add(
         `pod ${pod?.name} listens on ${joinWithLimit([...listeners.ports.map(String), ...listeners.others], 5)}`,
       )
       if (listeners.ports.some((port) => sidecarPorts.includes(port))) continue
+      isRead = true
       const { containers = [], initContainers = [] } = context.cluster.pods.get(pod?.name ?? '') ?? {}
-      const isCertain = wanted !== undefined && containers.length + initContainers.length === 1
+      // The port of a headless Service is often a placeholder.
+      const isCertain = wanted !== undefined && !isHeadless(service) && containers.length + initContainers.length === 1
       for (const { name, port, protocol } of ports) {
         if (wanted !== undefined && (name ?? '') !== (wanted.name ?? '')) continue
         const mismatch = protocol === 'TCP' && port !== undefined ? listenerMismatch(listeners, port) : undefined

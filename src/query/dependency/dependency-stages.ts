@@ -11,7 +11,7 @@ import { explainFailure } from '#diagnosis/node/explain-failure'
 import { failureFinding, raiseUnexplained } from '#diagnosis/node/failure-finding'
 import { recordedFailuresOf } from '#diagnosis/node/failure-service'
 import { serviceListeners } from '#diagnosis/node/pod-listeners'
-import { printShare } from '#flows/health-text'
+import { handshakeOnlyNote, printShare } from '#flows/health-text'
 import type { failureCauses } from '#flows/recorded-failure'
 import { keyOf, type Meta, refOf } from '#model/meta'
 import { isFromManifest } from '#model/pod'
@@ -241,7 +241,7 @@ export function withEvidence(given: readonly Stage[], input: StageInput): readon
     ...(selected.servers.length > 0 ? [listenerStage(listeners, observed)] : []),
     recorded.length > 0
       ? { stage: 'response', status: 'skipped', text: share ?? 'connections fail at an earlier stage' }
-      : responseStage(observed),
+      : responseStage(observed, context),
   ]
   // The absence of failures says nothing about requests that cannot arrive.
   if (observed.connections === undefined && recorded.length === 0 && stages.some(({ status }) => status === 'failed'))
@@ -306,12 +306,13 @@ function listenerStage(
   return { stage: 'listener', status: 'skipped', text: facts[0] ?? 'the listeners of the pods are not known' }
 }
 
-function responseStage({ connections, responseTime }: Observed): Stage {
+function responseStage({ connections, responseTime }: Observed, { nodes }: Context): Stage {
+  const [partial] = handshakeOnlyNote(nodes?.handshakeOnly ?? [])
   if (connections === undefined)
     return {
       stage: 'response',
       status: 'ok',
-      text: 'no connection is failing; the agents do not see HTTP status codes',
+      text: `no connection is failing; ${partial ?? 'the agents do not see HTTP status codes'}`,
     }
   if (connections === 0)
     return { stage: 'response', status: 'skipped', text: 'no connection succeeded in this time range' }

@@ -1,11 +1,13 @@
 import { readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { runWithProgress } from '#base/progress-generator'
+import { nodeIps } from '#model/node'
 import { parseInputs } from '../analyze'
 import { queryCheck } from '../check'
 import { queryAllowRule } from './allow-rule'
 import { describeProblem } from './describe-problem'
 import { explainDependency, parseQuestion } from './explain-dependency'
+import { connectionMatcher } from './select-dependency'
 
 const demo = ['cluster', 'ingress', 'policies']
   .map((name) => readFileSync(`samples/demo/${name}.yaml`, 'utf8'))
@@ -115,4 +117,15 @@ spec: { priority: 1, subject: { namespaces: {} }, ingress: [{ action: Deny, from
 `
   const rule = queryAllowRule(contextOf(demo + admin), { source: 'shop/web', to: 'shop/svc/catalog' })
   expect(rule).toEqual({ isDenied: true, note: expect.stringContaining('AdminNetworkPolicy closed') })
+})
+
+test('the failures of a host-network proxy are those that its backend recorded from its node', () => {
+  const context = contextOf()
+  const [hop] = parseQuestion(context, { to: 'https://shop.example.com/' }).hops
+  const [proxy] = hop.clients
+  const nodes = [...context.cluster.nodes.values()]
+  const [own, other] = [true, false].map((isOwn) => nodes.find(({ meta }) => (meta.name === proxy.nodeName) === isOwn))
+  const matches = connectionMatcher(context, { ...hop, clients: [{ ...proxy, hostNetwork: true }] })
+  const from = (source: string) => matches({ source, destination: hop.addresses[0], port: hop.port, protocol: 'TCP' })
+  expect([nodeIps(own)[0], nodeIps(other)[0], '203.0.113.9'].map(from)).toEqual([true, false, false])
 })

@@ -3,6 +3,7 @@
 import { selectedPods, servicesSelecting } from '#analysis/service/cluster-index'
 import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
+import { containsIp, parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#context/context'
 import { badRequest } from '#context/query-error'
 import { serviceOfHost } from '#context/targets/other-names'
@@ -15,6 +16,7 @@ import { destinationsOfService } from '#diagnosis/node/failure-service'
 import { workloadIdOfPod, workloadOfPod } from '#flows/pod-workload'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import { keyOf } from '#model/meta'
+import { type ClusterNode, nodeIps } from '#model/node'
 import { type Pod, resolvePort } from '#model/pod'
 import { type Protocol, type Service, type ServicePort, serviceAddresses } from '#model/service'
 import { ownerOf } from '#policy/evaluate/pod-owner'
@@ -195,7 +197,8 @@ export function connectionMatcher({ cluster }: Context, selected: SelectedDepend
   const isClient = ({ pod, source: ip }: Recorded): boolean => {
     if (clients.length === 0) return source === '' || ip === source || (pod === undefined && isInternet(source))
     // Only the server records the connections of a host-network pod, as those of a node.
-    if (pod === undefined) return clients.some(({ hostNetwork }) => hostNetwork)
+    if (pod === undefined)
+      return clients.some(({ hostNetwork, nodeName }) => hostNetwork && isOfNode(cluster.nodes.get(nodeName ?? ''), ip))
     return cluster.pods.has(pod) ? pods.has(pod) : pod.startsWith(`${selected.sourceName}-`)
   }
   return (one) =>
@@ -205,4 +208,12 @@ export function connectionMatcher({ cluster }: Context, selected: SelectedDepend
       : one.protocol === protocol &&
         (addresses.has(one.destination) || (host !== undefined && one.name === host)) &&
         (port === undefined || ports.has(one.port)))
+}
+
+/** A node sends from its own addresses, or from that of a bridge or a tunnel in its pod CIDR. */
+function isOfNode(node: ClusterNode | undefined, address: string): boolean {
+  const ip = parseIp(address)
+  if (node === undefined || ip === undefined) return false
+  const cidrs = node.podCIDRs.flatMap((text) => parsePrefixOrIp(text) ?? [])
+  return nodeIps(node).includes(address) || cidrs.some((cidr) => containsIp(cidr, ip))
 }

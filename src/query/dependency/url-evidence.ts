@@ -20,7 +20,11 @@ export function hopsOfUrl(context: Context, request: UrlRequest): readonly Selec
   return resolutions.flatMap(({ service, ports }) => {
     if (service === undefined) return []
     const to = `${service.meta.namespace}/svc/${service.meta.name}`
-    return selectDependency(context, { source, to, port: ports?.[0]?.port.toString() })
+    // Several Deployments can serve one ingress class.
+    return {
+      ...selectDependency(context, { source, to, port: ports?.[0]?.port.toString() }),
+      clients: entry?.pods ?? [],
+    }
   })
 }
 

@@ -57,7 +57,7 @@ function request(call, finish = (socket) => socket.destroy(), timeout = call.tim
 const pools = new Map()
 
 /** Like a proxy: it sends each host a request on an idle connection, and opens one only if there is none. */
-function keepsAlive({ hosts, port, timeout = 4000 }) {
+function keepsAlive({ hosts, port, size = 1, timeout = 4000 }) {
   for (const host of hosts) {
     const key = `${host} ${port}`
     const idle = pools.get(key) ?? pools.set(key, []).get(key)
@@ -67,7 +67,7 @@ function keepsAlive({ hosts, port, timeout = 4000 }) {
       clearTimeout(timer)
       idle.push(socket)
     })
-    socket.write('?')
+    socket.write('?'.repeat(size))
   }
 }
 

@@ -231,6 +231,7 @@ describeLab('incidents after the handshake', () => {
         hosts: site.hosts,
         port: portOf(name),
         timeout: name === 'kept-hung' ? 1500 : 20_000,
+        size: name === 'kept-polls' ? 1 : 100,
         every: 500,
       })),
       ...site.hosts.map((host) => ({ behavior: 'cancelsPoll', host, port: portOf('kept-polls'), every: 2000 })),
