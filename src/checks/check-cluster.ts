@@ -61,7 +61,7 @@ export type CheckResult = {
     readonly checked: readonly string[]
     readonly skipped: readonly Omit<SkippedInput, 'digest' | 'releases' | 'fault'>[]
     readonly coverage: RepositoryCoverage
-    /** Set if more units were skipped than examined. The result is then not `ok`. */
+    /** Set if more units were skipped than examined, or the examined ones have no Service or policy. The result is then not `ok`. */
     readonly isMostlySkipped: boolean
     /** The units that only the base has. */
     readonly removed?: readonly string[]

@@ -102,7 +102,9 @@ export function* checkUnits(
   const examined = results
     .map((one, index) => (hasExamined(one) ? tree.units[index]?.sources || 1 : 0))
     .reduce((total, one) => total + one, 0)
-  const isMostlySkipped = tree.skipped.length > examined
+  // Without a Service or a policy, the application is in the units that were skipped.
+  const hasNoNetwork = base === undefined && checked.services + checked.policies === 0
+  const isMostlySkipped = tree.skipped.length > (hasNoNetwork ? 0 : examined)
   // A change is not responsible for a unit that it leaves as it is.
   const broken = base === undefined ? tree.skipped.filter(({ isBroken }) => isBroken) : []
   const isUnknown = examined === 0 || isMostlySkipped || newlySkipped.length + broken.length > 0 || isBlind

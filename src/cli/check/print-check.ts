@@ -168,7 +168,7 @@ function summaryOf(result: CheckResult): string {
       : newlySkipped > 0
         ? `${namesOf(skipped.slice(0, newlySkipped))} changed and ${newlySkipped === 1 ? 'was' : 'were'} not checked`
         : isMostlySkipped
-          ? `most units (${skipped.length}) cannot be checked`
+          ? `${skipped.length > 1 ? `most units (${skipped.length})` : namesOf(skipped)} cannot be checked`
           : hasGap && 'some objects cannot be evaluated'
   return [countsOf(result), limit, coverageOf(result)].filter(Boolean).join('; ')
 }
