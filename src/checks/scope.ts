@@ -33,6 +33,8 @@ export function isInScope({ namespace }: Scope, own: string | undefined): boolea
   return namespace === undefined || (own ?? namespace) === namespace
 }
 
+const isCombined = memoize(({ findings }: Context) => findings.some(({ code }) => code === 'source.units-combined'))
+
 /** `assumed` is for files that the user named: an absence that breaks traffic counts, and any other does not. */
 export function completenessIn(
   { context, units, completeness }: Scope,
@@ -43,7 +45,7 @@ export function completenessIn(
   const own = completenessOf(context.cluster, kind, namespace)
   // A live read is complete even for a namespace that has no such objects.
   if (own === 'complete' || (own === 'partial' && context.options.serverVersion !== undefined)) return 'complete'
-  return units.length === 0 ? 'assumed' : 'partial'
+  return units.length === 0 && !isCombined(context) ? 'assumed' : 'partial'
 }
 
 /** Applies `partialProof` to a fault that absent pods can cause, unless the input or the base rules those out. */

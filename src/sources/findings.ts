@@ -17,6 +17,11 @@ export const sourceFindings = {
     meaning: 'An object has a variable without a value, or is in a template, and is not checked.',
     fix: 'Define the variable in the repository, or check the rendered manifest.',
   },
+  'source.units-combined': {
+    severity: 'info',
+    meaning: 'Several units of a repository are read together, so an absent object may exist.',
+    fix: 'To read one unit, pass its path.',
+  },
   'source.unit-skipped': {
     severity: 'warning',
     meaning:

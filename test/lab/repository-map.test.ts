@@ -26,6 +26,30 @@ describeLab('a repository with alternatives', () => {
     expect((await runWords(['explain', 'staging/web', '--from', directory])).code).toBe(0)
   })
 
+  test('does not call an absent Service broken, because its units may be installed in other namespaces', async () => {
+    const client = app('api', 'api').replace(
+      'containers: [{',
+      'containers: [{env: [{name: WEB_URL, value: "http://web.shop.svc"}], ',
+    )
+    expect(client).toContain('WEB_URL')
+    const directory = writeTree({
+      'chart/Chart.yaml': 'apiVersion: v2\nname: shop\nversion: 1.0.0\n',
+      'chart/templates/all.yaml': app('web', 'web'),
+      'api.yaml': client,
+    })
+    const { code, out } = await runWords(['top', '--from', directory])
+    expect([code, out]).toEqual([3, expect.stringContaining('shop/web')])
+  })
+
+  test('is not OK if its only Services are in a unit that is not checked', async () => {
+    const directory = writeTree({
+      'app/kustomization.yaml': 'resources: ["https://example.invalid/all.yaml"]',
+      'job.yaml': 'apiVersion: v1\nkind: Pod\nmetadata: {name: load}\nspec: {containers: [{name: load}]}',
+    })
+    const { code, out } = await runWords(['check', directory])
+    expect([code, out.replace(/\s+/g, ' ')]).toEqual([3, expect.stringMatching(/1 pod.* app cannot be checked/)])
+  })
+
   test('names the overlay that breaks a file of its base', async () => {
     const directory = writeTree({
       'base/kustomization.yaml': 'resources: [all.yaml]',

@@ -3,6 +3,7 @@ import { type FindingWithRelated, severityRank } from '#analysis/service/group-b
 import { printOrigin } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { joinWithLimit } from '#base/text'
 import { serverPorts } from '#checks/rules/missing-services'
 import type { Context } from '#context/context'
 import {
@@ -179,9 +180,9 @@ function callerNodes(
 export function withSilenceNote(map: NetworkMap): NetworkMap {
   const ends = new Set(map.edges.flatMap(({ from, to }) => [from, to]))
   const workloads = map.nodes.filter(({ kind, namespace }) => kind === 'workload' && namespace !== 'kube-system')
-  const silent = workloads.filter(({ id }) => !ends.has(id)).length
-  if (silent < Math.max(2, workloads.length / 2)) return map
-  const note = `${silent} of ${workloads.length} workloads have no declared connection. Their addresses may be in code, which only recorded flows show.`
+  const silent = workloads.filter(({ id }) => !ends.has(id)).map(({ name }) => name)
+  if (silent.length < Math.max(2, workloads.length / 2)) return map
+  const note = `${silent.length} of ${workloads.length} workloads have no declared connection: ${joinWithLimit(silent.sort(), 15)}. Their addresses may be in code, which only recorded flows show.`
   return { ...map, notes: [...map.notes, note] }
 }
 

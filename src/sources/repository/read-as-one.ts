@@ -38,6 +38,8 @@ export async function readAsSingleUnit(
     const message = `the directory has several deployments of the same objects; used: ${namesOf(used)}; left out: ${namesOf(apart)}`
     findings.push(sourceFinding('source.unit-skipped', { message, hint: 'to use another, pass its path instead' }))
   }
+  if (used.length > 1)
+    findings.push(sourceFinding('source.units-combined', { message: `${namesOf(used)} are read as one cluster` }))
   const [first] = skipped
   if (first !== undefined) {
     const message = `${pluralize(skipped.length, 'unit')} cannot be read (${namesOf(skipped)}); ${first.name}: ${first.reason}`
@@ -46,7 +48,8 @@ export async function readAsSingleUnit(
   return { value: [], ...main?.text, findings }
 }
 
-const sideDirectory = /(?:^|\/)(?:tests?|e2e|examples?|extras?|samples?|hack|docs?)(?:\/|$)/
+const sideDirectory =
+  /(?:^|\/)(?:tests?|e2e|examples?|extras?|samples?|hack|docs?)(?:[-_](?:manifests|apps?|data))?(?:\/|$)/
 
 const workloadsOf = ({ text }: Unit): readonly string[] =>
   text.value.flatMap(({ kind, value }) =>
