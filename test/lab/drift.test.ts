@@ -97,6 +97,16 @@ describeLab(`check against a real kube-proxy (seed ${seed})`, () => {
     })
   }
 
+  /**
+   * kube-proxy 1.34 empties the nft chain of a removed endpoint, and deletes it in a later sync. If it restarts in between
+   * and the endpoint returns, the chain stays empty, which check rightly reports.
+   */
+  async function deleteEmptyEndpointChains(node: LabNode) {
+    const rules = await node.run(['nft', 'list', 'table', 'ip', 'kube-proxy'])
+    for (const [, chain = ''] of rules.matchAll(/chain (endpoint-\S+) {\n\t}/g))
+      await node.run(['nft', 'delete', 'chain', 'ip', 'kube-proxy', chain])
+  }
+
   /** The nft chains, sets and elements, or the iptables rules, that name the Service. */
   function rulesOf(text: string, name: string) {
     const blocks = text.match(new RegExp(`\\t(?:chain|set) \\S+-shop/${name}/[^]*?\\n\\t}`, 'g')) ?? []
@@ -133,6 +143,7 @@ describeLab(`check against a real kube-proxy (seed ${seed})`, () => {
   test('a healthy cluster has no warnings, and drift is reported if and only if restarting kube-proxy changes the rules', async () => {
     const stale = await healthyRules()
     for (const node of lab.nodes) await node.proxyProcess?.stop()
+    for (const node of lab.nodes) if (node.proxy === 'nftables') await deleteEmptyEndpointChains(node)
     for (const { name, after } of cases) await lab.api('PATCH', `${services}/${name}`, { spec: after })
     await slicesAreCurrent()
     await Promise.all(lab.nodes.map((node) => startProxy(node, join(lab.directory, 'admin.conf'))))
