@@ -1,8 +1,8 @@
 /** Faults of a connection straight to a pod, where no Service checks the port or the readiness. */
 
 import { joinWithLimit } from '#base/text'
-import type { OutcomeText } from '#diagnosis/checks/describe-outcome'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
+import type { OutcomeText } from '#diagnosis/dependencies/describe-outcome'
 import { describeWorkloadOf } from '#diagnosis/dependencies/pod-sets'
 import { connectsToPods } from '#diagnosis/dependencies/stages/port'
 import { keyOf } from '#objects/model/meta'

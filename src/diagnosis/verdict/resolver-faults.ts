@@ -1,12 +1,12 @@
 /** The faults that the resolution of one dependency shows, whether or not `check` reports them. */
 
 import { didYouMean } from '#base/closest-name'
-import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/checks/describe-outcome'
 import { intendedService } from '#diagnosis/checks/intended-service'
 import { areAllStarting } from '#diagnosis/checks/rollout'
 import { wrongScheme } from '#diagnosis/checks/rules/client-protocol'
 import { completenessIn, denialProof, type Scope } from '#diagnosis/checks/scope'
 import type { DependencyFault, Resolution } from '#diagnosis/dependencies/dependency'
+import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/dependencies/describe-outcome'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { keyOf } from '#objects/model/meta'
 import type { Observation } from '#objects/reports/observation'

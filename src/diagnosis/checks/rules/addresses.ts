@@ -2,9 +2,9 @@
 
 import { printRef } from '#base/finding'
 import { connectionsOf } from '#diagnosis/checks/breaks'
-import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/checks/describe-outcome'
 import type { Proof } from '#diagnosis/checks/fault'
 import type { Denial, DependencyFault, Resolution } from '#diagnosis/dependencies/dependency'
+import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/dependencies/describe-outcome'
 import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'

@@ -2,8 +2,8 @@
 
 import { groupBy } from '#base/group-by'
 import { connectionsOf } from '#diagnosis/checks/breaks'
-import { describeOutcome } from '#diagnosis/checks/describe-outcome'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { describeOutcome } from '#diagnosis/dependencies/describe-outcome'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { checkBackend, checkRoute } from '#diagnosis/service/check-routes'
 import { explainFindings } from '#diagnosis/service/findings'

@@ -2,12 +2,18 @@
 
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import type { Denial, DependencyFault, Resolution } from '#diagnosis/dependencies/dependency'
-import { protocolOf } from '#diagnosis/dependencies/stages/port'
+import type { Cause } from '#objects/model/cause'
 import { keyOf, refOf } from '#objects/model/meta'
-import type { Fault } from './fault'
+import type { Denial, DependencyFault, Resolution } from './dependency'
+import { protocolOf } from './stages/port'
 
-export type OutcomeText = Required<Pick<Fault, 'code' | 'message' | 'hint'>> & Pick<Fault, 'cause' | 'title'>
+export type OutcomeText = {
+  readonly code: string
+  readonly message: string
+  readonly hint: string
+  readonly cause?: Cause | undefined
+  readonly title?: string
+}
 
 export function describeOutcome(resolution: Resolution, fault: DependencyFault): OutcomeText {
   const { dependency, name = { namespace: '', name: '' }, service, pod, aliases = [] } = resolution
