@@ -130,3 +130,16 @@ test.each([
 ])('the facts of %s', (message, facts) => {
   expect(factsOfMessage(message)).toBe(facts)
 })
+
+test.each([
+  ['10.0.xxx', undefined],
+  ['10.244.x.x', undefined],
+  ['XXX.XXX.XXX.XXX', undefined],
+  ['172.1x.y.z', undefined],
+  ['1.x.xyz', '1.x.xyz'],
+  ['10.0.x.example', '10.0.x.example'],
+  ['db.10.0.x', 'db.10.0.x'],
+])('an address that someone has masked is not a host: %s', (written, host) => {
+  const error = parseConnectionError(`dial tcp ${written}:5432: i/o timeout`)
+  expect([error?.problem, error?.host]).toEqual(['timeout', host])
+})

@@ -138,6 +138,9 @@ const addressPatterns = [
 const decoys =
   /\b(?:see|visit|more (?:details|info\w{0,7})(?: here| at)?):? \(?https?:\/\/\S+|\bnode:[\w/:]+|(?<![\w-])[\w-]{1,80}\.(?:go|[cm]?js|ts|py|rb|java|kt|scala|php|rs|cs|cc?|cpp|exs?|erl|lua)(?::\d+)+|\bon \S{1,45}:53\b|(?<![a-zA-Z\d])(?:[Pp]ass\w{0,6}|PASSWORD|[Pp]wd|PWD|token|secret|key)["']? ?[=:] ?(?:\\?"[^"]{0,200}"|'[^']{0,200}'|\{[^}]{0,200}\}|\S+)/g
 
+/** People replace parts of an IP address with letters before they share a text, as in `10.0.x.x`. */
+const maskedAddress = /(?<![\w.-])(?=[\d.]{0,14}[x-z])[\dx-z]{1,3}(?:\.[\dx-z]{1,4}){2,3}(?![\w-]|\.\w)/gi
+
 /** The fields in which nginx describes the request that it received. */
 const requestFields = /\b(?:client|server|host|referrer): "?[^\s,]+(?=,|"$)/g
 
@@ -146,6 +149,7 @@ export function withoutDecoys(line: string): string {
     .slice(0, maxLength)
     .replace(/:\/\/(?:=\{[^}]{0,200}\}|(?!",")\S)*/g, withoutUser)
     .replace(decoys, (decoy) => (decoy.startsWith('on ') ? 'on dns' : ''))
+    .replace(maskedAddress, (masked) => (/^(?:\d+|x+)\./i.test(masked) && !/\.xyz$/i.test(masked) ? '<IP>' : masked))
   if (!/@|%40/.test(text)) return text
   // A password can have any character, so nothing before `@HOST:PORT` is a host. Otherwise a host is a whole word.
   return text
