@@ -25,6 +25,7 @@ const resolvers = [
 const names = [
   ...['http', 'undefined', 'nullable', 'nonhttp', 'batch-0'],
   ...['redis.cluster.local', 'batch-0.redis.cluster.local', 'absent.cluster.local'],
+  ...['batch-0', '10-244-1-5', 'fd00--5', '10-244-1-5.redis'].map((label) => `${label}.shop.pod.cluster.local`),
 ].map((host) => lookup(host))
 
 test('a name that cannot work is the cause, although no object is wrong', () =>
