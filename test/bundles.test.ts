@@ -21,7 +21,7 @@ const objects = list(base, owner, pod)
 const log = 'starting\nfatal: dial tcp: lookup ledger on 10.96.0.10:53: no such host\n'
 const framed = (container: string, text: string): string =>
   ['START', 'END'].map((word) => `==== ${word} logs for container ${container} of pod shop/api-0 ====\n`).join(text)
-const cause = 'StatefulSet shop/api keeps exiting: it calls ledger, but there is no Service shop/ledger'
+const cause = 'StatefulSet shop/api keeps exiting: it calls ledger, but Service shop/ledger does not exist'
 
 function write(files: Files): string {
   const root = mkdtempSync(join(tmpdir(), 'portolan-bundle-'))

@@ -28,6 +28,10 @@ test.each([
   ['a refusal without an address fails the only dependency', [refused]],
   ['a rejected certificate does too', ['ERROR SSL handshake error: 62:hostname mismatch:expected=db']],
   ['a timeout without an address is a warning', ['Error: context deadline exceeded']],
+  [
+    'a timeout that continues on a loopback address points to the client’s setting',
+    deadline.map((line) => line.replace('db:', '127.0.0.1:')),
+  ],
   ['a timeout takes its peer from the warning before it', deadline],
 ])('%s', (_title, lines) => {
   expect(explain(withLogs([cart, db()], { 'cart-0': repeat(...lines), 'db-0': '' }))).toMatchSnapshot()

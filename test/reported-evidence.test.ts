@@ -139,7 +139,7 @@ describe('logs', () => {
       'a name in another namespace',
       [app('client'), app('data/db'), live(service('data/db'))],
       { 'client-0': logOf('getaddrinfo ENOTFOUND db') },
-      /no Service shop\/db$/,
+      /Service shop\/db does not exist$/,
     ],
     [
       'an alias',
@@ -234,7 +234,7 @@ describe('the plan of --probe', () => {
     const plans = planProbes(context, probeQuestionOf(context, question, { hasSource: false, hasUrl: false }))
     const forward = { via: 'port-forward', protocol: 'http', isConnected: true, status: 500 } as const
     const seen = probeObservations(context, plans, { destinations: [{ backends: [{ forward }], clients: [] }] })
-    expect(seen.at(-1)?.text).toMatch(/HTTP 500; its log shows that it calls db, but there is no Service shop\/db$/)
+    expect(seen.at(-1)?.text).toMatch(/HTTP 500; its log shows that it calls db, but Service shop\/db does not exist$/)
   })
 
   test('the address of a pod is not used in place of its Service’s', () => {

@@ -40,7 +40,7 @@ describeLab('incidents in real containers, with only a kubeconfig', () => {
 
   test('check names each cause that a log or the kubelet shows, with the role view', async () => {
     const causes = [
-      'old-name/client calls ledger-v1, but there is no Service old-name/ledger-v1',
+      'old-name/client calls ledger-v1, but Service old-name/ledger-v1 does not exist',
       'other-port/client is refused by Service other-port/search',
       'expired/client rejects the certificate of a server (probably Service expired/vault), which has expired',
       'plain/reports uses TLS, but Service plain/rates does not',

@@ -228,7 +228,6 @@ export function kubeletObservations({ logs }: Context): readonly Observation[] {
 }
 
 /** Timeouts, resets and error statuses come and go in a working system. The other errors fail every attempt. */
-/** A connection that works can also give these errors now and then. */
 function mayBeOccasional({ problem }: ConnectionError): boolean {
   return ['timeout', 'reset', 'status', 'other'].includes(problem)
 }

@@ -6,6 +6,8 @@ import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { subjectsNamed } from '#diagnosis/context/names/name-index'
 import { mostSimilarService } from '#diagnosis/context/names/similar-service'
+import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { describeBlockedQuery, describeOutcome } from '#diagnosis/dependencies/describe-outcome'
 import { podSetsByNamespace } from '#diagnosis/dependencies/pod-sets'
 import type { Cause, ServiceName } from '#objects/model/cause'
 import type { Cluster } from '#objects/model/cluster'
@@ -32,6 +34,8 @@ export type WordedError = {
   /** The clause states a cause that no object shows, and not only what the client saw. */
   readonly isCause: boolean
 }
+
+type Prediction = { readonly wording: Wording; readonly title: string | undefined; readonly cause: Cause | undefined }
 
 /** Whether the words of an error are its cause. */
 function isSelfExplaining({ id, problem, isGuess }: ConnectionError): boolean {
@@ -177,27 +181,16 @@ export function wordError(context: Context, located: LocatedError): WordedError 
   const name = service?.meta ?? resolution?.name
   const isAddress = canonicalIp(error.host ?? '') !== undefined
   const destination = describeDestination(located)
-  const blocked = error.problem === 'lookup' && error.id !== 'no-such-host' ? resolution?.blockedQuery : undefined
-  const predicted: Wording | undefined = blocked
-    ? ['name', `cannot resolve %, because ${blocked.reason}`, blocked.fix ?? 'allow DNS in that policy']
-    : predictedWording(context.cluster, located)
-  const [stage, clause, fix, isCause] = predicted ?? suspectedWording(context, located) ?? wordings[error.id]
+  const predicted = predictedFault(context.cluster, located)
+  const [stage, clause, fix, isCause] = predicted?.wording ?? suspectedWording(context, located) ?? wordings[error.id]
   const isOwnFault = ['login', 'port-in-use'].includes(error.problem) || isLoopback(error.host ?? '')
   const place = (name && keyOf(name)) ?? error.host
   const subject = client && printRef(refOf(client.meta))
   const own = observedCause(error.problem, place === undefined || isOwnFault ? `${subject} ${place}` : place)
-  const policy: Cause | undefined = blocked?.policy && {
-    kind: 'field',
-    object: blocked.policy,
-    path: blocked.direction,
-  }
-  const cause = policy ?? (predicted && predictedCause(located)) ?? dnsCause(context.cluster, located) ?? own
+  const cause = predicted?.cause ?? dnsCause(context.cluster, located) ?? own
   return {
     located,
-    title:
-      (blocked && 'A policy blocks DNS') ??
-      (predicted && predictedTitles[stage]) ??
-      (error.status ? `${error.text} responses` : titles[error.problem]),
+    title: predicted?.title ?? (error.status ? `${error.text} responses` : titles[error.problem]),
     connections: {
       stage,
       client: isOfServer || client === undefined ? undefined : refOf(client.meta),
@@ -226,51 +219,33 @@ function describeDestination({ error, service, port, backend, isInferred }: Loca
   return isInferred ? `a server (probably ${own})` : own
 }
 
-/** A server that answers has passed every earlier stage, whatever the objects predict. */
-function predictedWording(cluster: Cluster, { error, resolution, port }: LocatedError): Wording | undefined {
-  if (resolution?.name === undefined || error.stage === 'tls' || error.stage === 'response') return undefined
-  const { outcome, stage, name, service } = resolution
-  const [key, calls] = [keyOf(name), `calls ${printAddress(error) || `Service ${keyOf(name)}`}`]
-  if (outcome.kind === 'no-service')
-    // A DNS server that fails says nothing about the name, and a dump can lack other namespaces.
-    return error.problem === 'lookup' &&
-      (error.id !== 'dns-failure' || name.namespace === resolution.dependency.from.namespace)
-      ? [stage, `${calls}, but there is no Service ${key}`, similarServiceFix(cluster, name)]
-      : undefined
-  if (outcome.kind === 'no-backends' && (error.problem !== 'lookup' || service?.clusterIPs.length === 0))
-    return ['pods', `${calls}, but Service ${key} has no ready pod`, `make a pod of Service ${key} ready`]
-  if (error.problem === 'lookup') {
-    if (outcome.kind === 'no-cluster-dns')
-      return ['name', `cannot resolve %, because with ${outcome.setting} it uses ${outcome.resolver}`, outcome.fix]
-    return outcome.kind === 'wrong-domain'
-      ? ['name', `${calls}, but the cluster’s domain is ${outcome.domain}`, `use ${name.name}.${name.namespace}.svc`]
-      : undefined
+/** The fault of the resolution, if it produces this error. */
+function predictedFault(cluster: Cluster, located: LocatedError): Prediction | undefined {
+  const { error, resolution } = located
+  if (resolution === undefined) return undefined
+  const { outcome, stage, name, blockedQuery } = resolution
+  if (blockedQuery && error.problem === 'lookup' && error.id !== 'no-such-host') {
+    const { title, cause } = describeBlockedQuery(resolution, blockedQuery)
+    const { reason, fix = 'allow DNS in that policy' } = blockedQuery
+    return { wording: ['name', `cannot resolve %, because ${reason}`, fix], title, cause }
   }
-  if (outcome.kind === 'no-port') {
-    const ports = joinWithLimit(service?.ports.map((one) => `${one.port}/${one.protocol}`) ?? [])
-    return [
-      'service',
-      `calls TCP port ${port} of Service ${key}, which has only ${ports}`,
-      'use a port of the Service, or add this one',
-    ]
-  }
-  if (outcome.kind === 'untranslated-port')
-    return ['service', `${calls}, but a headless Service does not translate ports`, `use port ${outcome.targetPort}`]
-  return outcome.kind === 'denied'
-    ? [
-        'policy',
-        `${calls}, which network policy denies: ${outcome.reason}`,
-        outcome.fix ?? 'allow the connection in a policy',
-      ]
-    : undefined
+  if (outcome.kind === 'ok' || outcome.kind === 'external' || outcome.kind === 'unknown') return undefined
+  if (!producesError(resolution, error)) return undefined
+  const { message, hint, cause } = describeOutcome(resolution, outcome)
+  const fix = outcome.kind === 'no-service' && name ? similarServiceFix(cluster, name) : hint
+  const called = printAddress(error) || (name && `Service ${keyOf(name)}`)
+  const link = outcome.kind === 'denied' ? 'which network policy denies:' : 'but'
+  return { wording: [stage, `calls ${called}, ${link} ${message}`, fix], title: predictedTitles[stage], cause }
 }
 
-function predictedCause({ resolution }: LocatedError): Cause | undefined {
-  const { outcome: { kind } = { kind: 'ok' }, name } = resolution ?? {}
-  if (name === undefined) return undefined
-  if (kind === 'no-service' || kind === 'no-port' || kind === 'no-backends' || kind === 'denied')
-    return { kind, service: name }
-  return { kind: kind === 'untranslated-port' ? 'no-port' : 'no-name', service: name }
+function producesError({ outcome, stage, name, service, dependency }: Resolution, error: ConnectionError): boolean {
+  // A server that answers has passed every earlier stage, whatever the objects predict.
+  if (name === undefined || error.stage === 'tls' || error.stage === 'response') return false
+  if (error.problem !== 'lookup')
+    return ['no-backends', 'no-port', 'untranslated-port', 'denied'].includes(outcome.kind)
+  // A DNS server that fails says nothing about the name, and a dump can lack other namespaces.
+  if (outcome.kind === 'no-service') return error.id !== 'dns-failure' || name.namespace === dependency.from.namespace
+  return outcome.kind === 'no-backends' ? service?.clusterIPs.length === 0 : stage === 'name'
 }
 
 export function similarServiceFix(cluster: Cluster, { namespace, name }: ServiceName): string {
@@ -301,7 +276,8 @@ function suspectedWording(context: Context, located: LocatedError): Wording | un
     const what = { limit: 'is at its connection limit', login: 'rejects logins', status: `answers with ${error.text}` }
     return [stage, what[error.problem as keyof typeof what] ?? `logs "${error.text}"`, fix]
   }
-  if (isLoopback(host) && error.stage === 'connect') return loopbackWording(context, located)
+  const failsToConnect = error.stage === 'connect' || (error.id === 'timeout' && located.isContinuing)
+  if (isLoopback(host) && failsToConnect) return loopbackWording(context, located)
   const dns = error.problem === 'lookup' && error.id !== 'no-such-host' ? downDnsService(context.cluster) : undefined
   if (dns !== undefined)
     return [

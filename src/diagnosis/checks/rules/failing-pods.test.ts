@@ -72,7 +72,7 @@ test.each<[string, readonly unknown[], RegExp?]>([
     app('worker', {
       status: crashing('dial tcp: lookup postgres.shop.svc.cluster.local on 10.96.0.10:53: no such host'),
     }),
-    /^error check.container-exits .* there is no Service shop\/postgres$/,
+    /^error check.container-exits .* Service shop\/postgres does not exist$/,
   ],
   [
     'a crash before its server became ready',
