@@ -38,6 +38,10 @@ test.each([
   ],
   ['down.shop:80 failed', ['failed pods no-endpoints down']],
   [refused('half.shop:80'), ['failed pods container-exits half', 'unrelated warning pods pod-not-ready half-0']],
+  ...['pod/half-1 port 80: connection refused', refused('ring-1.ring.shop:80')].map((row) => [
+    row,
+    ['hop failed listener observed-failure', ...Array(2).fill(expect.stringMatching(/^unrelated warning pods/))],
+  ]),
   ['connection refused by pod/half-0', ['failed pods pod-not-ready half-0', 'failed pods container-exits half']],
   [
     'tls: handshake failure with pod/half-0',

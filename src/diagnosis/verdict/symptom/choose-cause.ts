@@ -1,11 +1,15 @@
 /** Orders the causes for a symptom. Only one that can produce the symptom leads, and the others are listed apart. */
 
 import { printRef } from '#base/finding'
+import type { Context } from '#diagnosis/context/context'
+import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
+import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { withLoggedFacts } from '#diagnosis/evidence/logs'
 import { similarServiceFix, wordError } from '#diagnosis/evidence/word-error'
 import { nodeProblems } from '#diagnosis/platform/check-agents'
 import { idOfCause } from '#objects/model/cause'
 import { refOf } from '#objects/model/meta'
+import { logWindowMs } from '#objects/reports/container-log'
 import type { Assessment } from '../assessment'
 import { belongsTo } from '../ends'
 import type { Examined } from '../examine'
@@ -112,7 +116,7 @@ function fitOnPath(
   if (verdict === undefined) return symptom.isOfUpstream ? undefined : fit
   const { resolution } = verdict.ends
   // The other pods take the traffic of one that is not ready.
-  if (cause.stage === 'pods' && cause.isAvoidable) return undefined
+  if (cause.stage === 'pods' && (cause.isAvoidable || isToSteadyPod(context, question, resolution))) return undefined
   if (url !== undefined) {
     const predicted = entry?.httpStatus ?? httpStatusOf(url.match, verdict, cause)
     if (predicted !== undefined && predicted === error.status) return 'usual'
@@ -121,6 +125,14 @@ function fitOnPath(
   const { client } = resolution.dependency
   const isOfSomeClient = !question.asked.includes(resolution) || (client.kind === 'any' && cause.isOfOneClient)
   return isOfSomeClient && fit !== 'usual' ? undefined : fit
+}
+
+/** Whether the client calls one pod that has stayed ready, so that the faults of its siblings do not concern it. */
+function isToSteadyPod(context: Context, { symptom }: SymptomQuestion, { pod: name, backends }: Resolution): boolean {
+  const named = backends?.find(({ hostname, meta }) => (hostname ?? meta.name) === name)
+  const pod = symptom.located.backend ?? named
+  if (pod === undefined || !pod.isReady) return false
+  return pod.readySince === undefined || timeOfInput(context) - parseTime(pod.readySince) > logWindowMs
 }
 
 /** A client connects to the proxy, so a fault behind that gives it only a status or a delay. */
