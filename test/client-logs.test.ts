@@ -224,3 +224,18 @@ test.each([
   const log = records(stopped, 20) + records('INFO job done', 15) + records(current, 5)
   expect(explain(withLogs([cartOfTwo, db(), cache]), log)).toMatchSnapshot()
 })
+
+test('a timeout that fits two dependencies is not given to one of them', () => {
+  const context = withLogs([cartOfTwo, db(), cache], { 'cart-0': repeat('Error: context deadline exceeded') })
+  expect(explain(context, 'shop/cart', '')).toMatchSnapshot()
+})
+
+test('a timeout points to the server’s error about the client', () => {
+  const rejected = (age: number): string =>
+    logOf(
+      `WARN rejected connection from ${cartIp}:${40100 + age}, error: first record does not look like a TLS handshake`,
+      [age],
+    )
+  const logs = { 'cart-0': repeat(...deadline), 'db-0': [50, 40, 30, 20, 10, 2].map(rejected).join('') }
+  expect(explain(withLogs([cart, db()], logs))).toMatchSnapshot()
+})

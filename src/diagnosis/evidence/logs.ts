@@ -17,7 +17,7 @@ import { maskLine } from '#objects/reports/mask-line'
 import type { Observation } from '#objects/reports/observation'
 import { availableSince, backendsOf, isLoopback, type LocatedError, locateError, workloadOf } from './locate-error'
 import { impliedPeerOf, namedPeerOf } from './named-peer'
-import { quoteError, serverLineAbout, serverLinesBefore } from './quote-logs'
+import { type QuotedError, quoteError, serverLineAbout, serverLinesBefore } from './quote-logs'
 import { observedCause, type WordedError, wordError } from './word-error'
 
 export type LoggedFailure = {
@@ -194,8 +194,7 @@ export function logObservations(context: Context): readonly Observation[] {
         message: `${meta && printRef(refOf(meta))} ${clause}${call ? `; its log shows that it ${call.clause}` : ''}`,
         evidence: [`${text}: ${quoteError(context, { error, line })}`, ...(quote ? [quote.text] : [])],
         hint:
-          call?.fix ??
-          (reply && error.problem === 'reset' ? 'start from what the server logged about the client' : fix),
+          call?.fix ?? (reply && isAnswered(error, reply) ? 'start from what the server logged about the client' : fix),
         ...(client && !isOfServer && severity !== 'info' && { affects: [printRef(refOf(client.meta))] }),
       },
     }
@@ -225,6 +224,11 @@ export function kubeletObservations({ logs }: Context): readonly Observation[] {
     } as const
     return { source: 'kubernetes', stage: 'nodes', host: node, outcome: 'failed', text, finding }
   })
+}
+
+/** Whether the server's line says more than the client's error. A server that logs the client has received its packets. */
+function isAnswered({ problem }: ConnectionError, { line }: QuotedError): boolean {
+  return problem === 'reset' || ((problem === 'timeout' || problem === 'other') && reportsError(line))
 }
 
 /** Timeouts, resets and error statuses come and go in a working system. The other errors fail every attempt. */

@@ -98,8 +98,14 @@ function isOwnAddress(context: Context, workload: PodSet, { ends: { resolution }
 
 function causesAt({ broken }: Assessment, { workload, way }: Link, verdicts: readonly Verdict[]): readonly Placed[] {
   const names = new Set([workload, ...workload.pods].map(({ meta }) => printRef(refOf(meta))))
-  const declared = verdicts.flatMap((verdict) =>
+  const all = verdicts.flatMap((verdict) =>
     verdict.causes.map((cause) => ({ cause, verdict, way: [...way, verdict.ends.resolution] })),
+  )
+  // A logged error that fits several destinations does not show which of them fails.
+  const declared = all.filter(
+    ({ cause: { finding }, verdict }) =>
+      finding.code !== 'check.logged-error' ||
+      all.every((other) => other.cause.finding !== finding || isSameTarget(other.verdict, verdict)),
   )
   const undeclared = broken.filter(
     ({ connections: { client }, member }) =>
@@ -108,6 +114,10 @@ function causesAt({ broken }: Assessment, { workload, way }: Link, verdicts: rea
       !declared.some(({ cause }) => cause.finding === member.finding),
   )
   return [...declared, ...undeclared.map((one) => ({ cause: causeOf(one, false), way }))]
+}
+
+function isSameTarget(a: Verdict, b: Verdict): boolean {
+  return a.ends.resolution.service === b.ends.resolution.service
 }
 
 /** A warning counts if the failure was seen, or if the only doubt is whether the program makes the call. */
