@@ -136,10 +136,14 @@ test.each([
   ['10.244.x.x', undefined],
   ['XXX.XXX.XXX.XXX', undefined],
   ['172.1x.y.z', undefined],
-  ['1.x.xyz', '1.x.xyz'],
+  ['10.x.xyz', '10.x.xyz'],
+  ['52.14.x.x', '52.14.x.x'],
+  ['127.0.x.x', '127.0.x.x'],
+  ['10.244.0.5:41234->10.96.x.x', undefined],
+  ['10.244.0.5:41234-><IP>', undefined],
   ['10.0.x.example', '10.0.x.example'],
   ['db.10.0.x', 'db.10.0.x'],
-])('an address that someone has masked is not a host: %s', (written, host) => {
-  const error = parseConnectionError(`dial tcp ${written}:5432: i/o timeout`)
+])('a masked address that can be the cluster’s is not a host: %s', (written, host) => {
+  const error = parseConnectionError(`read tcp ${written}:5432: i/o timeout`)
   expect([error?.problem, error?.host]).toEqual(['timeout', host])
 })

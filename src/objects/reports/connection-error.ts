@@ -131,15 +131,16 @@ const addressPatterns = [
   `server on '${hostPort}'`,
   String.raw`(?:to remote host \(|Redis at )${hostPort}`,
   String.raw`(?<![\w.-])${host}\/(?:[\d.]{7,15}|<unresolved>):${port}`,
-  String.raw`(?<![\w.:@-]|\w\/)${host}:(?=\d\d)${port}(?![.:]\d)`,
+  String.raw`(?<![\w.:@-]|\w\/)${host}:(?=\d\d)${port}(?![.:]\d|->)`,
 ].map((source) => new RegExp(source, 'gi'))
 
 /** Text that looks like a destination and is not one: credentials, help links and source files. */
 const decoys =
   /\b(?:see|visit|more (?:details|info\w{0,7})(?: here| at)?):? \(?https?:\/\/\S+|\bnode:[\w/:]+|(?<![\w-])[\w-]{1,80}\.(?:go|[cm]?js|ts|py|rb|java|kt|scala|php|rs|cs|cc?|cpp|exs?|erl|lua)(?::\d+)+|\bon \S{1,45}:53\b|(?<![a-zA-Z\d])(?:[Pp]ass\w{0,6}|PASSWORD|[Pp]wd|PWD|token|secret|key)["']? ?[=:] ?(?:\\?"[^"]{0,200}"|'[^']{0,200}'|\{[^}]{0,200}\}|\S+)/g
 
-/** People replace parts of an IP address with letters before they share a text, as in `10.0.x.x`. */
-const maskedAddress = /(?<![\w.-])(?=[\d.]{0,14}[x-z])[\dx-z]{1,3}(?:\.[\dx-z]{1,4}){2,3}(?![\w-]|\.\w)/gi
+/** People replace parts of an IP address with letters before they share a text, as in `10.0.x.x`. A public one still shows that its host is outside. */
+const maskedAddress =
+  /(?<![\w.-])(?=[\d.]{0,14}[x-z])(?:10|100|172|192|x{1,3})(?:\.(?!xyz)[\dx-z]{1,4}){2,3}(?![\w-]|\.\w)/gi
 
 /** The fields in which nginx describes the request that it received. */
 const requestFields = /\b(?:client|server|host|referrer): "?[^\s,]+(?=,|"$)/g
@@ -149,7 +150,7 @@ export function withoutDecoys(line: string): string {
     .slice(0, maxLength)
     .replace(/:\/\/(?:=\{[^}]{0,200}\}|(?!",")\S)*/g, withoutUser)
     .replace(decoys, (decoy) => (decoy.startsWith('on ') ? 'on dns' : ''))
-    .replace(maskedAddress, (masked) => (/^(?:\d+|x+)\./i.test(masked) && !/\.xyz$/i.test(masked) ? '<IP>' : masked))
+    .replace(maskedAddress, '<IP>')
   if (!/@|%40/.test(text)) return text
   // A password can have any character, so nothing before `@HOST:PORT` is a host. Otherwise a host is a whole word.
   return text

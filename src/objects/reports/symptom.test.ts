@@ -134,3 +134,10 @@ test('a known phrase counts without a word such as "error"', () => {
   const log = `redis:6379: Connection refused\n${'NOAUTH Authentication required.\n'.repeat(3)}`
   expect(symptomsIn(log).map(summary)).toEqual(['3x login', 'refused redis 6379'])
 })
+
+test('the ports of a DNS query with masked addresses are not the destination’s', () => {
+  const { error } = parseSymptom([
+    'dial tcp: lookup db on 10.96.x.x:53: read udp 10.244.x.x:4000->10.96.x.x:53: i/o timeout',
+  ])
+  expect([error.host, error.port]).toEqual(['db', undefined])
+})

@@ -80,10 +80,10 @@ const sourceField =
   /\b(?:client|remote|downstream|refer|source|src|x.forwarded.for|x.real)[\w.]{0,20}"?[:=] ?"?(?:https?:|\d+\.)[^\s",]*|\bpeer: [\d.]{7,15}(?![\d.:])|^[\d.:]{7,21}(?= [-[])|(?<=error from )[\d.]{7,15}:\d{5}/gi
 
 /** A user who shares an error often replaces its address with `<ip>` or `x.x.x.x`, and leaves the port. */
-const portAlone = /(?:(?<![\w-])port[ =]"?|^:?(?=\d+: connect)|(?:[>*\]]|\.[xX]{1,3}|tcp ):)(\d{2,5})\b/
+const portAlone = /(?:(?<![\w-])port[ =]"?|^:?(?=\d+: connect)|(?:[>*\]]|\.[xX]{1,3}|tcp ):)(\d{2,5})\b(?!->)/
 
-/** Port 53 after `on` is that of the DNS server, and not of the destination. */
-const resolverField = / on \S{1,47}:53\b/
+/** Port 53 after `on` or `->` is that of the DNS server, and not of the destination. */
+const resolverField = /(?: on |\S{1,53}->)\S{1,47}:53\b/g
 
 const lookedUp = `(?:lookup|ENOTFOUND|EAI_AGAIN|resolve(?: host)?:?|host name|HostException:|bad address|server host) ["']?`
 const flawsOfName: readonly (readonly [AddressFlaw, RegExp])[] = [
