@@ -37,6 +37,11 @@ export function lookupHop({ symptom: { error, located, client }, url }: SymptomQ
       `from ${from} to cluster DNS. ${exists}`,
       `${located.client ? 'check' : 'the name resolves only in pods, so a client elsewhere needs an external address, also if a server advertises this name. In a pod, check'} /etc/resolv.conf, and UDP and TCP port 53 to the DNS pods`,
     )
+  if (!isServerFailing && /^[\da-f-]+\.[^.]+\.pod\./.test(host))
+    return hop(
+      `from ${from} to cluster DNS, for the record of a pod`,
+      'check the pods option in the Corefile: without it there are no such records, and with verified only for a current pod of that namespace',
+    )
   const servers = client === 'pod' ? 'cluster DNS and its upstream servers' : 'its own DNS server'
   return error.id === 'no-such-host'
     ? hop(

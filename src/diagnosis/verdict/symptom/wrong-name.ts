@@ -108,10 +108,10 @@ function mistakenName({ cluster }: Context, { error: { host = '' } }: PlacedSymp
 }
 
 /** A name under the cluster's domain is never forwarded, so it must have the form of a Service's. */
-function misshapenName(context: Context, { error: { host = '', id } }: PlacedSymptom): Statement | undefined {
+function misshapenName(context: Context, { error: { host = '' } }: PlacedSymptom): Statement | undefined {
   const { domain } = clusterDomainOf(context)
   if (!host.endsWith(`.${domain}`)) return undefined
-  if (host.endsWith(`.pod.${domain}`)) return id === 'dns-failure' ? undefined : absentPodRecord(host, domain)
+  if (host.endsWith(`.pod.${domain}`)) return misshapenPodName(host, domain)
   const meant = host
     .split('.')
     .flatMap((label) => subjectsNamed(context.cluster, label))
@@ -124,21 +124,15 @@ function misshapenName(context: Context, { error: { host = '', id } }: PlacedSym
   }
 }
 
-function absentPodRecord(host: string, domain: string): Statement {
-  const [label = '', _namespace, ...rest] = host.slice(0, -`.pod.${domain}`.length).split('.')
-  const address = canonicalIp(label.replaceAll('-', '.')) ?? canonicalIp(label.replaceAll('-', ':'))
-  if (address === undefined || rest.length > 0)
-    return {
-      stage: 'name',
-      title: 'The name has the wrong form',
-      message: `a name in pod.${domain} has the pod’s IP address with dashes and its namespace, and ${host} does not`,
-      hint: `to call a pod by its name, use a headless Service and POD.SERVICE.NAMESPACE.svc.${domain}`,
-    }
+function misshapenPodName(host: string, domain: string): Statement | undefined {
+  const [label = '', ...namespace] = host.slice(0, -`.pod.${domain}`.length).split('.')
+  const isAddress = ['.', ':'].some((separator) => canonicalIp(label.replaceAll('-', separator)) !== undefined)
+  if (isAddress && namespace.length === 1) return undefined
   return {
     stage: 'name',
-    title: 'DNS has no record for the pod',
-    message: `cluster DNS has ${host} only if its Corefile sets pods insecure, or sets pods verified and a pod of that namespace has ${address}`,
-    hint: 'use a headless Service, or correct the pods option of the kubernetes plugin',
+    title: 'The name has the wrong form',
+    message: `a name in pod.${domain} has the pod’s IP address with dashes and its namespace, and ${host} does not`,
+    hint: `to call a pod by its name, use a headless Service and POD.SERVICE.NAMESPACE.svc.${domain}`,
   }
 }
 
