@@ -239,3 +239,45 @@ test('a timeout points to the server’s error about the client', () => {
   const logs = { 'cart-0': repeat(...deadline), 'db-0': [50, 40, 30, 20, 10, 2].map(rejected).join('') }
   expect(explain(withLogs([cart, db()], logs))).toMatchSnapshot()
 })
+
+test('a timeout is not given to one of two external hosts either', () => {
+  const env = { PAY_URL: 'https://pay.example.com', TAX_URL: 'https://tax.example.com' }
+  const context = withLogs([app('cart', { ports: [], env })], { 'cart-0': repeat('Error: context deadline exceeded') })
+  expect(explain(context, 'shop/cart', '')).toMatch(/^\n\w+ +StatefulSet shop\/cart \w+( not)? reach a dependency/)
+})
+
+test.each([
+  ['is older than the timeouts', deadline, [240]],
+  ['cannot explain a connection that does not open', ['ERROR dial tcp db:5432: i/o timeout'], [20]],
+])('a server’s error that %s leaves the fix alone', (_title, lines, ages) => {
+  const logs = { 'cart-0': repeat(...lines), 'db-0': logOf(`ERROR duplicate key from ${cartIp}:40100`, ages) }
+  expect(explain(withLogs([cart, db()], logs))).toMatch(/\nFix {4}.*dropped/s)
+})
+
+test('an error on another loopback port does not fail the connection', () => {
+  const line = 'ERROR Post "http://localhost:3500/v1/state": context deadline exceeded'
+  expect(explain(withLogs([cart, db()], { 'cart-0': repeat(line) }))).not.toMatch(/^\nFAIL/)
+})
+
+test('a client that cannot resolve an undeclared Service is not OK', () => {
+  const client = app('cart', { ports: [], pod: { dnsPolicy: 'Default' } })
+  const context = withLogs([client, db()], {
+    'cart-0': repeat('ERROR dial tcp: lookup db on 8.8.8.8:53: no such host'),
+  })
+  expect(explain(context)).toMatchSnapshot()
+})
+
+test('a missing Service leads although the client logs only that DNS fails', () => {
+  const line = 'ERROR dial tcp: lookup pg.blog.svc.cluster.local on 10.96.0.10:53: server misbehaving'
+  const context = withLogs([cart, server('blog/web')], { 'cart-0': repeat(line) })
+  expect(explain(context, 'pg.blog.svc.cluster.local:5432')).toMatch(/Cause +Service blog\/pg /)
+})
+
+test('a connection that does not open comes with the command that finds the hop', () => {
+  const context = withLogs([cart, db()], { 'cart-0': repeat('ERROR dial tcp db:5432: i/o timeout') })
+  expect(explain(context)).toContain('portolan explain shop/cart-0 shop/svc/db:5432 --probe')
+})
+
+test('a source in another namespace is suggested', () => {
+  expect(() => explain(withLogs([cart, db()]), 'shop/svc/db', 'blog/cart')).toThrow('did you mean shop/cart?')
+})

@@ -180,7 +180,7 @@ test('a failed lookup leaves the lead to the fault that the objects show', () =>
   expect(lines).toMatchInlineSnapshot(`
     [
       "shop/client cannot reach db-0.peers:80: the name does not resolve",
-      "Cause: StatefulSet shop/client calls db-0.peers:80, but pod db-0 has no name in Service shop/peers: the serviceName of StatefulSet shop/db is not set",
+      "Cause: pod db-0 has no name in Service shop/peers: the serviceName of StatefulSet shop/db is not set",
       "Fix: use the same Service in the address and in serviceName",
     ]
   `)

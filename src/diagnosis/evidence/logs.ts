@@ -2,6 +2,7 @@
 
 import { printRef, type Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { shellCommand } from '#base/shell-command'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { endpointsIn } from '#diagnosis/context/names/find-mentions'
 import { subjectsNamed } from '#diagnosis/context/names/name-index'
@@ -9,7 +10,7 @@ import { parseTime, printSpan } from '#diagnosis/context/time-of-input'
 import type { PodSet } from '#diagnosis/dependencies/pod-sets'
 import { keyOf, refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
-import { addressIn, type ConnectionError } from '#objects/reports/connection-error'
+import { addressIn, type ConnectionError, portOf, printAddress } from '#objects/reports/connection-error'
 import { type ContainerLog, type LoggedError, repetitionOf } from '#objects/reports/container-log'
 import { kindOfError, unknownError } from '#objects/reports/guess-error'
 import { isWarningLevel, reportsError } from '#objects/reports/log-line'
@@ -194,7 +195,9 @@ export function logObservations(context: Context): readonly Observation[] {
         message: `${meta && printRef(refOf(meta))} ${clause}${call ? `; its log shows that it ${call.clause}` : ''}`,
         evidence: [`${text}: ${quoteError(context, { error, line })}`, ...(quote ? [quote.text] : [])],
         hint:
-          call?.fix ?? (reply && isAnswered(error, reply) ? 'start from what the server logged about the client' : fix),
+          call?.fix ??
+          (reply && isAnswered(worded, reply, first) ? 'start from what the server logged about the client' : fix),
+        ...(pod && error.id === 'connect-timeout' && !worded.isPredicted && probeFrom(pod, located)),
         ...(client && !isOfServer && severity !== 'info' && { affects: [printRef(refOf(client.meta))] }),
       },
     }
@@ -207,6 +210,13 @@ export function logObservations(context: Context): readonly Observation[] {
     if (!isUnplaced || severity === 'info') return [observation]
     return [observation, { ...observation, host: undefined, port: error.port ?? error.usualPort }]
   })
+}
+
+function probeFrom({ meta }: Pod, { service, port, error }: LocatedError): { readonly command?: string } {
+  const target = service
+    ? `${service.meta.namespace}/svc/${service.meta.name}${port === undefined ? '' : `:${port}`}`
+    : printAddress({ ...error, port: portOf(error) })
+  return target === '' ? {} : { command: shellCommand`portolan explain ${keyOf(meta)} ${target} --probe` }
 }
 
 export function kubeletObservations({ logs }: Context): readonly Observation[] {
@@ -227,7 +237,9 @@ export function kubeletObservations({ logs }: Context): readonly Observation[] {
 }
 
 /** Whether the server's line says more than the client's error. A server that logs the client has received its packets. */
-function isAnswered({ problem }: ConnectionError, { line }: QuotedError): boolean {
+function isAnswered({ located, isPredicted }: WordedError, { line, time = 0 }: QuotedError, start: number): boolean {
+  const { problem, stage } = located.error
+  if (isPredicted || stage === 'connect' || time < start - 1000) return false
   return problem === 'reset' || ((problem === 'timeout' || problem === 'other') && reportsError(line))
 }
 

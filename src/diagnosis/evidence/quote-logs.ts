@@ -17,6 +17,7 @@ export type QuotedError = {
   readonly line: string
   readonly text: string
   readonly isWarning?: boolean | undefined
+  readonly time?: number
 }
 
 export function quoteError({ options }: Context, { error, line }: Pick<LoggedError, 'error' | 'line'>): string {
@@ -83,5 +84,5 @@ export function serverLinesBefore(context: Context, servers: readonly Pod[], sta
 }
 
 function quoteServer({ pod, time, until }: ServerLine, occasion: string, line: string): QuotedError {
-  return { pod, line, text: `pod ${pod} logged ${occasion}, ${printSpan(until - time)} ago: ${line}` }
+  return { pod, line, time, text: `pod ${pod} logged ${occasion}, ${printSpan(until - time)} ago: ${line}` }
 }

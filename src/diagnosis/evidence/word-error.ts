@@ -81,7 +81,7 @@ const wordings: Readonly<Record<ConnectionError['id'], Wording>> = {
   'connect-timeout': [
     'nodes',
     'gets no reply from % when it connects',
-    'look for dropped packets: a firewall, the network between the nodes, or an overloaded server. To find the hop, run portolan explain SOURCE TARGET --probe',
+    'look for dropped packets: a firewall, the network between the nodes, or an overloaded server. A probe from the client finds the hop',
   ],
   timeout: ['response', 'times out on %', 'check whether the server is slow or packets are dropped'],
   'read-timeout': [
@@ -238,14 +238,15 @@ function predictedFault(cluster: Cluster, located: LocatedError): Prediction | u
   return { wording: [stage, `calls ${called}, ${link} ${message}`, fix], title: predictedTitles[stage], cause }
 }
 
-function producesError({ outcome, stage, name, service, dependency }: Resolution, error: ConnectionError): boolean {
+function producesError({ outcome, name, service, dependency }: Resolution, error: ConnectionError): boolean {
   // A server that answers has passed every earlier stage, whatever the objects predict.
   if (name === undefined || error.stage === 'tls' || error.stage === 'response') return false
   if (error.problem !== 'lookup')
     return ['no-backends', 'no-port', 'untranslated-port', 'denied'].includes(outcome.kind)
   // A DNS server that fails says nothing about the name, and a dump can lack other namespaces.
   if (outcome.kind === 'no-service') return error.id !== 'dns-failure' || name.namespace === dependency.from.namespace
-  return outcome.kind === 'no-backends' ? service?.clusterIPs.length === 0 : stage === 'name'
+  if (outcome.kind === 'no-backends') return service?.clusterIPs.length === 0
+  return outcome.kind === 'no-cluster-dns' || outcome.kind === 'wrong-domain'
 }
 
 export function similarServiceFix(cluster: Cluster, { namespace, name }: ServiceName): string {
@@ -276,7 +277,9 @@ function suspectedWording(context: Context, located: LocatedError): Wording | un
     const what = { limit: 'is at its connection limit', login: 'rejects logins', status: `answers with ${error.text}` }
     return [stage, what[error.problem as keyof typeof what] ?? `logs "${error.text}"`, fix]
   }
-  const failsToConnect = error.stage === 'connect' || (error.id === 'timeout' && located.isContinuing)
+  // A timeout can also come from a slow sidecar.
+  const isAlone = client?.template.spec.containers.length === 1
+  const failsToConnect = error.stage === 'connect' || (error.id === 'timeout' && located.isContinuing && isAlone)
   if (isLoopback(host) && failsToConnect) return loopbackWording(context, located)
   const dns = error.problem === 'lookup' && error.id !== 'no-such-host' ? downDnsService(context.cluster) : undefined
   if (dns !== undefined)

@@ -10,6 +10,7 @@ import { observedCallsOf } from '#diagnosis/evidence/observed-calls'
 import { refOf } from '#objects/model/meta'
 import type { Assessment } from './assessment'
 import type { Question } from './question'
+import { targetNameOf } from './stages'
 import { causeOf, type Placed, statusRank, type Verdict, type VerdictCause, verdictOf } from './verdict'
 
 /** A workload behind the target. `way` has the calls that lead to it, and is empty for the target's own. */
@@ -117,7 +118,7 @@ function causesAt({ broken }: Assessment, { workload, way }: Link, verdicts: rea
 }
 
 function isSameTarget(a: Verdict, b: Verdict): boolean {
-  return a.ends.resolution.service === b.ends.resolution.service
+  return targetNameOf(a.ends.resolution) === targetNameOf(b.ends.resolution)
 }
 
 /** A warning counts if the failure was seen, or if the only doubt is whether the program makes the call. */

@@ -124,7 +124,8 @@ function isClient(cluster: Cluster, { resolution, clients, owners }: Ends, conne
   )
 }
 
-function isDestination(ends: Ends, { stage, service, host, address, port, protocol, client }: Connections): boolean {
+function isDestination(ends: Ends, connections: Connections): boolean {
+  const { stage, service, host, address, port, usualPort, protocol, client } = connections
   const { dependency, ports = [], results = [] } = ends.resolution
   // A client that is given an address makes no query, whatever happens to its other connections.
   const isByAddress =
@@ -133,8 +134,12 @@ function isDestination(ends: Ends, { stage, service, host, address, port, protoc
     !isLookedUp(dependency) &&
     !isHostAlias(dependency)
   if (stage === 'name' && isByAddress && ends.resolution.outcome.kind !== 'no-service') return false
-  if ((service ?? host ?? address) === undefined)
+  if ((service ?? host ?? address) === undefined) {
+    // A server can run on another port than its usual one, so only a written port excludes it.
+    const known = [ends.port, ...results.map((backend) => backend.port)]
+    if (port !== undefined && port !== usualPort && ends.port !== undefined && !known.includes(port)) return false
     return stage !== 'name' || client !== undefined || isLookedUp(dependency)
+  }
   if (protocol !== undefined && (ends.protocol ?? protocol) !== protocol) return false
   // An address without a port can mean another port of the Service.
   const isAnyPort =

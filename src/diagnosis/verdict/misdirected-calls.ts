@@ -32,8 +32,10 @@ function causeOfCall({ context: { cluster } }: Assessment, { ends }: Verdict, fa
   const { stage, client, service, host = '', usualPort, port = usualPort } = fault.connections
   const cause = causeOf(fault, false)
   const isOtherPort = port !== undefined && port !== (ends.port ?? port)
-  if (service !== undefined && cluster.services.has(keyOf(service))) return undefined
   const warnIf = (isAlike: boolean) => (isAlike ? ({ ...cause, status: 'warning' } as const) : undefined)
+  // The question can be about the address of a Service whose name the client fails to resolve.
+  if (service !== undefined && cluster.services.has(keyOf(service)))
+    return warnIf(stage === 'name' && ends.services.includes(keyOf(service)))
   // An error without a destination has its client's key as the host. That of a running client is already in the verdict.
   if (typeof client === 'object' && host === `${client.namespace}/${client.name}`)
     return warnIf(!isOtherPort && cause.finding.code !== 'check.logged-error')

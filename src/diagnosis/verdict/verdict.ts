@@ -144,6 +144,11 @@ export function causeOf(
   }
 }
 
+function isSeenWithout(known: VerdictCause | undefined, causeId: string | undefined): boolean {
+  const isSeen = known?.root.code === 'check.attempt-failed' || known?.root.code === 'check.logged-error'
+  return isSeen && causeId !== undefined && known.root.causeId !== causeId
+}
+
 /** A stage that the resolver did not pass is never `ok`, even if `check` has only a note or nothing for it. */
 function withFault(
   causes: readonly VerdictCause[],
@@ -152,13 +157,16 @@ function withFault(
   const [gravest] = causes.filter((known) => known.stage === stage).sort(byGravity)
   const asGrave = [status, 'failed', ...(status === 'unknown' ? ['warning'] : [])]
   const causeId = cause && idOfCause(cause)
-  if (gravest !== undefined && asGrave.includes(gravest.status)) return causes
+  // A failed lookup shows only that the name does not resolve, and the objects show why.
+  const isOnlySeen = stage === 'name' && status === 'failed' && isSeenWithout(gravest, causeId)
+  if (gravest !== undefined && asGrave.includes(gravest.status) && !isOnlySeen) return causes
   const finding: ExplainFinding = {
     ...text,
     severity: status === 'failed' ? 'error' : 'info',
     evidence: [],
     ...(causeId && { causeId }),
   }
+  if (isOnlySeen) return [{ stage, status, finding, root: finding }, ...causes.filter((known) => known !== gravest)]
   const isSameFault = gravest !== undefined && (gravest.finding.causeId === finding.causeId || stage === 'pods')
   return isSameFault
     ? causes.map((known) => (known === gravest ? { ...known, status } : known))

@@ -145,7 +145,11 @@ function notFound(sentence: string, names: readonly string[], { noun, name, othe
   const verb = names.length === 1 ? 'there is' : 'there are'
   const known =
     names.length === 0 ? `the input has no ${noun}` : `${verb} ${joinWithLimit(names.toSorted(compareText), maxNames)}`
-  return new QueryError('usage.not-found', `${sentence}${didYouMean(name, [...names, ...others]) ?? `: ${known}`}`)
+  const elsewhere = [...new Set(others)].filter(
+    (other) => other !== name && other.endsWith(name.slice(name.indexOf('/'))),
+  )
+  const hint = elsewhere.length > 0 ? `; did you mean ${elsewhere.slice(0, 3).join(' or ')}?` : `: ${known}`
+  return new QueryError('usage.not-found', `${sentence}${didYouMean(name, [...names, ...others]) ?? hint}`)
 }
 
 type Missing = { readonly noun: string; readonly name: string; readonly others?: readonly string[] }
