@@ -87,7 +87,7 @@ test.each([
 ])('check reports one cause for %s', async (recording, status, cause) => {
   const { code, text } = await run(recording, 'check')
   expect(text).toMatch(cause)
-  expect(text).toMatch(status === 1 ? /FAIL 1 error in/ : /OK 1 warning in/)
+  expect(text).toMatch(status === 1 ? /FAIL 1 error in/ : /WARN 1 warning in/)
   expect(code).toBe(status)
 })
 

@@ -26,7 +26,8 @@ const maxMarkdownRows = 50
 
 export function printCheck(result: CheckResult, style: ProblemStyle): string {
   const { findings, change, status } = result
-  const [verdict, tone] = verdicts[status]
+  const hasOnlyWarnings = status === 'ok' && result.summary.warnings > 0
+  const [verdict, tone] = hasOnlyWarnings ? (['WARN', 'unsure'] as const) : verdicts[status]
   const shown = style.isWide ? findings : findings.filter(({ severity }) => severity !== 'info').slice(0, maxProblems)
   const byNamespace = namespaceLines(result)
   const isListed = style.isWide || byNamespace.length === 0
