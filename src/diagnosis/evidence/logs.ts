@@ -213,9 +213,10 @@ export function logObservations(context: Context): readonly Observation[] {
 }
 
 function probeFrom({ meta }: Pod, { service, port, error }: LocatedError): { readonly command?: string } {
+  const calledPort = portOf(error)
   const target = service
     ? `${service.meta.namespace}/svc/${service.meta.name}${port === undefined ? '' : `:${port}`}`
-    : printAddress({ ...error, port: portOf(error) })
+    : printAddress({ ...error, ...(calledPort && { port: calledPort }) })
   return target === '' ? {} : { command: shellCommand`portolan explain ${keyOf(meta)} ${target} --probe` }
 }
 
