@@ -5,6 +5,7 @@ import { open, stat } from 'node:fs/promises'
 import { Readable } from 'node:stream'
 import { Failure } from '#base/failure'
 import { compareText } from '#base/text'
+import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { SavedLog } from './bundle/saved-log'
 import { type DecodedInput, decodeText, type InputName, inputTooLargeFailure, maxInputBytes } from './decode-text'
 import { explainFileError } from './explain-file-error'
@@ -23,6 +24,7 @@ export type ReadOptions = {
   readonly findsUnits?: boolean
   /** Receives the logs that the input has. Without it, they are not read. */
   readonly savedLogs?: SavedLog[] | undefined
+  readonly parse?: typeof parseManifestText
   readonly stdin?: AsyncIterable<Uint8Array>
   /** Receives progress messages. Defaults to standard error. */
   readonly say?: (sentence: string) => void

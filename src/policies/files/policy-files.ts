@@ -189,19 +189,16 @@ function parsePolicies(
   files: PolicyFiles,
   path: string,
   root: string,
-  { parsed }: PlainDirectory,
+  { parse = parseManifestText }: PlainDirectory,
 ): readonly RawObject[] {
-  const [text, known] = [files.get(path) ?? '', parsed?.get(path)]
-  if (known?.text === text) return known.policies
-  const { value, findings, refusal } = parseManifestText(text, path)
+  const text = files.get(path) ?? ''
+  const { value, findings, refusal } = parse(text, path)
   // The values of a chart can have a policy below some key.
   if (refusal?.reason === 'empty' || (refusal?.reason === 'foreign' && !/^\W*kind\b/m.test(text))) return []
   if (refusal !== undefined) throw badRequest(`${root}${path}: ${refusal.message}`)
   // A parser that skips a line, or a value that a duplicate key hides, would change what the file allows.
   rejectErrors(findings, root, 'warning')
-  const policies = value.filter(isNetworkPolicy)
-  parsed?.set(path, { text, policies })
-  return policies
+  return value.filter(isNetworkPolicy)
 }
 
 export function rejectErrors(findings: readonly Finding[], root: string, least: Severity = 'error'): void {

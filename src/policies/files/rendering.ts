@@ -1,5 +1,7 @@
 /** What a repository deploys to a namespace, traced to its files, and what it should deploy after an edit. */
+
 import { isRecord } from '#base/json'
+import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { contentOf, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
 
@@ -20,14 +22,13 @@ export type Rendering = {
   readonly files: ReadonlyMap<string, string>
   readonly homes: Homes
   readonly doubts: readonly string[]
-  /** Keeps the policies of each file for the next namespace. */
-  readonly parsed?: Map<string, { readonly text: string; readonly policies: readonly RawObject[] }>
+  readonly parse?: typeof parseManifestText
   /** The repository's Flux Kustomizations, Applications, releases and charts, with whether each was rendered in full. */
   readonly owners: ReadonlyMap<string, boolean>
 }
 
 /** A directory that needs no rendering. Unless `isOnly`, it is reviewed for every namespace. */
-export type PlainDirectory = Pick<Rendering, 'doubts' | 'parsed'> & { readonly isOnly?: boolean }
+export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse'> & { readonly isOnly?: boolean }
 
 /** Only a prediction. The caller that writes the files renders them first, and compares. */
 export function predictRendering(

@@ -1,10 +1,12 @@
 /** The policy files of a review: reads them, keeps the edits of each namespace, proves them by a render, and writes them. */
+
 import { cpSync, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { Failure } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import { type PolicyFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import { contentOf } from '#policies/files/policy-manifest'
+import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { decisionsFile } from '#policies/plans/decisions'
 import { readPolicyFiles, rejectChangedFiles, writeFiles } from '../policy-directory'
@@ -43,7 +45,8 @@ export async function openPolicies(
   if (isFile(given))
     throw new Failure('usage.bad-argument', `${given} is a file; specify the directory of the policies`)
   const top = await findRoot(given)
-  const options = isWithin(top, meantFor ?? top) ? wanted : {}
+  const parse = createPolicyParser()
+  const options: ReadOptions = { ...(isWithin(top, meantFor ?? top) && wanted), parse }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)
@@ -56,7 +59,6 @@ export async function openPolicies(
   )
   const [read, edits] = [new Map<string, string>(), new Map<string, string>()]
   const [views, edited] = [new Map<string, NamespaceFiles>(), new Set<string>()]
-  const parsed: NonNullable<Rendering['parsed']> = new Map()
   const readView = (scope: Scope): NamespaceFiles => {
     const found = renderNamespace(repository, scope)
     const isPlain = !('rendering' in found)
@@ -66,7 +68,7 @@ export async function openPolicies(
       ? [
           join(
             given,
-            parsePolicyFiles(files, scope.namespace, join(given, sep), { ...found, ...scope, parsed }).homes.namespace
+            parsePolicyFiles(files, scope.namespace, join(given, sep), { ...found, ...scope, parse }).homes.namespace
               .directory,
           ),
         ]
@@ -82,8 +84,8 @@ export async function openPolicies(
     const pathOf = (key: string): string => (key === decisionsFile ? decisions : isPlain ? join(given, key) : key)
     for (const [key, text] of files) read.set(resolve(pathOf(key)), text)
     return isPlain
-      ? { files, directory: given, rendering: { ...found, ...scope, parsed }, pieces: [], pathOf }
-      : { ...found, rendering: { ...found.rendering, parsed }, files, directory: undefined, pathOf }
+      ? { files, directory: given, rendering: { ...found, ...scope, parse }, pieces: [], pathOf }
+      : { ...found, rendering: { ...found.rendering, parse }, files, directory: undefined, pathOf }
   }
   const filesOf = (namespace: string): NamespaceFiles => {
     const view = views.get(namespace) ?? readView({ namespace, isOnly })

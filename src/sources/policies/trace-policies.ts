@@ -71,7 +71,7 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
         ...(by && { by }),
         slots: own,
         objects,
-        policies: trace(objects, own, textOf),
+        policies: trace(objects, own, textOf, options.parse),
         failures,
         isWhole,
         isSample,
@@ -139,12 +139,13 @@ function trace(
   objects: readonly RawObject[],
   slots: readonly Slot[],
   textOf: Traced['textOf'],
+  parse = parseManifestText,
 ): readonly TracedPolicy[] {
   const sources = slots.flatMap((slot) =>
     slot.files.flatMap((file) => {
       const text = textOf(file) ?? ''
       if (!mayHavePolicy(text) || (slot.kind === 'chart' && text.includes('{{'))) return []
-      return parseManifestText(text, file)
+      return parse(text, file)
         .value.filter(isNetworkPolicy)
         .map((source) => ({ source, slot, name: refOfManifest(source).name }))
     }),

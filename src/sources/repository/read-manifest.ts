@@ -30,7 +30,7 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (decoded.kind !== 'text') return nothing
     const { text } = decoded
     if (!isManifest(text) || text.includes('ENC[AES256_GCM')) return nothing
-    const parsed = parseManifestText(text, path)
+    const parsed = (options.parse ?? parseManifestText)(text, path)
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
     if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken)))
       return { value: [], findings: templateNotes(text, path) }

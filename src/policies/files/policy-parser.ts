@@ -1,0 +1,15 @@
+/** Parses each policy file once, although a review renders it, traces it, and reads it for every namespace. */
+import { type ParsedText, parseManifestText } from '#objects/manifests/parse-text'
+import { mayHavePolicy } from './policy-manifest'
+
+export function createPolicyParser(): typeof parseManifestText {
+  const known = new Map<string, ParsedText>()
+  return (text, file) => {
+    const found = known.get(text)
+    // The readers have different names for one file.
+    if (found) return { ...found, value: found.value.map((one) => ({ ...one, origin: { ...one.origin, file } })) }
+    const parsed = parseManifestText(text, file)
+    if (parsed.findings.length === 0 && !parsed.refusal && !parsed.gaps && mayHavePolicy(text)) known.set(text, parsed)
+    return parsed
+  }
+}
