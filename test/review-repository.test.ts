@@ -89,6 +89,93 @@ describe('a plain directory', () => {
   })
 })
 
+describe('a change beside the policies', () => {
+  const service = (app: string, port: number | string): string =>
+    `---\napiVersion: v1\nkind: Service\nmetadata: {name: db, namespace: desk}\nspec: {selector: {app: ${app}}, ports: [{port: 5432, targetPort: ${port}}]}\n`
+  const workloads = (): string => read('cluster.yaml').split('---\n').slice(0, 3).join('---\n')
+  const withoutObjects = async (directory = 'p'): Promise<string> =>
+    (
+      await runWords([
+        'policy',
+        'review',
+        path(directory),
+        '-n',
+        'desk',
+        '--direction=ingress',
+        '--flows',
+        path('flows.jsonl'),
+      ])
+    ).out
+
+  beforeEach(() => {
+    write('p/policies.yaml', read('applied.yaml'))
+    change('cluster.yaml', /image: example\/(?:db|web)/g, '$&, ports: [{name: sql, containerPort: 5432}]')
+    write('p/app.yaml', workloads() + service('db', 'sql'))
+    change('cluster.yaml', /$/, service('db', 'sql'))
+  })
+
+  test.each([
+    ['the labels of a client', /app: web/g, 'app: shop', 'the pods of Deployment desk/web'],
+    ['the labels of a server', /app: db/g, 'app: sql', 'the pods of Deployment desk/db'],
+    ['a target port', 'targetPort: sql', 'targetPort: 5433', 'Service desk/db'],
+    ['the number of a named port', /containerPort: 5432/g, 'containerPort: 5433', 'Service desk/db'],
+    ['a selector', 'selector: {app: db}', 'selector: {app: web}', 'Service desk/db'],
+  ])('to %s makes the need unknown', async (name, old, next, cause) => {
+    expect((await review('p')).status).toBe('ready')
+    expect(await withoutObjects()).not.toContain('the repository changes')
+    change('p/app.yaml', old, next)
+    const { status, items } = await review('p')
+    expect(status).toBe('unknown')
+    expect(items).toContainEqual(
+      expect.objectContaining({ title: webToDb, evidence: expect.arrayContaining([expect.stringContaining(cause)]) }),
+    )
+    if (name !== 'a selector') expect(await withoutObjects()).toContain('the repository changes')
+  })
+
+  test('is ready once a rule allows the new labels too', async () => {
+    change('p/app.yaml', /app: web/g, 'app: shop')
+    const both = 'matchExpressions: [{key: app, operator: In, values: [web, shop]}]'
+    change('p/policies.yaml', /matchLabels: \{app: web\}/g, both)
+    expect((await review('p')).status).toBe('ready')
+  })
+
+  test('does not matter if no rule uses the label, or a variable has its value', async () => {
+    change('p/app.yaml', '{labels: {app: web}}', '{labels: {app: web, tier: front}}')
+    change('p/app.yaml', /app: db/g, `app: "$\{NAME}"`)
+    expect((await review('p')).status).toBe('ready')
+  })
+
+  test('counts in another directory of the repository', async () => {
+    write('p/.git/HEAD', '')
+    write('p/policies/all.yaml', read('p/policies.yaml'))
+    rmSync(path('p/policies.yaml'))
+    expect((await review('p/policies')).status).toBe('ready')
+    change('p/app.yaml', /app: web/g, 'app: shop')
+    expect((await review('p/policies')).status).toBe('unknown')
+  })
+
+  test('that renames a workload makes it unseen', async () => {
+    change('p/app.yaml', /\bweb\b/g, 'shop')
+    expect((await review('p')).titles).toEqual(['unseen Deployment desk/shop'])
+  })
+
+  test('that deletes an unmarked policy of the other end gives an item, if the files deploy that namespace', async () => {
+    const edge = (name: string, rules: string): string =>
+      `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ${name}, namespace: edge}\nspec: {podSelector: {}, policyTypes: [Egress], egress: ${rules}}\n`
+    const [deny, out] = [edge('deny', '[]'), edge('out', '[{}]')]
+    change('applied.yaml', /$/, deny + out)
+    const titlesWith = async (text: string): Promise<unknown> => {
+      write('p/app.yaml', text)
+      return (await review('p', ...applied)).titles
+    }
+    const lost = ['denied edge/gateway → desk/web:8080']
+    expect(await titlesWith('')).toEqual([])
+    expect(await titlesWith(deny + out)).toEqual([])
+    expect(await titlesWith(deny)).toEqual(lost)
+    expect(await titlesWith(workloads())).toEqual(lost)
+  })
+})
+
 describe('every namespace', () => {
   const words = ['--flows', 'flows.jsonl', '--flows', 'new-client.jsonl', '--from', 'cluster.yaml']
   const command = (...own: string[]) =>

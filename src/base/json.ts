@@ -1,4 +1,5 @@
 /** Reads JSON values whose shape is not known. */
+import { compareText } from './text'
 
 export type JsonRecord = { readonly [key: string]: unknown }
 
@@ -23,4 +24,12 @@ export function parseJsonOrUndefined(text: string | undefined): unknown {
   } catch {
     return undefined
   }
+}
+
+/** Equal for two values that differ only in the order of their keys, and in the `ignored` ones. */
+export function sortedJson(value: unknown, ignored: readonly string[] = []): string {
+  return JSON.stringify(value, (key, one: unknown) => {
+    if (ignored.includes(key)) return undefined
+    return isRecord(one) ? Object.fromEntries(Object.entries(one).sort(([a], [b]) => compareText(a, b))) : one
+  })
 }

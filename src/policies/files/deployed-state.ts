@@ -1,7 +1,6 @@
 /** The cluster's policies after the files are deployed, and those that the files no longer have are pruned. */
 import { printRef } from '#base/finding'
-import { isRecord } from '#base/json'
-import { compareText } from '#base/text'
+import { sortedJson } from '#base/json'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import type { ParsedFiles } from './policy-files'
@@ -35,7 +34,7 @@ export type DeployedState = {
 /** A file replaces the applied policy of the same name. */
 export function deployedState(
   applied: Cluster,
-  { cluster: files, rendering }: ParsedFiles,
+  { cluster: files, rendering, deployed }: ParsedFiles,
   namespace: string,
 ): DeployedState {
   const policiesOf = (cluster: Cluster, kind: (typeof kinds)[number]): ReadonlyMap<string, Policy> => cluster[kind]
@@ -46,9 +45,6 @@ export function deployedState(
     const isWide = meta.namespace === ''
     if (meta.ownerReferences.length > 0 || (kind === 'calicoObjects' && policy.kind !== 'set')) return 'stays'
     const owner = ownerOf(meta)
-    // The other end of a need can lose its policy too. The name of a release is unique only in its namespace.
-    if (!isWide && meta.namespace !== namespace)
-      return owner && !owner.startsWith('Release') && rendering?.owners.get(owner) ? 'likely' : 'stays'
     const chart = `Chart ${meta.labels['helm.sh/chart']?.replace(/-v?\d+\.\d+.*/, '')}`
     const isRendered = rendering?.owners.get(owner ?? chart) ?? rendering?.owners.get(chart)
     if (isRendered ?? (owner !== undefined && ours.has(owner))) return 'pruned'
@@ -63,9 +59,23 @@ export function deployedState(
     // Files without a cluster-wide policy hardly owned one.
     return canDeny(policy) || (isWide && !kept.some((one) => one.namespace === '')) ? 'likely' : 'unknown'
   }
+  const written = kinds.flatMap((kind) => [...policiesOf(files, kind).values()].map(({ meta }) => meta))
+  const served = new Set([...written, ...(deployed?.workloads ?? [])].map((one) => one.namespace))
+  /** The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it. */
+  const fateAnywhere: typeof fateOf = (policy, kind) => {
+    const [{ meta }, fate] = [policy, fateOf(policy, kind)]
+    if (fate === 'stays' || meta.namespace === '' || meta.namespace === namespace) return fate
+    const owner = ownerOf(meta)
+    // The name of a release is unique only in its namespace.
+    if (owner && !owner.startsWith('Release') && rendering?.owners.get(owner)) return 'likely'
+    return served.has(meta.namespace) && hasRules(policy) ? 'likely' : 'stays'
+  }
   const fates = new Map(
     kinds.flatMap((kind) =>
-      [...policiesOf(applied, kind)].map(([key, one]) => [one, files[kind].has(key) ? 'stays' : fateOf(one, kind)]),
+      [...policiesOf(applied, kind)].map(([key, one]) => [
+        one,
+        files[kind].has(key) ? 'stays' : fateAnywhere(one, kind),
+      ]),
     ),
   )
   const leftOut = [...fates].flatMap(([{ meta }, fate]) =>
@@ -97,10 +107,7 @@ export function deployedState(
 
 /** The API server fills in the defaults, and sorts the labels. */
 function contentOf(policy: Policy | undefined): string {
-  return JSON.stringify({ ...policy, meta: undefined }, (key, value: unknown) => {
-    if (key === 'assumesProtocol' || key === 'hasPolicyTypes') return undefined
-    return isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => compareText(a, b))) : value
-  })
+  return sortedJson({ ...policy, meta: undefined }, ['assumesProtocol', 'hasPolicyTypes'])
 }
 
 /** The release, Flux Kustomization or Application that applied a policy. */
@@ -118,4 +125,8 @@ function ownerOf({ labels, annotations }: Meta): string | undefined {
 
 function canDeny(policy: Policy): boolean {
   return /"action":"(?:deny|pass)"|"(?:in|e)gressDeny":/i.test(JSON.stringify({ ...policy, meta: undefined }))
+}
+
+function hasRules(policy: Policy): boolean {
+  return !('podSelector' in policy) || /"(?:in|e)gress":\[\{/.test(JSON.stringify({ ...policy, meta: undefined }))
 }

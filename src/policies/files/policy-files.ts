@@ -46,6 +46,7 @@ export type ParsedFiles = {
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly rendering: Rendering | undefined
+  readonly deployed: Rendering['deployed']
   /** Reasons why the files can differ from the policies that they become. */
   readonly doubts: readonly Finding[]
 }
@@ -87,7 +88,7 @@ export function parsePolicyFiles(
   rejectErrors(findings, root, gap === undefined ? 'error' : 'warning')
   if (gap !== undefined) throw badRequest(`${gap.message}; ${gap.hint}`)
   const notes = doubts.map((message) => reviewFinding('review.not-evaluated', { message }))
-  return { cluster, manifests, locks, templated, homes, rendering, doubts: notes }
+  return { cluster, manifests, locks, templated, homes, rendering, deployed: given.deployed, doubts: notes }
 }
 
 /** Nothing renders an uploaded directory, so its kustomization counts only as a list of files. */

@@ -1,7 +1,6 @@
 /** Tells network policies from other manifests, and reads their names. */
 import type { ObjectRef } from '#base/finding'
-import { isRecord, recordOf } from '#base/json'
-import { compareText } from '#base/text'
+import { recordOf, sortedJson } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { referenceKind } from '#objects/model/calico'
 
@@ -36,9 +35,5 @@ export function inNamespace(object: RawObject, namespace: string): RawObject {
 
 /** Equal for two policies that do the same, whatever their names and the order of their keys. */
 export function contentOf(object: RawObject): string {
-  return JSON.stringify(
-    [object.kind, namespaceOf(object), object.value.spec, object.value.specs],
-    (_, value: unknown) =>
-      isRecord(value) ? Object.fromEntries(Object.entries(value).sort(([a], [b]) => compareText(a, b))) : value,
-  )
+  return sortedJson([object.kind, namespaceOf(object), object.value.spec, object.value.specs])
 }

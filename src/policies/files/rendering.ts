@@ -1,6 +1,7 @@
 /** What a repository deploys to a namespace, traced to its files, and what it should deploy after an edit. */
 
 import { isRecord } from '#base/json'
+import type { Directory } from '#flows/directory'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { contentOf, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
@@ -16,7 +17,11 @@ export type RenderedPolicy = {
   readonly lock?: string | undefined
 }
 
+/** The workloads and Services as the repository has them. */
+export type Deployed = Pick<Directory, 'workloads' | 'services'>
+
 export type Rendering = {
+  readonly deployed?: Deployed | undefined
   readonly policies: readonly RenderedPolicy[]
   /** The files as they were when they were rendered. */
   readonly files: ReadonlyMap<string, string>
@@ -28,7 +33,7 @@ export type Rendering = {
 }
 
 /** A directory that needs no rendering. Unless `isOnly`, it is reviewed for every namespace. */
-export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse'> & { readonly isOnly?: boolean }
+export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse' | 'deployed'> & { readonly isOnly?: boolean }
 
 /** Only a prediction. The caller that writes the files renders them first, and compares. */
 export function predictRendering(

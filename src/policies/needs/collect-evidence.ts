@@ -2,7 +2,7 @@
 
 import type { Context } from '#diagnosis/context/context'
 import { unverifiedNamespace } from '#flows/capture-gaps'
-import { type Directory, joinDirectories, type KnownPod, type Period } from '#flows/directory'
+import { type Directory, joinDirectories, joinWorkloads, type KnownPod, type Period } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Instant } from '#flows/instant'
 import { type LocalEndpoint, localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
@@ -46,7 +46,12 @@ export function collectEvidence(
   { namespace, root, rendering, since: given, now }: Scope,
   directory: Directory,
 ): FlowQuery<Collected> {
-  const record = createTrafficRecord(withIdlePods(joinDirectories(directoryOfCluster(context.cluster), directory)))
+  const known = joinDirectories(directoryOfCluster(context.cluster), directory)
+  // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
+  const added = known.workloads.some((one) => one.namespace === namespace)
+    ? (rendering?.deployed?.workloads ?? []).filter((one) => one.namespace === namespace && one.kind !== 'Job')
+    : []
+  const record = createTrafficRecord(withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }))
   const { collector } = record
   const { ends } = collector
   const recorded = createRecordedPeriod()

@@ -144,7 +144,7 @@ export function assessConnections(assessment: Assessment): Assessed {
     )
     for (const key of new Set(policies.map(({ source }) => printRef(source.object)))) addToGroup(subjects, key, owner)
   }
-  return { ...assessment, ...createLedger(assessment), subjects }
+  return { ...assessment, ...createLedger({ ...assessment, deployed: assessment.parsed.deployed }), subjects }
 }
 
 export { directions }

@@ -6,6 +6,7 @@ import { createFlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
+import type { Deployed } from '#policies/files/rendering'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { addDnsNeeds } from '#policies/needs/dns-needs'
 import { addFutureNeeds } from '#policies/needs/future-needs'
@@ -14,6 +15,7 @@ import { type Need, ownersOf } from '#policies/needs/need'
 import { addRecordedNeeds, type NeedSources } from '#policies/needs/recorded-needs'
 import { createRevisions } from '#policies/needs/revisions'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
+import { judgeDeployed } from './judge-deployed'
 import { judgeNeed, type Standing } from './judge-need'
 
 /** Without `namespace`, the ledger has the needs of all namespaces. */
@@ -22,6 +24,7 @@ export type LedgerSources = NeedSources & {
   readonly declared: readonly DeclaredTraffic[]
   /** Other policies that the cluster may have after the deployment. A need must be allowed under each set. */
   readonly alternatives?: readonly PolicyIndex[]
+  readonly deployed?: Deployed | undefined
 }
 
 export type Ledger = {
@@ -50,9 +53,14 @@ export function createLedger(sources: LedgerSources): Ledger {
     const relabel = memoize((end: AuditEndpoint) => ({ ...end, of: classOf(policies, end.endpoint) }))
     return (need: Need) => judgeNeed(own, need, relabel)
   })
+  const whyLater = sources.deployed && judgeDeployed(sources, sources.deployed, [...all.values()])
   return {
     needs: new Map([...all].sort(([a], [b]) => compareText(a, b))),
-    standingOf: memoize((need: Need) => others.map((judge) => judge(need)).reduce(worse, judgeNeed(sources, need))),
+    standingOf: memoize((need: Need): Standing => {
+      const standing = others.map((judge) => judge(need)).reduce(worse, judgeNeed(sources, need))
+      const why = standing.kind === 'allowed' ? whyLater?.(need) : undefined
+      return why === undefined ? standing : { ...standing, kind: 'unknown', why }
+    }),
   }
 }
 

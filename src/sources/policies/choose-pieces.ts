@@ -135,11 +135,11 @@ const keysOf = memoize(({ pieces }: Deployment) => [
   ),
 ])
 
-/** `taken` is empty if the directory has no deployment of its own. */
+/** `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories. */
 export function chooseDeployments(
   repository: Repository,
   scope: Scope,
-): { readonly taken: readonly Deployment[]; readonly doubts: readonly string[] } {
+): Readonly<Record<'taken' | 'beside', readonly Deployment[]>> & { readonly doubts: readonly string[] } {
   const { deployments, directory, root } = repository
   const isAside = isSideline(relative(root, directory))
   const all = deployments.filter(({ rank, isRelated }) => (isAside ? isRelated : rank !== ranks.sample))
@@ -188,5 +188,5 @@ export function chooseDeployments(
       doubts.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
     }
   }
-  return { taken, doubts }
+  return { taken, beside: all.filter((one) => one.isPlain && one.rank <= rank && !taken.includes(one)), doubts }
 }

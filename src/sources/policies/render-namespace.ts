@@ -1,12 +1,21 @@
 /** What a repository deploys to one namespace, which of its files may be edited, and where new files take effect. */
+
 import { basename, dirname, join, relative } from 'node:path'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { contentOf, inNamespace, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
-import { type Home, isRenderedAsWritten, type RenderedPolicy, type Rendering } from '#policies/files/rendering'
+import {
+  type Deployed,
+  type Home,
+  isRenderedAsWritten,
+  type PlainDirectory,
+  type RenderedPolicy,
+  type Rendering,
+} from '#policies/files/rendering'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { parseDocuments } from '../repository/read-kustomizations'
@@ -21,17 +30,18 @@ export type RenderedNamespace = {
   readonly hasHome: boolean
 }
 
-/** Returns only the doubts if kubectl can apply the directory as it is. */
-export function renderNamespace(repository: Repository, scope: Scope): RenderedNamespace | Pick<Rendering, 'doubts'> {
+/** Returns no policies if kubectl can apply the directory as it is. */
+export function renderNamespace(repository: Repository, scope: Scope): RenderedNamespace | PlainDirectory {
   const { directory, textOf } = repository
   const { namespace } = scope
-  const { taken, doubts: unsure } = chooseDeployments(repository, scope)
+  const { taken, beside, doubts: unsure } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
-  if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure }
+  const deployed = deployedBy(repository, [...pieces, ...beside.flatMap((one) => one.pieces)], scope)
+  if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed }
   const doubts = [...unsure]
   const sharerOf = (path: string): string | undefined => findSharer(repository, path, taken[0]?.rank ?? 0)
   const policies = new Map<string, RenderedPolicy & { readonly slot?: Slot | undefined; readonly piece: Piece }>()
@@ -106,7 +116,14 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
       slot?.kind === 'chart' || sharerOf(object.origin.file) ? [] : dirname(object.origin.file),
     ),
   ]
-  const rendering = { policies: [...policies.values()], files, homes, doubts, owners: ownersOf(pieces, own, textOf) }
+  const rendering = {
+    policies: [...policies.values()],
+    files,
+    homes,
+    doubts,
+    deployed,
+    owners: ownersOf(pieces, own, textOf),
+  }
   return {
     rendering,
     places,
@@ -119,6 +136,18 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
     ],
   }
 }
+
+/** The first definition of an object counts. */
+function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed {
+  const objects = pieces.flatMap((piece) =>
+    piece.objects.flatMap((one) => (deployedKind.test(one.kind) && place(repository, piece, one, scope)) || []),
+  )
+  const found = [...groupBy(objects, (one) => printRef(refOfManifest(one))).values()].map(([one]) => directoryOf(one))
+  return { workloads: found.flatMap((one) => one.workloads), services: found.flatMap((one) => one.services) }
+}
+
+const deployedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service)$/
+const directoryOf = memoize((object: RawObject) => directoryOfCluster(buildCluster([object]).value))
 
 function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
   const isPlainKey = (key: string): boolean => /^(?:apiVersion|kind|resources|namespace)$/.test(key)

@@ -342,7 +342,7 @@ function backendPort(
   return at.backendPort === undefined ? { port: at.port, unknownPort: { name: target } } : { port: at.backendPort }
 }
 
-function withPorts(endpoint: Endpoint, ports: readonly KnownPort[] | null): Endpoint {
+export function withPorts(endpoint: Endpoint, ports: readonly KnownPort[] | null): Endpoint {
   if (endpoint.kind !== 'pod' || ports === null) return endpoint
   const named = ports.map(({ name, protocol, port }) => ({
     ...(name !== undefined && { name }),
