@@ -275,7 +275,7 @@ describePostgres('a restore', () => {
   })
 
   test('a backup of 0.6.0 has all its flows, and its starts and the time of its lost events stay unknown', async () => {
-    const broker = await restore('test/recordings/0.6.0/portolan.backup', '2026-12-30T00:00:00')
+    const broker = await restore('test/recordings/0.6.0/lost-events.backup', '2026-12-30T00:00:00')
     onTestFinished(broker.stop)
     expect(await broker.read('/api/v1/flows')).toMatchObject({ items: { length: 4 } })
     const { workloads = [] } = (await broker.store.memory.history()) ?? {}

@@ -31,13 +31,14 @@ const second: Release = { version: '0.2.0', now: '2026-12-26T16:34:00', spooledF
 const third: Release = { version: '0.3.0', now: '2026-12-27T10:44:00', spooledFlows: 4 }
 const fourth: Release = { version: '0.4.0', now: '2026-12-28T11:01:00', spooledFlows: 4 }
 const fifth: Release = { version: '0.5.0', now: '2026-12-29T12:00:00', spooledFlows: 4 }
+const sixth: Release = { version: '0.6.0', now: '2026-12-29T21:20:00', spooledFlows: 4 }
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2026-12-29T17:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2026-12-29T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -94,7 +95,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth])(
+test.each([first, second, third, fourth, sixth])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -103,7 +104,7 @@ test.each([first, second, third, fourth])(
   },
 )
 
-describe.each([first, second, third, fourth, fifth])('release $version', (release) => {
+describe.each([first, second, third, fourth, fifth, sixth])('release $version', (release) => {
   describePostgres('on PostgreSQL', () => {
     test('its database opens with all its data, and accepts the reports of its agent', async () => {
       const broker = await openDump(release)
@@ -187,12 +188,12 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth])(
+test.each([second, third, fourth, sixth])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
     await expectSameData(release, broker)
-    expect((await top(broker, release.now.slice(0, 10), '17:00')).out).toMatch(/shop\/web +shop\/api +9\/TCP +refused/)
+    expect((await top(broker, release.now.slice(0, 10), '22:00')).out).toMatch(/shop\/web +shop\/api +9\/TCP +refused/)
   },
 )
 
@@ -201,6 +202,7 @@ test.each([
   { ...third, pods: 2, api: '10.244.1.60' },
   { ...fourth, pods: 2, api: '10.244.1.2' },
   { ...fifth, pods: 2, api: '10.244.1.2' },
+  { ...sixth, pods: 2, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])
