@@ -171,6 +171,29 @@ describeBroker(options, (broker) => {
     expect(await run('--since', 'soon')).toMatchObject({ code: 2, err: expect.stringContaining('--since soon') })
   })
 
+  test('no command prints the password or the query of --broker, and Next keeps the other options', async () => {
+    const url = `${broker().url.replace('//', '//me:hunter "2@')}/?token=hunter3`
+    const tokenFile = join(directory, 'token')
+    const access = ['--broker', url, '--token-file', tokenFile]
+    const range = ['--since', '2026-09-10T11:00:00Z', '--until', '2026-09-10T12:00:00Z']
+    const input = [...range, '--direction', 'ingress', '--fail-on', 'unused', '--semantics', 'calico', '--staged']
+    const review = ['policy', 'review', join(directory, 'policies'), '-n', 'shop', ...input]
+    const print = async (...words: string[]) => {
+      const { out, err } = await runWords(words)
+      expect(out + err, words.join(' ')).not.toContain('hunter')
+      return (out + err).replaceAll(/\s+/g, ' ')
+    }
+    const kept = `--broker ${broker().url} --token-file ${tokenFile}`
+    expect(await print('top', ...range, ...access)).toContain(`portolan check ${kept}`)
+    for (const output of ['text', 'md']) {
+      const [, next = ''] = (await print(...review, ...access, '-o', output)).split('portolan policy review')
+      for (const option of [kept, ...input.join(' ').split(/ (?=--)/)]) expect(next).toContain(` ${option} `)
+    }
+    for (const words of [['status'], ['flows'], ['who', '10.0.0.1'], ['explain', 'lookup db: no such host'], ['check']])
+      await print(...words, ...access)
+    expect(await print('top', '--broker', url.replace('http://', ''))).toContain('write a URL such as')
+  })
+
   test('traffic metrics count the flows stored after the first scrape, by workload pair, reporter and cause', async () => {
     const scrape = async () => parseExposition(await (await broker().get('/metrics/traffic', reader)).text())
     const samples = async (name: string) =>

@@ -7,7 +7,10 @@ export function parseBrokerUrl(text: string): string {
   if (url !== undefined && (url.protocol === 'http:' || url.protocol === 'https:')) {
     return `${url.origin}${url.pathname.replace(/\/+$/, '')}`
   }
-  throw new Failure('usage.bad-argument', `--broker ${text}: write a URL such as http://127.0.0.1:8090`)
+  throw new Failure(
+    'usage.bad-argument',
+    `--broker ${text.replace(/^(\w+:\/\/)?.*@|[?#].*/gs, '$1')}: write a URL such as http://127.0.0.1:8090`,
+  )
 }
 
 export function brokerToken({ tokenFile }: { readonly tokenFile?: string }): string | undefined {

@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
+import { shellCommand } from '#base/shell-command'
 import { colorize, printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { currentFailureMicros } from '#flows/assess-health'
@@ -15,6 +16,7 @@ import type { ObjectFlags } from '../input/read-inputs-objects'
 import { type Io, terminalStyle, wrapProse } from '../io'
 import { addObjectOptions, addRepositoryOptions } from '../options'
 import { isDataFormat, outputOption, printData } from '../output'
+import { parseBrokerUrl } from './broker-address'
 import { addBrokerOptions, type BrokerClient, type BrokerFlags, openBrokerClient } from './broker-client'
 import { readFlowTarget, requireKnownNames } from './read-flow-target'
 
@@ -168,6 +170,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
         ? `UNKNOWN  ${top.upgradedAt === undefined ? 'No flows were recorded in this range' : 'top has data only from the upgrade on'}`
         : `${statusOf(top) === 0 ? 'OK    ' : 'UNKNOWN '} No failures ${when} among ${pluralize(largest.total, 'recorded connection')}`
   const causes = (only ?? 'failing') === 'failing' ? failing.items : []
+  const token = flags.tokenFile === undefined ? '' : shellCommand` --token-file ${flags.tokenFile}`
   const head = [
     verdict,
     ...causes.flatMap(({ from, to, cause, policies, health, isCurrent }) => {
@@ -176,7 +179,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
       return isCurrent && health !== undefined ? `Seen   ${pair}: ${printShare(health)}` : []
     }),
     ...(causes.some(({ isCurrent }) => isCurrent)
-      ? [`Next   For causes and fixes: portolan check --broker ${flags.broker}`]
+      ? [shellCommand`Next   For causes and fixes: portolan check --broker ${parseBrokerUrl(flags.broker)}` + token]
       : []),
     ...(top.newestFlow === null ? [] : [`Data   The newest flow was recorded ${ago(top.newestFlow)}.`]),
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),

@@ -1,4 +1,5 @@
 /** Compares the reviewed files with the cluster, and gives the commands that apply them. */
+
 import { recordOf } from '#base/json'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
@@ -11,6 +12,7 @@ import { defaultDenyLabel } from '#policies/files/write-rules'
 import { decisionsFile } from '#policies/plans/decisions'
 import { isUnplaced } from '#sources/policies/choose-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
+import type { ObjectFlags } from '../input/read-inputs-objects'
 
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */
 export type Deployment = {
@@ -20,7 +22,23 @@ export type Deployment = {
   readonly apply: readonly string[]
 }
 
-export function describeDeployment(context: Context, namespace: string, view: NamespaceFiles): Deployment {
+/** The commands must change the cluster that was reviewed, with the values that were rendered. */
+export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'values'>
+
+export function describeDeployment(
+  context: Context,
+  namespace: string,
+  view: NamespaceFiles,
+  flags: ApplyFlags,
+): Deployment {
+  const option = (name: string, values: string | readonly string[] = []): string =>
+    [values]
+      .flat()
+      .map((one) => shellCommand` ${name} ${one}`)
+      .join('')
+  const config = option('--kubeconfig', flags.kubeconfig)
+  const kubectl = `kubectl${config}${option('--context', flags.context)}`
+  const helmOptions = config + option('--kube-context', flags.context) + option('--values', flags.values)
   const parsed = parsePolicyFiles(view.files, namespace, '', view.rendering)
   const { leftOut, unapplied } = deployedState(context.cluster, parsed, namespace)
   const all = [...parsed.manifests.values()]
@@ -43,7 +61,7 @@ export function describeDeployment(context: Context, namespace: string, view: Na
     first = own.length > closing.length ? `${whole} -l '!${defaultDenyLabel}'` : '',
   ): readonly string[] =>
     [`${whole} --dry-run=server`, first, whole].flatMap((words) =>
-      words === '' ? [] : `kubectl apply${isMixed ? '' : ` -n ${namespace}`}${words}`,
+      words === '' ? [] : `${kubectl} apply${isMixed ? '' : ` -n ${namespace}`}${words}`,
     )
   const isWhole =
     [...view.files.keys()].every(
@@ -58,7 +76,8 @@ export function describeDeployment(context: Context, namespace: string, view: Na
       : (view.directory === undefined ? tops : [whole]).flatMap(({ kind, directory }) =>
           kind === 'chart'
             ? [' --dry-run=server', ''].map(
-                (flag) => shellCommand`helm upgrade RELEASE ${directory} -n ${namespace} --reuse-values` + flag,
+                (flag) =>
+                  shellCommand`helm upgrade RELEASE ${directory} -n ${namespace} --reuse-values` + helmOptions + flag,
               )
             : steps(shellCommand` ${kind === 'plain' ? '-f' : '-k'} ${directory}`),
         )

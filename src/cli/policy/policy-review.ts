@@ -2,12 +2,12 @@
 
 import { type Command, Option } from 'commander'
 import { Failure } from '#base/failure'
-import { redactUrls } from '#base/redact-urls'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
 import type { ReviewReport } from '#policies/review-namespace'
 import { kindOfPath } from '#sources/read-text'
+import { parseBrokerUrl } from '../broker/broker-address'
 import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
@@ -88,7 +88,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   if (error !== undefined) throw new Failure('usage.bad-argument', `--since ${error.message}`)
   const now = flags.until === undefined ? source.now : undefined
   const context = await buildQueryContext(io, flags, { objects: await readReviewObjects(io, flags) })
-  const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' && namespace !== undefined }
+  const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' }
   const readReports = async (): Promise<readonly ReviewReport[]> => {
     if (namespace === undefined) {
       const { queryClusterReview } = await import('#policies/review-cluster')
@@ -115,6 +115,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
     store,
     output,
     command,
+    flags,
     isCluster: namespace === undefined,
     listsUsual: flags.listsUsual === true,
   })
@@ -151,7 +152,7 @@ function repeatOptions(command: Command): string {
     if (!option.required) return ` ${option.long}`
     return [command.getOptionValue(name)]
       .flat()
-      .map((one) => ` ${option.long} ${shellCommand`${name === 'broker' ? redactUrls(one) : String(one)}`}`)
+      .map((one) => ` ${option.long} ${shellCommand`${name === 'broker' ? parseBrokerUrl(one) : String(one)}`}`)
   })
   return words.join('')
 }

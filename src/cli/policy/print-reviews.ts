@@ -11,7 +11,7 @@ import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { printReport } from '../print-report'
-import { describeDeployment, printDeployment } from './describe-deployment'
+import { type ApplyFlags, describeDeployment, printDeployment } from './describe-deployment'
 import { printReview, printReviewMarkdown } from './print-review'
 
 type Setting = {
@@ -19,6 +19,7 @@ type Setting = {
   readonly store: PolicyStore
   readonly output: string
   readonly command: string
+  readonly flags: ApplyFlags
   readonly isCluster: boolean
   readonly listsUsual: boolean
 }
@@ -26,12 +27,12 @@ type Setting = {
 export function printReviews(
   io: Io,
   given: readonly ReviewReport[],
-  { context, store, output, command, isCluster, listsUsual }: Setting,
+  { context, store, output, command, flags, isCluster, listsUsual }: Setting,
 ): ExitCode {
   const style = output === 'markdown' ? undefined : terminalStyle(io)
   const reports = given.map((report) => {
     const view = store.filesOf(report.result.namespace)
-    const deployment = describeDeployment(context, report.result.namespace, view)
+    const deployment = describeDeployment(context, report.result.namespace, view, flags)
     return {
       ...report,
       result: { ...report.result, written: [...report.changed.keys()].map(view.pathOf).sort(), deployment },
@@ -67,8 +68,13 @@ export function printReviews(
       : [worst?.status ?? 'ok', worst?.result.status ?? 'not-started']
   const details = started.filter(
     ({ result, changed }) =>
-      result.status !== 'ready' || changed.size > 0 || result.deployment.unapplied?.length || output === 'wide',
+      result.status !== 'ready' ||
+      changed.size > 0 ||
+      result.deployment.unapplied?.length ||
+      /wide|markdown/.test(output),
   )
+  // A job's summary is cut at a limit, so what blocks comes first.
+  details.sort((a, b) => Number(a.status === 'ok') - Number(b.status === 'ok'))
   const hint = worst === undefined ? ['No namespace is started. Review one with -n, and make a decision.\n'] : []
   return printReport(io, { result: { status: text, namespaces }, status, findings: only?.findings ?? [] }, output, () =>
     [printRows(reports, style), ...details.map(printOne), ...hint].join('\n'),
