@@ -1,6 +1,11 @@
 /** `policy review` of plain directories, for one namespace and for all. */
+
 import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { createContext } from '#diagnosis/context/context'
+import { emptyCluster } from '#objects/model/cluster'
+import { openPolicies } from '#sources/policies/open-policies'
+import { describeDeployment } from '../src/cli/policy/describe-deployment'
 import { runWords } from './run-words'
 import {
   allowAll,
@@ -42,6 +47,13 @@ describe('a plain directory', () => {
     expect(items[0].evidence.join()).toMatch(/add \{"action":"Allow".*app == 'export'.*5432.* before .*desk\.yaml:23/)
   })
 
+  test('lists an unused Calico rule with its place, and does not offer to remove it', async () => {
+    const unused = (await review('calico/own')).items.filter(({ kind }) => kind === 'unused')
+    expect(unused).toMatchObject([
+      { title: expect.stringMatching(/retired.* → desk\/db/), decisions: ['allow'], rules: [{ line: 26 }] },
+    ])
+  })
+
   test('says whether the cluster has its policies, and applies the default deny last', async () => {
     expect((await run('neighbours', ...applied)).out).toMatch(/Cluster +It has the policies of the files\.\n$/)
     change('applied.yaml', /^( +)- port: /gm, '$1- protocol: TCP\n$1  port: ')
@@ -55,6 +67,15 @@ describe('a plain directory', () => {
       false,
       true,
     ])
+  })
+
+  test('applies to the cluster that was named', async () => {
+    const context = createContext({ cluster: emptyCluster })
+    const view = (await openPolicies(path('deleted'), {}, true)).filesOf('desk')
+    const { apply } = describeDeployment(context, 'desk', view, { kubeconfig: 'my config', context: 'prod' })
+    expect(new Set(apply.map((one) => one.split(' apply ')[0]))).toEqual(
+      new Set(["kubectl --kubeconfig 'my config' --context prod"]),
+    )
   })
 
   test('fails for an unused rule only with --fail-on unused', async () => {
@@ -210,6 +231,11 @@ describe('every namespace', () => {
 
   test('is listed if it is ready, but the cluster lacks its policies', async () => {
     expect((await run('p', '-A')).out).toMatch(/READY +desk.*Not applied as in the files/s)
+  })
+
+  test('has its table of who may reach whom in Markdown, also if nothing is left to do', async () => {
+    const { out } = await run('neighbours', '-A', ...applied, '-o', 'md')
+    expect(out).toMatch(/\| desk \| READY .*Who may reach whom.*\| desk\/web \| desk\/db:5432 \|/s)
   })
 
   test('stays started if a change deletes its default deny', async () => {

@@ -110,6 +110,32 @@ describeBroker({}, (broker) => {
   })
 
   test.each([
+    ['kustomization.yaml', 'resources: [../base]', 'must be rendered'],
+    ['kustomization.yaml', 'resources: []\nnamePrefix: a-', 'must be rendered'],
+    ['prod/kustomization.yaml', 'resources: []', 'must be rendered'],
+    ['kustomization.yaml', 'resources: []', 'does not list'],
+    ['Chart.yaml', 'name: shop', 'must be rendered'],
+    ['templates/a.yaml', '{{ if .Values.on }}\nkind: NetworkPolicy\n{{ end }}', 'cannot evaluate the templates'],
+    ['flux.yaml', 'apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization', 'must be rendered'],
+    ['argo.yaml', 'apiVersion: argoproj.io/v1alpha1\nkind: Application', 'must be rendered'],
+  ])('a namespace review renders nothing, so %s with %j is not ready', async (path, text, reason) => {
+    const send = (body: object) => broker().send<NamespaceReview>('/api/v1/policy-review?namespace=shop', body)
+    let review = await send({ files: [], allow: ['all'] })
+    if (review.status !== 'ready') review = await send({ files: review.files, allow: review.items.map(({ id }) => id) })
+    expect(review.status).toBe('ready')
+    const { status, findings } = await send({ files: [...review.files, { path, text }] })
+    expect(status).not.toBe('ready')
+    expect(findings.map(({ message }) => message).join()).toContain(reason)
+  })
+
+  const aliases = Array.from({ length: 12 }, (_, at) => `a${at + 1}: &a${at + 1} [${Array(9).fill(`*a${at}`)}]`)
+  const expanding = `a0: &a0 x\n${aliases.join('\n')}\n`
+  const policy = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\n'
+
+  test.each([
+    ['aliases in a kustomization', { files: [{ path: 'kustomization.yaml', text: expanding }] }, 400, 'aliases'],
+    ['aliases in a policy', { files: [{ path: 'a.yaml', text: policy + expanding }] }, 400, 'aliases'],
+    ['deep nesting', { files: [{ path: 'a.yaml', text: `${policy}spec: ${'['.repeat(100_000)}` }] }, 400, 'a.yaml'],
     ['a broken file', { files: [{ path: 'a.yaml', text: 'kind: NetworkPolicy\nspec: [' }] }, 400, 'policies/a.yaml'],
     ['an unknown id', { files: [], deny: ['00000000'] }, 400, 'no item has this id'],
     ['a path outside the directory', { files: [{ path: 'a/../../b.yaml', text: '' }] }, 422, 'path'],

@@ -104,15 +104,20 @@ function listDirectory(files: PolicyFiles, namespace: string, root: string, give
   } = parseKustomization(files, kustomization, root)
   const listed = [resources ?? []].flat().map((one) => String(one).replace(/^\.\//, ''))
   const isList = Object.keys(others).length === 0 && listed.every((path) => files.has(path))
+  // With `deployed`, the repository was rendered, and nothing in it deploys these files.
+  const isGitOps = (path: string): boolean => !given.deployed && gitOpsObject.test(files.get(path) ?? '')
   const unrendered = [...files.keys()].filter(
-    (path) => /(?:^|\/)Chart\.yaml$/.test(path) || (path === kustomization ? !isList : isKustomization(path)),
+    (path) =>
+      isGitOps(path) || /(?:^|\/)Chart\.yaml$/.test(path) || (path === kustomization ? !isList : isKustomization(path)),
   )
   const isApplied = (path: string): boolean =>
     kustomization === undefined
       ? !kustomizations.some((one) => path.startsWith(one.replace(/[^/]*$/, '')))
       : listed.includes(path)
   const paths = [...files].flatMap(([path, text]) =>
-    /\.(?:ya?ml|json)$/i.test(path) && !isKustomization(path) && mayHavePolicy(text) ? path : [],
+    (/\.(?:ya?ml|json)$/i.test(path) || listed.includes(path)) && !isKustomization(path) && mayHavePolicy(text)
+      ? path
+      : [],
   )
   const unlisted = paths.filter((path) => !isApplied(path))
   const templated = paths.filter((path) => isApplied(path) && isTemplate(files.get(path) ?? '', path))
@@ -166,6 +171,7 @@ function listDirectory(files: PolicyFiles, namespace: string, root: string, give
   }
 }
 
+const gitOpsObject = /\bapiVersion\W+(?:kustomize\.toolkit\.fluxcd\.io\/|argoproj\.io\/v1alpha1\W+kind\W+Application)/
 const placeholder = /^[^#\n]*(?:\{\{|\$\{)/m
 
 /** Another object of the file can have such characters in a script or a message. */

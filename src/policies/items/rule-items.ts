@@ -135,7 +135,9 @@ export function unusedItems(
   const peerTitle = (peer: PeerMatch | undefined): string =>
     peer === undefined ? 'everyone' : (soleTitle(ownersAt(peer)) ?? describePeer(peer))
   const found = policyIndex.policies.flatMap((policy) => {
-    if (!isEditable(assessed, policy) || subjects.get(printRef(policy.source.object))?.some(silent)) return []
+    const { object } = policy.source
+    const isOurs = object.namespace === namespace && assessed.parsed.manifests.has(printRef(object))
+    if (!isOurs || subjects.get(printRef(object))?.some(silent)) return []
     const isUsed = ({ path }: { readonly path: string }): boolean => used.has(keyOfPart({ policy, path }))
     // Replicas can need each other only after a failure, or once there are more of them.
     const isReplica = (peer: PeerMatch): boolean => {
@@ -186,7 +188,15 @@ export function unusedItems(
       last > 0 ? `last used on ${printDay(last)}` : `no connection since ${printDay(start)}`,
       ...reasons,
     ]
-    return { id: itemId('unused', namespace, title), kind: 'unused', title, evidence, connections, parts }
+    const item = {
+      id: itemId('unused', namespace, title),
+      kind: 'unused',
+      title,
+      evidence,
+      connections,
+      parts,
+    } as const
+    return parts.every(({ policy }) => isEditable(assessed, policy)) ? item : { ...item, verbs: ['allow'] }
   })
 }
 
