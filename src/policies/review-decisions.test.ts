@@ -285,3 +285,76 @@ test('the addresses of the nodes are not unused while a client outside the pods 
     .filter((one) => one.startsWith('unused'))
   expect(unused).toEqual(['unused 192.168.0.7/32 → pay/web:443'])
 })
+
+test('the clients of one port share a rule, and each leaves it with its comment', () => {
+  const flows = [...routine, ...daily((words) => call('api', 'db', 5432, words))]
+  const review = reviewer({ flows, objects: payObjects + workload('api') })
+  const id = review.id('denied pay/api')
+  review.run({ allow: ['usual'] })
+  const server = () => [...review.files].find(([path]) => path.includes('db-'))[1]
+  expect([server().match(/- from:/g).length, server().match(/# pay\/\w+ → pay\/db/g).length]).toEqual([1, 3])
+  review.run({ deny: [id] })
+  expect(server()).not.toContain('api')
+  expect(denied(review.run())).toEqual([])
+})
+
+test('the id of the default deny still works after it was written', () => {
+  const review = reviewer({ flows: routine })
+  const id = review.id('no default deny')
+  review.run({ allow: [id] })
+  expect(review.run({ allow: [id] }).written).toEqual([])
+})
+
+test('a rule without the private ranges is titled as the internet', () => {
+  const rule = 'to: [{ipBlock: {cidr: 0.0.0.0/0, except: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]}}]'
+  const files = { 'web.yaml': policy('web', `podSelector: {matchLabels: {app: web}}\negress: [{${rule}}]`) }
+  expect(reviewer({ flows: routine, files }).list()).toContainEqual(
+    expect.stringMatching(/^open pay\/web → the internet/),
+  )
+})
+
+describe('a declared name in a record without names', () => {
+  const setting = (port: number) => `{name: URL, value: "https://files.corp.example:${port}"}`
+  const open = (port: number, callers: string[]) =>
+    reviewer({
+      objects: payObjects + ['api', 'mail', 'idle'].map((name) => workload(name, setting(port))).join(''),
+      flows: [
+        ...routine,
+        ...call('idle', 'db', 5432, day(12)),
+        ...callers.flatMap((name) => daily((words) => outside(name, 'EGRESS', '10.60.1.25', { port, ...words }))),
+      ],
+    })
+
+  test('gets a rule for the peer that its clients call, and stays unknown until the user accepts that', () => {
+    const review = open(443, ['api', 'mail'])
+    const { items } = review.run({ allow: ['all', review.id('3 workloads → files.corp.example')] })
+    expect(review.text()).not.toContain('0.0.0.0/0')
+    expect([...review.files].find(([path]) => path.includes('idle'))[1]).toContain('10.60.1.25/32')
+    expect(items.filter(({ kind }) => kind !== 'fragile')).toMatchObject([
+      { kind: 'unseen', title: expect.stringContaining('files.corp.example') },
+    ])
+    expect(review.run({ allow: [review.id('unseen')] }).status).toBe('ready')
+  })
+
+  test.each([
+    [443, false],
+    [587, true],
+  ])('with one client on port %i is assumed to be that peer: %s', (port, isAssumed) => {
+    const { items } = open(port, ['api']).run()
+    expect(JSON.stringify(items).includes('its rule admits 10.60.1.25')).toBe(isAssumed)
+  })
+})
+
+test.each([
+  ['Local', '10.80.4.21', '10.80.4.0/24'],
+  ['Cluster', '10.80.4.21', 'any client'],
+  ['Local', '10.25.0.7', 'any client'],
+])('a load balancer with source ranges, the traffic policy %s and the client %s needs %s', (mode, client, title) => {
+  const spec = `{type: LoadBalancer, externalTrafficPolicy: ${mode}, loadBalancerSourceRanges: [10.80.4.0/24], selector: {app: web}, ports: [{port: 8080}]}`
+  const review = reviewer({
+    objects: `${payObjects}---\napiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: pay}\nspec: ${spec}\n`,
+    flows: [...routine, outside('web', 'INGRESS', client, { port: 8080 })],
+  })
+  expect(denied(review.run({ allow: ['all'] }))).toEqual([`${title} → pay/web:8080`])
+  expect(review.run({ allow: [review.id(`denied ${title}`)] }).status).toBe('ready')
+})

@@ -3,20 +3,23 @@
 import { Document, isCollection, isPair, isScalar, type ToStringOptions, visit } from 'yaml'
 import { groupBy } from '#base/group-by'
 import { isRecord } from '#base/json'
+import { escapeControlCharacters } from '#base/text'
 import { dnsPort } from '#flows/identify-peer'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
 
 const maxLength = 90
+// kubectl reads `on` and `no` as booleans.
+const yamlOptions = { version: '1.1', aliasDuplicateObjects: false } as const
+const peerList = /^(?:from|to)(?:Endpoints)?$/
 
 /** A short collection at `depth` or below takes one line. At depth 0, every collection does. */
 export function printCompact(value: unknown, depth: number, style: ToStringOptions = {}): string {
-  // kubectl reads `on` and `no` as booleans.
-  const document = new Document(value, { version: '1.1', aliasDuplicateObjects: false })
+  const document = new Document(value, yamlOptions)
   visit(document, {
     Collection(_, node, path) {
       const parent = path.at(-1)
       const key = isPair(parent) && isScalar(parent.key) ? parent.key.value : undefined
-      const isPeerList = typeof key === 'string' && /^(?:from|to)(?:Endpoints)?$/.test(key)
+      const isPeerList = typeof key === 'string' && peerList.test(key)
       // The selectors of one peer stay on separate lines, because a reader must see that both apply.
       const isPeer = key === undefined && /Selector"|ipBlock"/.test(JSON.stringify(node))
       node.flow =
@@ -65,4 +68,23 @@ export function withoutRepetition(policy: CommentedPolicy): CommentedPolicy {
     ...(ingress && { ingress: ingress.map(shorten) }),
     ...(egress && { egress: egress.map(shorten) }),
   }
+}
+
+/** The pods on one port share a rule, each with its comment. With a second port, one peer could not lose only that. */
+export function joinPeers(rules: readonly CommentedRule[]): readonly CommentedRule[] {
+  const keyOf = ({ rule }: CommentedRule): unknown => {
+    const [[key, peers] = [''], ...rest] = Object.entries(rule)
+    const isPlain = peerList.test(key) && peers.length === 1 && !('ipBlock' in peers[0])
+    return isPlain && JSON.stringify(rest).match(/"port":/g)?.length === 1 ? JSON.stringify([key, rest]) : rule
+  }
+  return [...groupBy(rules, keyOf).values()].map(([first, ...others]) => {
+    if (others.length === 0) return first
+    const [key = ''] = Object.keys(first.rule)
+    const peers = [first, ...others].map(({ comments, rule }) =>
+      Object.assign(new Document(undefined, yamlOptions).createNode(Object.values(rule)[0][0], yamlOptions), {
+        commentBefore: comments.map((line) => ` ${escapeControlCharacters(line)}`).join('\n'),
+      }),
+    )
+    return { comments: [], rule: { ...first.rule, [key]: peers } }
+  })
 }

@@ -29,7 +29,7 @@ import {
   directions,
   isEditable,
 } from '#policies/standing/assess-files'
-import { printCompact, withoutRepetition } from './compact-yaml'
+import { joinPeers, printCompact, withoutRepetition } from './compact-yaml'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from './edit-yaml'
 import { findPolicyPlace, splitDocuments } from './policy-files'
 import type { Home } from './rendering'
@@ -127,8 +127,8 @@ function createPolicy(assessment: Assessment, edits: Edits, policy: NewPolicy): 
         ...Object.fromEntries(selector),
         ...(kind === 'networkpolicy' && { policyTypes: closed.map((one) => policyTypeOf[one]) }),
       },
-      ...(ingress && closed.includes('ingress') && { ingress }),
-      ...(egress && closed.includes('egress') && { egress }),
+      ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress) }),
+      ...(egress && closed.includes('egress') && { egress: joinPeers(egress) }),
     },
     printCompact,
   )
