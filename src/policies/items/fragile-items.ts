@@ -1,7 +1,9 @@
 /** The items of needs that are allowed now, by a rule that depends on something that can change. */
 
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { stableLabels } from '#flows/stable-labels'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { seenDestination } from '#network/policy/evaluate/hops'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
@@ -18,16 +20,13 @@ export function obstaclesOfNextRelease(assessed: Assessed, need: Need): readonly
 }
 
 export function fragileItems(assessed: Assessed): readonly Item[] {
+  const keysOf = memoize((end: AuditEndpoint): readonly string[] => {
+    const owner = assessed.revisions.ownerOf(end)
+    return owner ? passingKeys(owner, stableLabels(end.of.labels)).map((key) => `${key} of ${owner.name}`) : []
+  })
   return [...assessed.needs.values()].flatMap((need): readonly Item[] => {
     if (assessed.standingOf(need).kind !== 'allowed' || !isNeeded(assessed, need) || need.follows) return []
-    const keys = need.uses
-      .flatMap(({ pair }) => [pair.source, pair.target])
-      .flatMap((end) => {
-        const owner = assessed.revisions.next(end) === end ? undefined : assessed.revisions.ownerOf(end)
-        return owner === undefined
-          ? []
-          : passingKeys(owner, stableLabels(end.of.labels)).map((key) => `${key} of ${owner.name}`)
-      })
+    const keys = need.uses.flatMap(({ pair }) => [...keysOf(pair.source), ...keysOf(pair.target)])
     const lost = keys.length === 0 ? [] : obstaclesOfNextRelease(assessed, need)
     const moving = [need.source, need.target].find(({ kind }) => kind !== 'fixed' && kind !== 'workload')
     if (lost.length === 0 && (moving === undefined || (moving === need.source && moving.kind === 'public'))) return []

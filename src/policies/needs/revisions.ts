@@ -10,6 +10,7 @@ import {
   podAuditEndpoint,
   resolvedPod,
 } from '#network/policy/audit/flow-endpoints'
+import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { jobNameLabel } from './lasting-selectors'
@@ -35,21 +36,34 @@ export function createRevisions(inventory: PodOwners, policyIndex: PolicyIndex):
       : [ownerOfPod(inventory, { ...endpoint.pod.meta, workload })],
   )
   const ownerOf: Revisions['ownerOf'] = (end) => found(end)[0]
-  const revision = (relabel: (owner: PodOwner, labels: Labels) => Labels | undefined): Revisions['next'] =>
-    memoize((end: AuditEndpoint) => {
+  /** The pods of one owner and one class share the result, because no policy tells them apart. */
+  const byClass = <Result>(compute: (end: AuditEndpoint) => Result): ((end: AuditEndpoint) => Result) => {
+    const known = memoize((_of: EndpointClass) => new Map<PodOwner | undefined, Result>())
+    return (end) => {
+      const [results, owner] = [known(end.of), ownerOf(end)]
+      if (!results.has(owner)) results.set(owner, compute(end))
+      return results.get(owner) as Result
+    }
+  }
+  const revision = (relabel: (owner: PodOwner, labels: Labels) => Labels | undefined): Revisions['next'] => {
+    const labelsOf = byClass((end) => {
       const owner = ownerOf(end)
-      const labels = owner && relabel(owner, stableLabels(end.of.labels))
+      return owner && relabel(owner, stableLabels(end.of.labels))
+    })
+    return memoize((end: AuditEndpoint) => {
+      const labels = labelsOf(end)
       return labels === undefined ? end : podAuditEndpoint(policyIndex, end, labels)
     })
+  }
+  const lastingLabels = byClass((end) => ({
+    ...keptLabels(inventory, ownerOf(end), stableLabels(end.of.labels)),
+    ...controllerLabels(ownerOf(end)),
+  }))
   const successor = (side: string): Revisions['next'] =>
     memoize((end: AuditEndpoint) => {
       if (end.endpoint.kind !== 'pod' || end.isOnHost) return end
       const { pod } = end.endpoint
-      const labels = {
-        ...keptLabels(inventory, ownerOf(end), stableLabels(pod.meta.labels)),
-        ...controllerLabels(ownerOf(end)),
-      }
-      const meta = { ...pod.meta, name: `${pod.meta.name} (next ${side})`, labels }
+      const meta = { ...pod.meta, name: `${pod.meta.name} (next ${side})`, labels: lastingLabels(end) }
       const endpoint = { kind: 'pod', pod: { ...pod, meta, podIPs: [], nodeName: nextNode } } as const
       return { ...end, endpoint, of: classOf(policyIndex, endpoint), hasAllLabels: true }
     })
