@@ -17,7 +17,7 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule, PortMatch } from '#network/policy/rules/policy-rule'
 import { printSelector } from '#network/policy/selector-text'
-import { anyAddress, type Need } from '#policies/needs/need'
+import { anyAddress, type Need, privateAddresses } from '#policies/needs/need'
 import type { PodOwner } from '#policies/needs/pod-owners'
 import { type Assessed, isEditable } from '#policies/standing/assess-files'
 import { type Item, itemId } from './item'
@@ -36,6 +36,7 @@ export function openItems(assessed: Assessed, closed: readonly Direction[]): rea
     { title: 'any IPv6 address', members: addresses('2001:2::1', '2400::1', '2600::1', '2a00::1') },
     { title: 'any pod', members: podsByAddress(policyIndex, assessed.inventory.index) },
   ]
+  const inside = addresses(...privateAddresses, 'fd00::1')
   const found = policyIndex.policies.flatMap((policy) => {
     const { direction, source, rules } = policy
     const isOurs =
@@ -60,7 +61,8 @@ export function openItems(assessed: Assessed, closed: readonly Direction[]): rea
       const isEveryone =
         rule.peers === 'any' || (admitted[0] === crowds[0] && admitted.some(({ title }) => title !== 'any pod'))
       const crowd = isEveryone ? 'everyone' : (admitted[0]?.title ?? '')
-      const title = ruleTitle(policy, subjectTitle(assessed, policy), crowd, rule.ports)
+      const isPublic = /address$/.test(crowd) && !inside.some((one) => all.some((peer) => admits(peer, one)))
+      const title = ruleTitle(policy, subjectTitle(assessed, policy), isPublic ? 'the internet' : crowd, rule.ports)
       return {
         title,
         meaning: `${printRef(source.object)} ${ruleTitle(policy, selectorText(assessed, policy), crowd, rule.ports)}`,

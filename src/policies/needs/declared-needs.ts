@@ -1,18 +1,21 @@
 /** Adds the declared dependencies to the needs. Only a flow between the same ends confirms one. */
+
 import { groupBy } from '#base/group-by'
+import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
+import { addressBitsOf, containsIp, parsePrefix, printPrefix } from '#base/prefix'
 import type { PeerIdentity } from '#flows/identify-peer'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { type AuditEndpoint, peerDestinations, resolvedPod } from '#network/policy/audit/flow-endpoints'
 import { type DeclaredEnd, type DeclaredTraffic, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { labelsText, type RulePeer } from '#policies/rules/rule-draft'
-import { addNeed, anyAddress, type End, hasPassed, keyOfNeed, type Need, namedEnd, workloadEnd } from './need'
+import { addNeed, anyAddress, type End, hasPassed, keyOfNeed, type Need, namedEnd, type Use, workloadEnd } from './need'
 import { ownerOfPod } from './pod-owners'
 import { endOf, type NeedSources, serviceGroup } from './recorded-needs'
 
 type Port = Pick<EndpointPair, 'protocol' | 'port'>
 export type Place = { readonly end: End; readonly endpoint: AuditEndpoint; readonly port: number }
 
-const apiServer = 'the API server'
+const [apiServer, anyClient] = ['the API server', 'any client']
 const daysOf = ({ facts }: Need): number => new Set(facts.flatMap(({ days }) => [...days])).size
 
 export function addDeclaredNeeds(
@@ -28,7 +31,7 @@ export function addDeclaredNeeds(
     ),
   )
   const bySetting = groupBy(declared, ({ comment }) => comment)
-  for (const traffic of declared) {
+  for (const traffic of declared.map((one) => withSourceRanges(needs, sources, one))) {
     // Another setting has the port of this host.
     if (traffic.omitted && withPort.has(JSON.stringify([traffic.source, traffic.omitted.host]))) continue
     const { target: server, comment, omitted } = traffic
@@ -81,6 +84,23 @@ export function addDeclaredNeeds(
       }
     }
   }
+}
+
+/** Some load balancers connect from addresses of their own, so only a recorded client shows that the ranges reach the pod. */
+function withSourceRanges(needs: Map<string, Need>, sources: NeedSources, traffic: DeclaredTraffic): DeclaredTraffic {
+  const ranges = traffic.sourceRanges?.flatMap((text) => parsePrefix(text.trim())?.prefix ?? []) ?? []
+  if (ranges.length === 0 || traffic.target.kind !== 'pod') return traffic
+  const owner = ownerOfPod(sources.inventory, traffic.target.pod)
+  const isInRange = ({ pair: { source } }: Use): boolean =>
+    ranges.some((range) => source.endpoint.kind === 'address' && containsIp(range, source.endpoint.ip))
+  const isShown = [...needs.values()].some(
+    ({ target, port, uses }) =>
+      target.owner === owner && port === traffic.port?.port && uses.some((use) => use.fact && isInRange(use)),
+  )
+  if (!isShown) return traffic
+  const blocks = ranges.map((cidr) => ({ kind: 'ipBlock', path: '', cidr, except: [] }) as const)
+  const comment = traffic.comment.replace(/any client$/, 'its loadBalancerSourceRanges')
+  return { ...traffic, comment, source: { kind: 'peer', peer: { kind: 'ranges', blocks } } }
 }
 
 function unplacedEnd({ target, omitted }: DeclaredTraffic): End {
@@ -142,11 +162,20 @@ export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: 
       const title = `${labelsText(labels) || 'any pod'} in ${namespace === '*' ? 'any namespace' : namespace}`
       return guess(title, { kind: 'pod', address: '', namespace, name: '', workload: null, labels, pod: undefined })
     }
+    case 'ranges': {
+      const end = { ...namedEnd(peer.blocks.map(({ cidr }) => printPrefix(cidr)).join(', '), 'guess'), key: anyClient }
+      return peer.blocks
+        .flatMap(({ cidr: { ip, length } }) => [
+          ip,
+          ipFromBigint(ip.family, ipToBigint(ip) + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n),
+        ])
+        .flatMap((ip) => placesOfIdentity(sources, { kind: 'address', address: printIp(ip) }, at, end))
+    }
     case 'anywhere':
       if (peer.entities.includes('kube-apiserver'))
         return declaredPlaces(sources, { kind: 'service', service: 'default/kubernetes', port: 443 }, at)
       if (peer.entities.includes('world') || peer.entities.includes('all'))
-        return guess('any client', { kind: 'address', address: anyAddress })
+        return guess(anyClient, { kind: 'address', address: anyAddress })
       return guess('any node', {
         kind: 'host',
         address: anyAddress,

@@ -95,6 +95,8 @@ export function trafficOfDeclared(
       comment: `declared by ${origin}${note}`,
       isPortGuessed: caller.kind === 'workload' && dependency.port === undefined && dependency.doubt !== 'discovery',
       isFromApiServer: caller.kind === 'api-server',
+      ...(caller.kind === 'external' &&
+        caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
       ...(warning && { warning }),
       ...(port !== undefined && keptRule(context, { source, target, port: { protocol, port } }, origin, server)),
     }))

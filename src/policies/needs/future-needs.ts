@@ -20,6 +20,7 @@ import {
   type NeedGroup,
   namedEnd,
   portTitle,
+  privateAddresses,
   publicClients,
   type Use,
   type Widening,
@@ -27,7 +28,6 @@ import {
 import type { NeedSources } from './recorded-needs'
 
 const minChanging = { addresses: 3, ports: 5, names: 10 }
-const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.255.254']
 const firstNodePort = 30_000
 
 export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources): void {
@@ -55,7 +55,7 @@ export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources): 
   for (const [key, pool] of pools) if (key !== undefined) addChangingPeers(needs, sources, key, pool)
   if (!sources.evaluator.policyIndex.semantics.hasEntities)
     for (const [name, same] of groupBy(outer, ({ target }) => (target.kind === 'name' ? target.title : undefined)))
-      if (name !== undefined) addAddressesOfName(sources, name, same)
+      if (name !== undefined) addAddressesOfName(sources, name, same, recent)
   const high = recent.filter(({ port, group }) => port >= 1024 && group === undefined)
   for (const [key, same] of groupBy(high, ({ source, target, protocol }) => `${source.key} ${target.key} ${protocol}`))
     if (same.length >= minChanging.ports) addChangingPorts(needs, key, same)
@@ -264,7 +264,12 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
 }
 
 /** Without rules for names, a client must reach every address that any workload got for the name. */
-function addAddressesOfName(sources: NeedSources, dnsName: string, needs: readonly Need[]): void {
+function addAddressesOfName(
+  sources: NeedSources,
+  dnsName: string,
+  needs: readonly Need[],
+  recent: readonly Need[],
+): void {
   const addresses = byAddress(sources, needs)
   const range = keepsChanging(addresses, minChanging.addresses) ? cover([...addresses.keys()]) : undefined
   for (const need of needs) {
@@ -272,7 +277,10 @@ function addAddressesOfName(sources: NeedSources, dnsName: string, needs: readon
       const guesses = privateAddresses.flatMap((address) =>
         usesAt(sources, need, { kind: 'address', address, dnsName }),
       )
+      const { uses = [], group } = assumeAddresses(sources, need, needs, recent) ?? {}
+      if (group !== undefined) guesses.push(...need.uses.splice(0, need.uses.length, ...uses))
       need.uses.push(...guesses.map((use) => ({ ...use, isGuess: true })))
+      if (group !== undefined) need.group ??= group
       continue
     }
     const own = new Set(need.uses.filter(({ lastSeen }) => lastSeen >= sources.since).map(addressOf))
@@ -285,6 +293,41 @@ function addAddressesOfName(sources: NeedSources, dnsName: string, needs: readon
     const title = `${need.source.title} → ${dnsName}${portTitle(need)}`
     need.group ??= { key: need.key, title, evidence, widening: range.widening }
   }
+}
+
+/**
+ * In a record without names, a declared name is probably the one peer that all of its active clients call on that port.
+ * That narrows its rule, and confirms nothing: the need stays unknown until the user accepts it.
+ */
+function assumeAddresses(
+  sources: NeedSources,
+  need: Need,
+  declaring: readonly Need[],
+  recent: readonly Need[],
+): { readonly uses: readonly Use[]; readonly group: NeedGroup } | undefined {
+  const clients = new Set(declaring.map(({ source }) => source.key))
+  const unnamed = recent.filter(
+    ({ source, target, port, protocol }) =>
+      clients.has(source.key) &&
+      /^(?:fixed|public)$/.test(target.kind) &&
+      port === need.port &&
+      protocol === need.protocol,
+  )
+  const countClients = (some: readonly Need[]): number => new Set(some.map(({ source }) => source.key)).size
+  const [peer, other] = [
+    ...groupBy(unnamed, ({ group, target }) => group?.widening?.text ?? target.key).values(),
+  ].filter((same) => countClients(same) === countClients(unnamed))
+  const days = new Set(peer?.flatMap(({ facts }) => facts.flatMap((fact) => [...fact.days])))
+  // One client can call anything on a web port.
+  if (!peer || other || days.size < 3 || (countClients(peer) < 2 && [80, 443].includes(need.port))) return undefined
+  const addresses = [...byAddress(sources, peer).keys()]
+  const [address] = addresses
+  if (address === undefined) return undefined
+  const { widening = { text: address, peer: { kind: 'address', address } } } = peer[0].group ?? {}
+  const title = `workloads → ${need.target.title}${portTitle(need)}`
+  const evidence = `the record has no names, but the clients of this one call ${widening.text} on that port`
+  const uses = addresses.flatMap((one) => usesAt(sources, need, { kind: 'address', address: one }))
+  return { uses, group: { key: title, title, evidence, widening } }
 }
 
 function addChangingPorts(needs: Map<string, Need>, key: string, same: readonly [Need, ...Need[]]): void {

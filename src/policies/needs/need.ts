@@ -111,6 +111,7 @@ export function hasPassed({ facts }: Need): boolean {
 
 /** An address that no cluster has. It stands for any external peer, and is only evaluated. */
 export const anyAddress = '192.88.99.1'
+export const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.255.254']
 
 export const forwardedClients = 'clients behind a node'
 export const publicClients = 'public clients'

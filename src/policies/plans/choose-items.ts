@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { isUnseenItemId } from '#policies/coverage/unseen-items'
 import { admittedItems } from '#policies/items/admitted-items'
+import { missingDefaultDeny } from '#policies/items/default-deny-items'
 import { deniedItem, deniedItems, undecidedNeeds, unknownItem } from '#policies/items/denied-items'
 import { alone } from '#policies/items/group-needs'
 import { type ChoiceVerb, choiceVerbs, type Item, itemId, verbsOf } from '#policies/items/item'
@@ -47,7 +48,8 @@ export function chooseItems({ assessed, items }: Review, choices: Choices): Chos
       )
     }
     if (earlier === undefined) {
-      if (verb === 'allow' && isUnseenItemId(assessed.namespace, id)) return []
+      const isDone = isUnseenItemId(assessed.namespace, id) || id === missingDefaultDeny(assessed.namespace, []).id
+      if (verb === 'allow' && isDone) return []
       if (verb === 'deny' && isDeniedGroup(assessed, id)) return []
       throw badRequest(`--${verb} ${id}: no item has this id; run the review without decisions to list them`)
     }

@@ -42,6 +42,8 @@ export type DeclaredTraffic = {
   /** The setting has no port, so this is one of the Service's ports. */
   readonly isPortGuessed?: boolean
   readonly isFromApiServer?: boolean
+  /** The only clients that a load balancer admits, if no node replaces their addresses. */
+  readonly sourceRanges?: readonly string[]
   /** The rule at one end would be wider than that of the current policy, whose peers it gets instead. */
   readonly kept?: { readonly at: 'source' | 'target'; readonly peers: readonly RulePeer[]; readonly comment: string }
   /** What the policies at one end must warn about. */
