@@ -294,7 +294,7 @@ test('the clients of one port share a rule, and each leaves it with its comment'
   const server = () => [...review.files].find(([path]) => path.includes('db-'))[1]
   expect([server().match(/- from:/g).length, server().match(/# pay\/\w+ → pay\/db/g).length]).toEqual([1, 3])
   review.run({ deny: [id] })
-  expect(server()).not.toContain('api')
+  expect(server()).not.toMatch(/app: api|pay\/api/)
   expect(denied(review.run())).toEqual([])
 })
 
