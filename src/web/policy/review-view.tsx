@@ -152,7 +152,7 @@ function Summary({ result: { status, period, items, needs }, hasFlows, decide }:
 
 type FilesProps = { readonly result: NamespaceReview; readonly loaded: NamespaceReview['files']; readonly name: string }
 
-function Files({ result: { files, archive }, loaded, name }: FilesProps): ReactNode {
+function Files({ result: { files, archive, namespace }, loaded, name }: FilesProps): ReactNode {
   const before = new Map(loaded.map(({ path, text }) => [path, text]))
   const save = (): void => download(name, new Blob([Uint8Array.from(atob(archive), (one) => one.charCodeAt(0))]))
   return (
@@ -166,7 +166,7 @@ function Files({ result: { files, archive }, loaded, name }: FilesProps): ReactN
       <small>
         {files.length === 0
           ? 'Your first decision writes the files. To continue from your own policies, load their directory.'
-          : 'When the review is ready, unpack the download in your repository, and apply it.'}{' '}
+          : `When the review is ready, unpack the download in your repository. Apply the default deny last: run kubectl apply -n ${namespace} -f DIRECTORY with --dry-run=server, then with -l '!portolan.dev/default-deny', and then alone.`}{' '}
         The server reads the files, but stores nothing and never changes the cluster.
       </small>
       {files.map(({ path, text }) => (
