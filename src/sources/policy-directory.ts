@@ -29,8 +29,10 @@ export async function readPolicyFiles(
     const text = bytes.toString()
     const isText = !text.includes('\0') && bytes.equals(Buffer.from(text))
     // An edit would lose the bytes that do not decode.
-    if (!isText && (isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))))
-      throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
+    const isUsed = isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))
+    if (isUsed && !isText) throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
+    if (isUsed && /\r[^\r\n]/.test(text))
+      throw new Failure('input.unreadable', `${path} ends lines with a carriage return alone; save it with LF or CRLF`)
     texts.set(relative(directory, path).replaceAll(sep, '/'), text)
   }
   return texts

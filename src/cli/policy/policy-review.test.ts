@@ -80,3 +80,35 @@ test('a file in another encoding is rejected', async () => {
   writeFileSync(join(root, 'p', 'a.yaml'), Buffer.from('# caf\xe9\nkind: NetworkPolicy\n', 'latin1'))
   expect(await review()).toMatchObject({ code: 2, err: expect.stringContaining('a.yaml is not UTF-8') })
 })
+
+test.each([
+  ['a.yaml', Buffer.from('# db\rkind: NetworkPolicy\r'), 'a.yaml ends lines with a carriage return'],
+  ['kustomization.yaml', Buffer.from('# db\rresources: []\r'), 'kustomization.yaml ends lines with a carriage return'],
+  ['portolan-decisions.txt', Buffer.from('\ufeffdeny 548c4bc7\n', 'utf16le'), 'decisions.txt is not UTF-8'],
+])('%s as another editor saves it is rejected with the cause', async (name, bytes, cause) => {
+  mkdirSync(join(root, 'p'))
+  writeFileSync(join(root, 'p', name), bytes)
+  expect(await review()).toMatchObject({ code: 2, err: expect.stringContaining(cause) })
+})
+
+test.each(['\r', '\r\n'])('decisions count with the line end %j', async (end) => {
+  mkdirSync(join(root, 'p'))
+  writeFileSync(join(root, 'p', 'portolan-decisions.txt'), `# ours${end}direction pay egress${end}`)
+  expect(JSON.parse((await review('-o', 'json')).out).directions).toEqual(['egress'])
+})
+
+test('a Hubble flow whose pod has no name is a gap, and is not lost silently', async () => {
+  const flows = readFileSync('test/policy/pay/hubble.jsonl', 'utf8').replace(/"pod_name":"[^"]*",/, '')
+  writeFileSync(join(root, 'hubble.jsonl'), flows)
+  const { out, err } = await runWords([
+    'policy',
+    'review',
+    join(root, 'p'),
+    '-n',
+    'pay',
+    '--flows',
+    join(root, 'hubble.jsonl'),
+  ])
+  expect(err).toContain('hubble.jsonl:1: the flow lacks the pod_name')
+  expect(out).toContain('a gap in the record')
+})

@@ -7,7 +7,7 @@ import type { HubbleEndpoint, HubbleEvent, HubbleVerdict } from '../hubble-event
 import { clusterOfIdentity, podLabelsOfIdentity, podOfIdentity } from '../identity-labels'
 import type { Instant } from '../instant'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from '../observed-flow'
-import { dnsDetail, protocolOf, type RowReporter, reportMissingPort, skipRow } from './row'
+import { dnsDetail, protocolOf, type RowReporter, reportMissingField, reportMissingPort, skipRow } from './row'
 
 /** Why an event is no connection of a pod, whichever way its packet went. */
 export function whyNoConnection({
@@ -47,7 +47,10 @@ export function observedFlowsOf(event: HubbleEvent, time: Instant, reading: RowR
       ? flow
       : [...new Set(event.dnsNames)].map((name) => ({ ...flow, ...dnsDetail(name) }))
   })
-  if (flows.length === 0) skipRow(reading, isTransit ? 'packets in transit' : 'events at no pod')
+  if (flows.length > 0) return flows
+  if (sides.some((one) => (one === 'EGRESS' ? event.source : event.destination).namespace !== null))
+    reportMissingField('the pod_name of its endpoint', reading)
+  else skipRow(reading, isTransit ? 'packets in transit' : 'events at no pod')
   return flows
 }
 

@@ -32,10 +32,11 @@ const header = '# The decisions of portolan policy review. Delete a line to revi
 
 /** `place` names the file in errors. */
 export function parseDecisions(text: string, namespace: string, place: string): Decisions {
+  if (text.includes('\0')) throw badRequest(`${place} is not UTF-8 text; save it as UTF-8`)
   const byId = new Map<string, StoredDecision>()
   const directions: Direction[] = []
   const denials: Denial[] = []
-  for (const [index, row] of text.split('\n').entries()) {
+  for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
     const [verb = '', id = '', third = ''] = row.trim().split(/\s+/)
     const line = index + 1
     if (verb === '' || verb.startsWith('#')) continue
