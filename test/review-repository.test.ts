@@ -153,6 +153,17 @@ describe('a change beside the policies', () => {
     if (name !== 'a selector') expect(await withoutObjects()).toContain('the repository changes')
   })
 
+  test('to the labels of a Namespace denies what a rule admits by them', async () => {
+    const edge = '---\napiVersion: v1\nkind: Namespace\nmetadata: {name: edge, labels: {zone: public}}\n'
+    change('p/policies.yaml', 'kubernetes.io/metadata.name: edge', 'zone: public')
+    change('cluster.yaml', /$/, edge)
+    change('p/app.yaml', /$/, edge)
+    expect((await review('p')).status).toBe('ready')
+    change('p/app.yaml', 'zone: public', '')
+    expect((await review('p')).titles).toEqual(['denied edge/gateway → desk/web:8080'])
+    expect((await review('p', ...allowAll)).status).toBe('ready')
+  })
+
   test('is ready once a rule allows the new labels too', async () => {
     change('p/app.yaml', /app: web/g, 'app: shop')
     const both = 'matchExpressions: [{key: app, operator: In, values: [web, shop]}]'

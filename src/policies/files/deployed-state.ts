@@ -24,7 +24,7 @@ export type LeftOutPolicy = { readonly policy: string; readonly isPruned: boolea
 
 export type DeployedState = {
   readonly cluster: Cluster
-  /** The cluster without the policies whose fate is unknown, and with all of them, where that differs from `cluster`. */
+  /** The cluster without the policies whose fate is unknown, with all of them, and with the repository's Namespaces. */
   readonly alternatives: readonly Cluster[]
   readonly leftOut: readonly LeftOutPolicy[]
   /** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
@@ -89,7 +89,23 @@ export function deployedState(
     return { ...applied, ...Object.fromEntries(entries) }
   }
   const found = new Set(fates.values())
+  const cluster = keeping('stays', 'likely')
+  // A label that the Namespace of the repository lacks was either removed from it, or set by something else.
+  const changed = [...(deployed?.namespaces ?? [])].flatMap(([name, { meta }]) => {
+    const old = applied.namespaces.get(name)?.meta.labels ?? meta.labels
+    return Object.keys({ ...old, ...meta.labels }).filter((key) => old[key] !== meta.labels[key])
+  })
+  const specs =
+    changed.length === 0
+      ? ''
+      : sortedJson(
+          kinds.map((kind) => [...cluster[kind].values()]),
+          ['meta'],
+        )
   const alternatives = [
+    ...(changed.some((key) => specs.includes(key))
+      ? [{ ...cluster, namespaces: new Map([...applied.namespaces, ...(deployed?.namespaces ?? [])]) }]
+      : []),
     ...(found.has('likely') ? [keeping('stays')] : []),
     ...(found.has('unknown') ? [keeping('stays', 'likely', 'unknown')] : []),
   ]
@@ -102,7 +118,7 @@ export function deployedState(
         )
         .map(([, { meta }]) => printRef(refOf(meta))),
     )
-  return { cluster: keeping('stays', 'likely'), alternatives, leftOut, unapplied }
+  return { cluster, alternatives, leftOut, unapplied }
 }
 
 /** The API server fills in the defaults, and sorts the labels. */

@@ -4,6 +4,7 @@ import { isRecord } from '#base/json'
 import type { Directory } from '#flows/directory'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Cluster } from '#objects/model/cluster'
 import { contentOf, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
 
 /** Where a new file goes, and the kustomization that must list it. `directory` is empty or ends with a slash. */
@@ -17,8 +18,8 @@ export type RenderedPolicy = {
   readonly lock?: string | undefined
 }
 
-/** The workloads and Services as the repository has them. */
-export type Deployed = Pick<Directory, 'workloads' | 'services'>
+/** The workloads, Services and Namespaces as the repository has them. */
+export type Deployed = Pick<Directory, 'workloads' | 'services'> & Pick<Cluster, 'namespaces'>
 
 export type Rendering = {
   readonly deployed?: Deployed | undefined

@@ -40,25 +40,33 @@ export function judgeDeployed(
   })
   const selects = ({ selector }: KnownService, end: AuditEndpoint): boolean =>
     selector !== null && labelsMatchSelector(selector, end.of.labels)
+  const oldOf = ({ namespace, name }: KnownService): KnownService | undefined =>
+    index.servicesByName.get(`${namespace}/${name}`)?.find((one) => !one.deletedAt)
+  const servicesOf = memoize((end: AuditEndpoint) =>
+    deployed.services.filter((one) => {
+      const old = one.namespace === end.namespace && oldOf(one)
+      return old === undefined ? index.services.length === 0 && selects(one, next(end)) : old && selects(old, end)
+    }),
+  )
   /** Where a Service that leads to the server now will send its clients. */
   const moved = (use: Use, service: KnownService): readonly Use[] => {
     const { target, protocol, port } = use.pair
-    if (service.namespace !== target.namespace || use.isProbe || !present.ownerOf(target)) return []
+    if (use.isProbe || !servicesOf(target).includes(service)) return []
     const numbers = (
       end: AuditEndpoint,
       at: number,
       { targetPort }: KnownService['ports'][number],
     ): readonly number[] => backendPortNumbers({ ports: templatesOf(end)[at]?.ports ?? null }, protocol, targetPort)
-    const old = index.servicesByName.get(`${service.namespace}/${service.name}`)?.find((one) => !one.deletedAt)
+    const old = oldOf(service)
     const offered = service.ports.filter((one) => one.protocol === protocol)
     const isCalled = (one: (typeof offered)[number]): boolean =>
       needs.some((need) => need.target.owner === present.ownerOf(target) && numbers(target, 1, one).includes(need.port))
     // Without the cluster's Services, the only sign is that nobody has called any of its target ports.
     const ports = old
       ? old.ports
-          .filter((one) => selects(old, target) && one.protocol === protocol && numbers(target, 0, one).includes(port))
+          .filter((one) => one.protocol === protocol && numbers(target, 0, one).includes(port))
           .flatMap((was) => offered.find((one) => one.port === was.port) ?? offered)
-      : offered.filter(() => index.services.length === 0 && selects(service, next(target)) && !offered.some(isCalled))
+      : offered.filter(() => !offered.some(isCalled))
     const backends =
       ports.length === 0 || isSame(service.selector, (old ?? service).selector)
         ? [target]
@@ -77,14 +85,13 @@ export function judgeDeployed(
         what: owner && `the pods of ${printOwner(owner)}`,
         uses: need.uses.filter(({ pair: { source, target } }) => next(at ? target : source) !== (at ? target : source)),
       })),
-      ...deployed.services
-        .filter(({ namespace }) => namespace === need.target.owner?.namespace)
-        .map((one) => ({
-          what: `Service ${one.namespace}/${one.name}`,
-          uses: need.uses.flatMap((use) => moved(use, one)),
-        })),
+      ...[...new Set(need.target.owner ? need.uses.flatMap(({ pair }) => servicesOf(pair.target)) : [])].map((one) => ({
+        what: `Service ${one.namespace}/${one.name}`,
+        uses: need.uses.flatMap((use) => moved(use, one)),
+      })),
     ]
     const failing = changes.filter(({ uses }) => {
+      if (uses.length === 0) return false
       // A use with an unknown port would be judged by its flow, which has the old labels.
       const own = uses.map((use) => ({ ...use, pair: { ...use.pair, isPortUnknown: false } }))
       return /denied|unknown/.test(judgeNeed({ ...sources, revisions }, { ...need, uses: own }, next).kind)

@@ -140,14 +140,25 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
 /** The first definition of an object counts. */
 function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed {
   const objects = pieces.flatMap((piece) =>
-    piece.objects.flatMap((one) => (deployedKind.test(one.kind) && place(repository, piece, one, scope)) || []),
+    piece.objects.flatMap(
+      (one) =>
+        (deployedKind.test(one.kind) && (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) || [],
+    ),
   )
   const found = [...groupBy(objects, (one) => printRef(refOfManifest(one))).values()].map(([one]) => directoryOf(one))
-  return { workloads: found.flatMap((one) => one.workloads), services: found.flatMap((one) => one.services) }
+  const namespaces = new Map(found.flatMap((one) => one.namespaces))
+  return {
+    workloads: found.flatMap((one) => one.workloads),
+    services: found.flatMap((one) => one.services),
+    namespaces,
+  }
 }
 
-const deployedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service)$/
-const directoryOf = memoize((object: RawObject) => directoryOfCluster(buildCluster([object]).value))
+const deployedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service|Namespace)$/
+const directoryOf = memoize((object: RawObject) => {
+  const cluster = buildCluster([object]).value
+  return { ...directoryOfCluster(cluster), namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [] }
+})
 
 function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
   const isPlainKey = (key: string): boolean => /^(?:apiVersion|kind|resources|namespace)$/.test(key)
