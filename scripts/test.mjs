@@ -1,4 +1,4 @@
-/** Runs the tests that need no root, or with `--system` the others, and prints one line of totals. */
+/** Runs the fast tests, which need no root, or with `--system` the others, and prints one line of totals. */
 import { execFileSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
@@ -24,7 +24,7 @@ const fuzzFilters = {
   '--fuzz-iptables': ['iptables-property', 'nftables-property', 'rulesets-property'],
   '--fuzz-policy': ['policies-property'],
 }
-/** The pure tests that `--fast` leaves out: random input, large input, and the archives of real clusters. */
+/** The pure tests that only `--system` runs: random input, large input, and the archives of real clusters. */
 const slowTests = [
   '**/*.property.*',
   'test/agent/agent-random.test.ts',
@@ -100,7 +100,7 @@ function chosenRuns() {
     return [{ projects: ['pure'], filters: ['test/parsers.property.test.ts', '--testTimeout=0', ...filters], env }]
   }
   if (flags.size === 0 && filters.length === 0)
-    return [fastRun(), slowRun(), { projects: ['store'], filters: [reviewTest], env: {} }]
+    return [fastRun(), { projects: ['store'], filters: [reviewTest], env: {} }]
   const reason = installSystemTools()
   if (reason) say(`${reason}; they are skipped`)
   if (flags.has('--fuzz-broker')) {
@@ -125,7 +125,8 @@ function chosenRuns() {
   const runOf = (...projects) => ({ projects, filters: chosen, env: {} })
   // In a shared run, no worker waits for a project's last file. The kernel tests count packets, and need quiet neighbors.
   const others = [runOf('kernel'), runOf('browser', 'lab', 'process', 'store')]
-  return isSystem ? others : [runOf('pure'), ...others]
+  if (isSystem) return filters.length === 0 ? [slowRun(), ...others] : others
+  return [runOf('pure'), ...others]
 }
 
 /** The tests run in threads, which take V8 flags only from their process. Node rejects a flag that its V8 lacks. */
