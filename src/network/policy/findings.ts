@@ -13,6 +13,12 @@ export const lintFindings = {
     meaning: 'A CIDR in a policy contains the placeholder address of a pod that has no real address in the input.',
     fix: 'Export the real pods, or select them by label instead of by CIDR.',
   },
+  'policy.before-dnat': {
+    severity: 'warning',
+    meaning:
+      'The plugin evaluates egress at the ClusterIP, so a connection between two pods can be denied through a Service.',
+    fix: 'Use policy matrix --services, or policy eval with the Service.',
+  },
   'policy.no-workloads': {
     severity: 'warning',
     meaning: 'One of two compared inputs has no workloads, so every connection differs.',

@@ -89,6 +89,7 @@ export function allowedMap(given: Context, namespaces: readonly string[], observ
   if (gaps.length > 0) notes.push(`The map may be incomplete: ${joinWithLimit(gaps, 3)}.`)
   else if (preparedPoliciesOf(context).base.policies.length === 0 && context === given)
     notes.push('No network policy was found, so every connection is allowed.')
+  for (const { code, message, hint } of findings) if (code === 'policy.before-dnat') notes.push(`${message}; ${hint}.`)
   if (total > maxEdges)
     notes.push(`Showing ${maxEdges} of ${total} allowed connections. Filter by namespace to see the rest.`)
   const absent = observed === undefined ? mapOfAbsentPeers(context, isWanted) : { nodes: [], edges: [], notes: [] }

@@ -80,6 +80,18 @@ test('the records of both ends of a refused call to a Service are one failure', 
   expect(failuresOf([refusedCall, refusal])).toEqual(['shop/Pod/web 8081/TCP failing'])
 })
 
+test.each([
+  ['unanswered', 'denied'],
+  ['refused', 'denied'],
+  ['unanswered', 'unanswered'],
+] as const)('a call to a Service that is %s, and %s at its backend, is one failure', (atClient, atServer) => {
+  const sums = [
+    { ...refusedCall, detail: { failure: atClient } },
+    { ...refusal, port: 8080, detail: { failure: atServer } },
+  ]
+  expect(failuresOf(sums)).toEqual(['shop/Pod/web 8080/TCP failing'])
+})
+
 test.each<[string, TrafficTotal[]]>([
   ['it happened at another time', [{ ...refusal, lastSeen: at(20) }]],
   ['the Service does not select the pod', [{ ...refusal, own: endpoint('pod', 'db') }]],

@@ -47,7 +47,7 @@ export function correlateFailures<Total extends TrafficTotal>(
   const assessed = wanted.map((sum) => {
     if (!sum.isDropped) return sum
     const dependency = byCall.get(callOf(sum))
-    const known = withRefusingBackend(
+    const known = withFailingBackend(
       withRecordedBackend(sum, dependency),
       failedByClient.get(clientOf(sum)) ?? [],
       directory,
@@ -167,19 +167,19 @@ function withRecordedBackend<Total extends TrafficTotal>(
   }
 }
 
-/** A reset removes the conntrack entry, so the client often records only the Service. The backend records the refusal too. */
-function withRefusingBackend<Total extends TrafficTotal>(
+/** The client often records a failed handshake only at the Service. The backend records its refusal or denial too. */
+function withFailingBackend<Total extends TrafficTotal>(
   sum: Total,
   ofClient: readonly Total[],
   directory: DirectoryIndex,
 ): Total {
   const { peer, detail, protocol, lastSeen } = sum
-  if (sum.isIngress || peer.kind !== 'service' || detail?.failure !== 'refused' || detail.backend) return sum
+  if (sum.isIngress || peer.kind !== 'service' || detail?.backend) return sum
   const service = directory.servicesByName.get(`${peer.namespace}/${peer.name}`)?.[0]
   if (!service?.selector || Object.keys(service.selector).length === 0) return sum
   const concurrent = ofClient.filter(
     (one) =>
-      one.detail?.failure === 'refused' &&
+      (one.detail?.failure === detail?.failure || one.detail?.failure === 'denied') &&
       one.protocol === protocol &&
       Math.abs((one.lastSeen ?? 0) - (lastSeen ?? 0)) <= reportSkewMicros,
   )

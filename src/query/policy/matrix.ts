@@ -1,6 +1,7 @@
 /** The `matrix` query: the connections that policies allow between all workloads. */
 
 import { didYouMean } from '#base/closest-name'
+import type { Finding } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { compareText, joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
@@ -17,6 +18,8 @@ import { assumedAddressFindings } from '#network/policy/assumed-address-findings
 import { hasUnknownPorts } from '#network/policy/connection-text'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { ownerOf } from '#network/policy/evaluate/pod-owner'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { lintFindings } from '#network/policy/findings'
 import { type MatrixOptions, type MatrixStream, streamMatrix } from '#network/policy/matrix/build-matrix'
 import { connectionsBetween } from '#network/policy/matrix/class-connections'
 import type { ConnectivityMatrix, MatrixEndpoint, MatrixRow } from '#network/policy/matrix/matrix'
@@ -107,9 +110,29 @@ export function openMatrix(context: Context, request: MatrixRequest): OpenMatrix
     batches: covered(),
     finish: () => ({
       status: gaps.size > 0 ? 'unknown' : 'ok',
-      findings: [...findings, ...assumedAddressFindings(base), ...[...gaps].map(gapFinding)],
+      findings: [
+        ...findings,
+        ...assumedAddressFindings(base),
+        ...beforeDnatFindings(base),
+        ...[...gaps].map(gapFinding),
+      ],
     }),
   }
+}
+
+function beforeDnatFindings({ semantics, policies }: PolicyIndex): readonly Finding[] {
+  if (!semantics.view?.seesClusterIps || !policies.some(({ direction }) => direction === 'egress')) return []
+  const code = 'policy.before-dnat'
+  const message =
+    'Connections between workloads are those to a pod IP. This plugin evaluates egress at the ClusterIP, so it can deny the same call through a Service'
+  return [
+    {
+      code,
+      severity: lintFindings[code].severity,
+      message,
+      hint: 'portolan policy matrix --services evaluates those calls',
+    },
+  ]
 }
 
 /** Finds the unread input that makes a matrix row unknown, by evaluating one port of each unknown range. */

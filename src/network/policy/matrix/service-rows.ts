@@ -1,10 +1,12 @@
-/** Matrix rows for Services. Policies are evaluated after DNAT, against the backends' ports. */
+/** Matrix rows for Services. Policies see the backends and their ports, unless the plugin evaluates the ClusterIP. */
 
 import { type Family, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import type { PortRanges } from '#network/policy/evaluate/decide-connection'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { isOnHost, localityOf } from '#network/policy/evaluate/endpoint-facts'
+import { calledServiceOf, evaluatePolicies } from '#network/policy/evaluate/evaluate-policies'
+import { seenDestination } from '#network/policy/evaluate/hops'
 import type { PolicyProtocol } from '#network/policy/rules/policy-rule'
 import { type EndpointSlice, serviceNameLabel } from '#objects/model/endpoint-slice'
 import type { Protocol, Service } from '#objects/model/service'
@@ -29,12 +31,13 @@ export function serviceRows(
 ): (source: WorkloadEndpoint) => readonly MatrixRow[] {
   const routes = routesByService(classConnections, slices)
   const services = [...classConnections.policyIndex.cluster.services].map(([key, service]) => ({
+    service,
     dst: serviceEnd(service),
     own: routes.get(key) ?? [],
   }))
   return (src) =>
-    services.flatMap(({ dst, own }) => {
-      const conn = connectionOf(classConnections, src, own)
+    services.flatMap(({ service, dst, own }) => {
+      const conn = connectionOf(classConnections, src, service, own)
       return conn === '' ? [] : [{ src, dst, conn }]
     })
 }
@@ -88,13 +91,18 @@ export function routesOfService(
 function connectionOf(
   classConnections: ClassConnectionCache,
   source: WorkloadEndpoint,
+  service: Service,
   routes: readonly ServiceRoute[],
 ): string {
   const allowed: OpenPorts = new Map()
   const unknown: OpenPorts = new Map()
   const partly: OpenPorts = new Map()
   for (const { protocol, port, backends } of routes) {
-    const states = new Set(backends.flatMap((backend) => statesOf(classConnections, source, { ...backend, protocol })))
+    const states = new Set(
+      backends.flatMap((backend) =>
+        statesOf(classConnections, source, { ...backend, protocol, service, servicePort: port }),
+      ),
+    )
     if (states.size === 0) continue
     const kept = states.has('unknown')
       ? unknown
@@ -113,7 +121,7 @@ function connectionOf(
 
 export type OpenPorts = Map<PolicyProtocol, readonly PortRange[]>
 type State = 'allowed' | 'unknown' | 'denied'
-type QueryInput = Backend & { readonly protocol: Protocol }
+type QueryInput = Backend & { readonly protocol: Protocol; readonly service?: Service; readonly servicePort?: number }
 
 /**
  * The state of each pair of a client pod and a backend. Skips a pod as its own backend, and backends in an IP family that
@@ -134,10 +142,16 @@ function statesOf(
 }
 
 export function backendPortVerdict(
-  { betweenEndpoints }: ClassConnectionCache,
+  { betweenEndpoints, policyIndex }: ClassConnectionCache,
   source: Endpoint,
-  { endpoint, protocol, port, family }: QueryInput,
+  { endpoint, ...call }: QueryInput,
 ): State {
+  const { protocol, port, family } = call
+  const connection = { ...call, source, target: endpoint, isThroughService: true }
+  if (seenDestination(policyIndex.semantics.view, calledServiceOf(connection, family)) !== undefined) {
+    const { allowed } = evaluatePolicies(policyIndex, connection)
+    return allowed === null ? 'unknown' : allowed ? 'allowed' : 'denied'
+  }
   const set = betweenEndpoints(source, endpoint, family)
   if (holds(set.allowed, protocol, port)) return 'allowed'
   return holds(set.unknown, protocol, port) ? 'unknown' : 'denied'
