@@ -2,7 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import type { ReviewResult } from '#policies/review-namespace'
 import { runWords } from './run-words'
 
@@ -134,4 +134,59 @@ test.each([
   ['scale-up', 'a scale-up after a restart', /no recorded Helm release of shop\/web/],
 ])('%s: %s is no evidence', async (name, _, expected) => {
   expect(await outage(name).unseen()).toMatch(expected)
+})
+
+describe('an export of four hours, in which web starts at 11:30', () => {
+  const [atWeb = '', atDb = ''] = read('hubble/two-names.jsonl').split('\n')
+  const timeOf = (minute: number) => new Date(Date.UTC(2026, 11, 1, 10, minute)).toISOString()
+  const objects = read('hubble/objects.yaml').replaceAll(
+    /^(?= {2}podIP: 10.244.(?:1.10|2.20)$)/gm,
+    `  startTime: '${timeOf(90)}'\n`,
+  )
+  const unseenWith = (linesAt: (minute: number) => readonly string[]) => {
+    const lines = Array.from({ length: 49 }, (_, step) =>
+      linesAt(step * 5).map((line) => line.replace('2026-12-01T10:00:00Z', timeOf(step * 5))),
+    )
+    return reviewOf(lines.flat().join('\n'), objects).unseen()
+  }
+  const ofReplica = (line: string) =>
+    line.replace('web-7c9d5b6f4-x2k8p', 'web-7c9d5b6f4-q7r2m').replace('10.244.1.10', '10.244.3.7')
+  const onItsNode = (line: string) => ofReplica(line).replace('"node_name":"n1"', '"node_name":"n3"')
+
+  test.each<[string, (minute: number) => readonly string[], RegExp]>([
+    ['is complete', () => [atWeb, atDb], /^$/],
+    [
+      'is silent on its node then',
+      (minute) => (Math.abs(minute - 90) < 25 ? [atDb] : [atWeb, atDb]),
+      /^no recorded pod start of shop\/web;/,
+    ],
+    [
+      'has hourly snapshots',
+      (minute) => (minute % 60 === 0 ? [atWeb, atDb] : []),
+      /pod start of shop\/db and shop\/web/,
+    ],
+    [
+      'lacks the node of a replica that is gone',
+      () => [atWeb, atDb, ofReplica(atDb)],
+      /only other nodes have events of pod web-7c9d5b6f4-q7r2m/,
+    ],
+    [
+      'loses that node',
+      (minute) => [atWeb, atDb, ofReplica(atDb), ...(minute < 100 ? [onItsNode(atWeb)] : [])],
+      /q7r2m from 2026-12-01 11:35/,
+    ],
+    ['has that node', () => [atWeb, atDb, ofReplica(atDb), onItsNode(atWeb)], /^$/],
+    [
+      'has a replica on the node of its server',
+      () => [atWeb, atDb, ofReplica(atDb).replace('"source":{', '"source":{"ID":7,')],
+      /^$/,
+    ],
+    [
+      'lacks a replica that was gone before the start',
+      (minute) => [atWeb, atDb, ...(minute < 60 ? [ofReplica(atDb)] : [])],
+      /^$/,
+    ],
+  ])('%s', async (_, linesAt, expected) => {
+    expect(await unseenWith(linesAt)).toMatch(expected)
+  })
 })

@@ -13,17 +13,20 @@ export type ExportCoverage = {
   /** The time that any node covers. */
   readonly periods: readonly Period[]
   readonly gaps: readonly ExportGap[]
+  /** Whether a node, or else any, has an event in a minute that the period touches. `nodes` bridge far longer silences. */
+  readonly hasEvent: (node: string | null | undefined, period: Period) => boolean
 }
 
 type Span = { from: Instant; until: Instant }
-/** For each node, the first and last time of each hour, so that neither the number nor the order of the lines matters. */
-type Hours = Map<string, Map<number, Span>>
+/** For each node, the first and last time of each hour, and its minutes with an event, so that neither the number nor the order of the lines matters. */
+type Hours = Map<string, Map<number, Span & { readonly minutes: boolean[] }>>
 
 export type CoverageMeter = Readonly<Record<'events' | 'connected' | ExportGap['reason'], Hours>>
 
-const hourMicros = 3600 * microsPerSecond
+const minuteMicros = 60 * microsPerSecond
+const hourMicros = 60 * minuteMicros
 /** An export can be filtered to a quiet namespace, so only a silence of more than an hour is taken for a gap. */
-const maxSilenceMicros = 1.1 * hourMicros
+export const maxSilenceMicros = 1.1 * hourMicros
 
 export function createCoverageMeter(): CoverageMeter {
   return { events: new Map(), connected: new Map(), lost: new Map(), unavailable: new Map() }
@@ -33,10 +36,13 @@ export function noteTime(hours: Hours, node: string, time: Instant): void {
   // A substring would keep the whole chunk of the file in memory.
   if (!hours.has(node)) hours.set([...node].join(''), new Map())
   const hour = Math.floor(time / hourMicros)
-  const span = hours.get(node)?.get(hour)
-  if (span === undefined) hours.get(node)?.set(hour, { from: time, until: time })
-  else if (time > span.until) span.until = time
+  let span = hours.get(node)?.get(hour)
+  if (span === undefined) {
+    span = { from: time, until: time, minutes: Array(60).fill(false) }
+    hours.get(node)?.set(hour, span)
+  } else if (time > span.until) span.until = time
   else if (time < span.from) span.from = time
+  span.minutes[Math.floor(time / minuteMicros) % 60] = true
 }
 
 /** Carries the measurement to the query, beside the other results of reading. */
@@ -51,7 +57,7 @@ export function coverageFinding({ events, connected, lost, unavailable }: Covera
       .reduce((first, time) => (time > after ? Math.min(first, time) : first), Math.max(end, after))
   const gaps = [
     ...[...lost.keys()].flatMap((node) =>
-      spansOf(lost, node).map((span) => ({ ...span, node, reason: 'lost' as const })),
+      spansOf(lost, node).map(({ from, until }) => ({ from, until, node, reason: 'lost' as const })),
     ),
     ...[...unavailable.keys()].flatMap((node) =>
       spansOf(unavailable, node).map(({ from, until }) => ({
@@ -64,10 +70,17 @@ export function coverageFinding({ events, connected, lost, unavailable }: Covera
   ]
   // A report without a time that precedes all events of its file is dated to the end, where no later start can close it.
   const dated = gaps.map((gap) => (gap.from === 0 ? { ...gap, from: end, until: end } : gap))
+  const hasEvent: ExportCoverage['hasEvent'] = (node, { from, until }) =>
+    [...events].some(([name, hours]) => {
+      if (node && name !== node && name !== '') return false
+      for (let minute = Math.floor(from / minuteMicros); minute * minuteMicros <= until; minute++)
+        if (hours.get(Math.floor(minute / 60))?.minutes[minute % 60]) return true
+      return false
+    })
   const message = `the export has events of ${pluralize(nodes.size, 'node')}`
   const finding: CoverageFinding = {
     ...flowFinding('flows.covered', { message }),
-    coverage: { nodes, periods, gaps: dated },
+    coverage: { nodes, periods, gaps: dated, hasEvent },
   }
   return finding
 }

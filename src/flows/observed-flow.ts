@@ -9,6 +9,8 @@ export type ObservedPeer = Omit<Peer, 'resolvedAt'> & {
   readonly entity?: PeerEntity
   /** Only the pod's namespace and labels were recorded. `name` is a placeholder. */
   readonly isUnnamed?: boolean
+  /** Set if Hubble saw it on the node that recorded the flow. */
+  readonly isLocal?: boolean
   /** Set for a pod in another cluster of a Cilium cluster mesh. */
   readonly cluster?: string
 }

@@ -1,8 +1,10 @@
 /** What `policy review` makes of the gaps and the limits of a broker's record. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { openEngine } from '#broker/store/open-store'
 import { printInstant } from '#flows/instant'
 import type { ReviewResult } from '#policies/review-namespace'
 import type { ClusterClient } from '#sources/cluster/client'
@@ -124,6 +126,31 @@ test('a ready namespace stays ready through 30 days of agent upgrades and node r
     expect([days, await shop.run()]).toMatchObject([days, { status: 'ready', items: [] }])
   }
 }, 240_000)
+
+test('a day that the memory lost to a full disk is a gap until a later start', async () => {
+  const data = join(scratch, 'full')
+  const { engine } = await openEngine({ data })
+  for (const text of [
+    `create function no_room() returns trigger language plpgsql as $$ begin raise disk_full; end $$`,
+    'create trigger no_room before insert on remembered_flows execute function no_room()',
+  ])
+    await engine.query({ text })
+  await engine.close()
+  const broker = await openBroker({ data })
+  const shop = await readyShop(broker)
+  shop.wait(16 * day)
+  await shop.report('a', [shop.web], [shop.flow(shop.web, '192.168.9.9')])
+  await broker.store.passes.sampleRuns(shop.now(), 400)
+  expect(await shop.unseen()).toEqual([])
+  await broker.store.passes.retain(shop.now(), { flowDays: 14, podDays: 7, memoryDays: 400 })
+  await broker.store.passes.sampleRuns(shop.now(), 400)
+  expect(await shop.unseen()).toEqual([
+    expect.stringMatching(/^a gap in the record of shop\/web: .*disk was full.* before 2026-09-11/),
+  ])
+  shop.wait(60 * second)
+  await shop.report('a', [shop.pod('web')])
+  expect(await shop.unseen()).toEqual([])
+})
 
 test('an outage is a gap until a later start, and a restart of an old revision is no release', async () => {
   const agents = agentsOf(await openHttpBroker())

@@ -147,7 +147,7 @@ async function expireInSlices(
   return carried
 }
 
-/** On a full disk, freeing space comes first. The record of when workloads were captured then starts after the lost day. */
+/** On a full disk, freeing space comes first. The memory then starts after the lost day, which a review reports as a gap. */
 async function rememberIfRoom(session: Session, day: string): Promise<void> {
   await session.query({ text: 'savepoint remember' })
   try {

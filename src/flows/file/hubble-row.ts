@@ -152,7 +152,16 @@ function peerOf(
     return { peer: null, outcome: hasWorldLabel ? neverHeld : null }
   }
   return {
-    peer: { kind: 'pod', namespace, name, uid, workload, labels: podLabelsOfIdentity(end.labels), ...remote },
+    peer: {
+      kind: 'pod',
+      namespace,
+      name,
+      uid,
+      workload,
+      labels: podLabelsOfIdentity(end.labels),
+      ...remote,
+      ...(end.isLocal && { isLocal: true }),
+    },
     outcome: resolved,
   }
 }

@@ -5,12 +5,18 @@ import { pluralize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap, presentGapsOf } from '#flows/capture-gaps'
 import type { GapReason, KnownPod, Period } from '#flows/directory'
-import { type ExportCoverage, exportCoverageOf, mergePeriods, silencesIn } from '#flows/export-coverage'
-import { type Instant, microsPerSecond, parseInstant } from '#flows/instant'
-import type { LocalEndpoint } from '#flows/intern-endpoints'
+import {
+  type ExportCoverage,
+  exportCoverageOf,
+  maxSilenceMicros,
+  mergePeriods,
+  silencesIn,
+} from '#flows/export-coverage'
+import { type Instant, microsPerSecond, parseInstant, printDay } from '#flows/instant'
+import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import { printPeriod } from '#flows/recorded-period'
 import { isFromManifest, type Pod } from '#objects/model/pod'
-import { ownerOfPod, type PodOwner, printOwner } from '#policies/needs/pod-owners'
+import { type OwnedPod, ownerOfPod, type PodOwner, printOwner } from '#policies/needs/pod-owners'
 import type { PodInventory } from '#policies/needs/select-pods'
 
 export type WorkloadCoverage = {
@@ -37,11 +43,13 @@ type Sources = {
   readonly since: Instant
   /** The first and the last flow of each pod. */
   readonly podTimes: ReadonlyMap<LocalEndpoint, Period>
+  /** The same for the pods that Hubble saw from other nodes. */
+  readonly peerTimes: ReadonlyMap<PeerEndpoint, Period>
   readonly findings: readonly Finding[]
 }
 
-/** A gap without `until` lasts. */
-type Gap = { readonly reason: string; readonly until?: Instant }
+/** A gap without `until` lasts. One in the long memory counts however old it is. */
+type Gap = { readonly reason: string; readonly until?: Instant; readonly isInMemory?: boolean }
 type Measured = {
   readonly gaps: readonly Gap[]
   readonly starts: readonly Instant[]
@@ -49,6 +57,7 @@ type Measured = {
 }
 /** `pods` come from the objects, and `known` from them and from a broker. */
 type Workload = { readonly owner: PodOwner; readonly pods: readonly Pod[]; readonly known: readonly KnownPod[] }
+type Life = Period & { readonly name: string }
 
 export function measureCoverage(sources: Sources): Coverage {
   const { context, namespace, inventory, since, findings } = sources
@@ -63,9 +72,24 @@ export function measureCoverage(sources: Sources): Coverage {
     (history?.workloads ?? []).filter((one) => one.namespace === namespace),
     (workload) => ownerOf({ ...workload, workload }),
   )
-  const recorded = groupBy(
-    [...sources.podTimes].filter(([end]) => end.namespace === namespace),
-    ([end]) => ownerOf({ ...end, namespace }),
+  const livesOf = (
+    times: readonly (Period & Omit<OwnedPod, 'namespace'>)[],
+  ): ((owner: PodOwner) => readonly Life[]) => {
+    const byOwner = groupBy(times, (pod) => ownerOf({ ...pod, namespace }))
+    return (owner) =>
+      [...groupBy(byOwner.get(owner) ?? [], ({ name }) => name)].map(([name, same]) => ({
+        name,
+        from: Math.min(...same.map(({ from }) => from)),
+        until: Math.max(...same.map(({ until }) => until)),
+      }))
+  }
+  const recorded = livesOf(
+    [...sources.podTimes].flatMap(([end, times]) => (end.namespace === namespace ? { ...end, ...times } : [])),
+  )
+  const seen = livesOf(
+    [...sources.peerTimes].flatMap(([{ identity }, times]) =>
+      identity.kind === 'pod' && identity.namespace === namespace ? { ...identity, ...times } : [],
+    ),
   )
   // An earlier broker reports its gaps only as findings. Those without an object concern a whole file.
   const reported = groupBy(
@@ -81,11 +105,11 @@ export function measureCoverage(sources: Sources): Coverage {
     const workload = { owner, known: own, pods: [...new Set(pods)] }
     const { gaps, starts, rollouts } = history
       ? ofAgents(sources, workload, records.get(owner) ?? [])
-      : ofFlows(sources, workload, recorded.get(owner) ?? [], exported)
+      : ofFlows(sources, workload, { lives: recorded(owner), seen: seen(owner) }, exported)
     const lastStart = starts.reduce((latest, start) => Math.max(latest, start), 0)
     const reasons = [
-      ...gaps.flatMap(({ reason, until }) =>
-        until === undefined || (until >= since && until > lastStart) ? reason : [],
+      ...gaps.flatMap(({ reason, until, isInMemory }) =>
+        until === undefined || ((isInMemory || until >= since) && until > lastStart) ? reason : [],
       ),
       ...[...(reported.get(owner) ?? []), ...(reported.get(undefined) ?? [])].map(({ message }) => message),
       ...unusable
@@ -114,7 +138,17 @@ function ofAgents(
   { pods, known }: Workload,
   records: NonNullable<PodInventory['index']['history']>['workloads'],
 ): Measured {
-  const { agents } = index.history ?? {}
+  const { agents, since = 0 } = index.history ?? {}
+  // Only the loss of a day moves the start of the memory past a period that it still lists.
+  const forgotten = records.some(({ captured }) => captured.some(({ from }) => from < since))
+    ? [
+        {
+          reason: `the broker’s disk was full, so it lost the flows of a day before ${printDay(since)}`,
+          until: since,
+          isInMemory: true,
+        },
+      ]
+    : []
   const past = records.flatMap(({ uncaptured = [], gapReason }) =>
     uncaptured.slice(-1).map((gap) => ({
       reason: `${gapTexts.get(gapReason) ?? 'a pod was not captured'} from ${printPeriod(gap)}`,
@@ -129,32 +163,29 @@ function ofAgents(
     return isGone ? [] : presentGapsOf(pod, agent)
   })
   return {
-    gaps: [...present, ...past],
+    gaps: [...present, ...past, ...forgotten],
     starts: records.flatMap(({ lastStart }) => lastStart ?? []),
     rollouts: records.flatMap(({ rollouts = [] }) => rollouts),
   }
 }
 
+const minuteMicros = 60 * microsPerSecond
 /** A pod that appears later than this after a sibling, which then ends, has replaced it. */
-const replaceMicros = 600 * microsPerSecond
+const replaceMicros = 10 * minuteMicros
 
 /** Without agents, a start is recorded if the objects date it within the record, or if the flows show one pod replace another. */
 function ofFlows(
   { context, period }: Sources,
   workload: Workload,
-  recorded: readonly (readonly [LocalEndpoint, Period])[],
+  { lives, seen }: Readonly<Record<'lives' | 'seen', readonly Life[]>>,
   exported: ExportCoverage | undefined,
 ): Measured {
   const { owner, pods, known } = workload
-  const isCovered = (time: Instant, node: string | null | undefined): boolean =>
+  // A silence can be an outage, so the export needs an event soon after `time`.
+  const isCovered = (time: Instant, length: number, node?: string | null): boolean =>
     (exported ? periodsOn(exported, node) : [period ?? []].flat()).some(
       ({ from, until }) => from <= time && time <= until,
-    )
-  const lives = [...groupBy(recorded, ([{ name }]) => name)].map(([name, same]) => ({
-    name,
-    from: Math.min(...same.map(([, { from }]) => from)),
-    until: Math.max(...same.map(([, { until }]) => until)),
-  }))
+    ) && exported?.hasEvent(node, { from: time, until: time + length }) !== false
   const dated = new Map<string, { readonly time: Instant | undefined; readonly nodeName: string | null | undefined }>([
     ...known.map(({ name, startedAt, nodeName }) => [name, { time: startedAt ?? undefined, nodeName }] as const),
     ...pods.flatMap(({ meta, startTime, nodeName }) =>
@@ -162,21 +193,21 @@ function ofFlows(
     ),
   ])
   const ended = lives.filter(({ name, until }) => !dated.has(name) && until < (period?.until ?? 0) - replaceMicros)
-  const firstEnd = ended.reduce<(typeof lives)[number] | undefined>(
+  const firstEnd = ended.reduce<Life | undefined>(
     (first, one) => (first && first.from < one.from ? first : one),
     undefined,
   )
   const pending = new Set(pods.flatMap(({ meta, phase }) => (phase === 'Pending' ? meta.name : [])))
   const started = [
     ...[...dated].flatMap(([name, { time, nodeName }]) =>
-      time !== undefined && !pending.has(name) && isCovered(time, nodeName) ? { name, time } : [],
+      time !== undefined && !pending.has(name) && isCovered(time, minuteMicros, nodeName) ? { name, time } : [],
     ),
     ...lives.flatMap(({ name, from, until }) =>
       dated.get(name)?.time === undefined &&
       firstEnd &&
       from > firstEnd.from + replaceMicros &&
       until > firstEnd.until &&
-      isCovered(from - replaceMicros, undefined)
+      isCovered(from - replaceMicros, replaceMicros - 2 * minuteMicros)
         ? { name, time: from }
         : [],
     ),
@@ -191,10 +222,33 @@ function ofFlows(
   const hasNewRevision =
     replicaSets.size > 1 || owner.labelSets.size > 1 || created >= (period?.from ?? Number.POSITIVE_INFINITY)
   return {
-    gaps: exported ? gapsOfExport(context, workload, exported) : [],
+    gaps: exported ? [...gapsOfExport(context, workload, exported), ...gapsOfGonePods(pods, lives, seen)] : [],
     starts: started.map(({ time }) => time),
     rollouts: hasNewRevision ? firstStarts : [],
   }
+}
+
+/** The node of a pod that is gone is unknown. It had no export while only other nodes saw the pod. */
+function gapsOfGonePods(pods: readonly Pod[], lives: readonly Life[], seen: readonly Life[]): readonly Gap[] {
+  // A workload without any flow has an item of its own.
+  if (lives.length === 0) return []
+  const own = new Map(lives.map((life) => [life.name, life]))
+  return seen.flatMap(({ name, from, until }) => {
+    const life = own.get(name)
+    const missed =
+      life === undefined
+        ? [{ from, until }]
+        : [
+            { from, until: life.from },
+            { from: life.until, until },
+          ].filter((one) => one.until - one.from > maxSilenceMicros)
+    return pods.some(({ meta, nodeName }) => meta.name === name && nodeName !== undefined)
+      ? []
+      : missed.map((gap) => ({
+          reason: `only other nodes have events of pod ${name} from ${printPeriod(gap)}`,
+          until: gap.until,
+        }))
+  })
 }
 
 /** An unknown node is covered when any node is. */

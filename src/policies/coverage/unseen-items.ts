@@ -45,7 +45,7 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
       title: (names) => `a gap in the record of ${names}`,
       lacks: present.flatMap(([owner, { gaps }]) => (gaps.length > 0 ? lackOf(owner, gaps) : [])),
       advice: (lacks) =>
-        `any connection of that time can be missing; fix the capture, and record a new start${restart(lacks)}`,
+        `any connection of that time can be missing; ${coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''}fix the capture, and record a new start${restart(lacks)}`,
     },
     {
       kind: 'traffic',

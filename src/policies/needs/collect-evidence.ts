@@ -5,7 +5,8 @@ import { unverifiedNamespace } from '#flows/capture-gaps'
 import { type Directory, joinDirectories, joinWorkloads, type KnownPod, type Period } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Instant } from '#flows/instant'
-import { type LocalEndpoint, localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
+import { type LocalEndpoint, localEndpointOf, type PeerEndpoint, peerEndpointOf } from '#flows/intern-endpoints'
+import type { ObservedFlow } from '#flows/observed-flow'
 import { createRecordedPeriod, describeOneDirection, extendRecordedPeriod } from '#flows/recorded-period'
 import { emptyCluster } from '#objects/model/cluster'
 import { measureCoverage } from '#policies/coverage/measure-coverage'
@@ -56,6 +57,7 @@ export function collectEvidence(
   const { ends } = collector
   const recorded = createRecordedPeriod()
   const podTimes = new Map<LocalEndpoint, Period>()
+  const peerTimes = new Map<PeerEndpoint, Period>()
   let isFromCilium = false
   return {
     add(all) {
@@ -70,9 +72,12 @@ export function collectEvidence(
       })
       extendRecordedPeriod(recorded, flows)
       for (const flow of flows) {
-        const own = localEndpointOf(ends, flow)
-        const { from = flow.firstSeen, until = 0 } = podTimes.get(own) ?? {}
-        podTimes.set(own, { from: Math.min(from, flow.firstSeen), until: Math.max(until, flow.lastSeen) })
+        extendTimes(podTimes, localEndpointOf(ends, flow), flow)
+        const { peer, decision, direction } = flow
+        // The node of a peer has events of its own, unless the packet did not get there.
+        const isRemote = flow.isFromCilium && peer?.kind === 'pod' && !peer.isLocal && !peer.isUnnamed && !peer.cluster
+        if (isRemote && (decision !== 'DROP' || direction === 'INGRESS'))
+          extendTimes(peerTimes, peerEndpointOf(ends, flow), flow)
         isFromCilium ||= flow.isFromCilium === true
         addToRecord(record, flow)
       }
@@ -117,6 +122,7 @@ export function collectEvidence(
           period: recorded.period,
           since,
           podTimes,
+          peerTimes,
           findings: parseFindings,
         }),
         since,
@@ -159,4 +165,9 @@ function withIdlePods(directory: Directory): Directory {
       }),
     )
   return { ...directory, pods: [...directory.pods, ...idle] }
+}
+
+function extendTimes<End>(times: Map<End, Period>, end: End, { firstSeen, lastSeen }: ObservedFlow): void {
+  const { from = firstSeen, until = 0 } = times.get(end) ?? {}
+  times.set(end, { from: Math.min(from, firstSeen), until: Math.max(until, lastSeen) })
 }
