@@ -10,13 +10,15 @@ const root = mkdtempSync(join(tmpdir(), 'plugin-view-'))
 afterAll(() => rmSync(root, { recursive: true }))
 
 /** A copy of a case. `edit` changes its objects. */
-function platform(name: string, edit = (objects: string) => objects) {
+function platform(name: string, edit = (objects: string) => objects, editPolicy = (text: string) => text) {
   const folder = mkdtempSync(join(root, name))
   cpSync(join(cases, name), folder, { recursive: true })
   const [objects, policies, flows] = ['objects.yaml', 'policies', 'flows.jsonl'].map((one) => join(folder, one))
   const own = readFileSync(objects, 'utf8')
   const common = own.includes('name: kubernetes') ? '' : `${readFileSync(join(cases, 'common.yaml'), 'utf8')}---\n`
   writeFileSync(objects, edit(common + own))
+  for (const file of existsSync(policies) ? readdirSync(policies) : [])
+    writeFileSync(join(policies, file), editPolicy(readFileSync(join(policies, file), 'utf8')))
   const from = () => ['--from', objects, ...(existsSync(policies) ? ['--from', policies] : [])]
   const run = (...words: string[]) => runWords([...words, ...from()])
   const review = async (...words: string[]) => {
@@ -98,6 +100,9 @@ describe('the AWS agent', () => {
     expect(await status('shop/deploy/web', 'shop/svc/db:80')).toBe(expected)
     expect((await run('path', 'shop/deploy/web', '10.96.1.20:80')).code).toBe(expected)
     expect((await run('explain', 'shop/web', '10.96.1.20:80')).code).toBe(expected)
+    const { out, err } = await run('policy', 'matrix', '--services')
+    expect(/shop\/web\S+ .*shop\/db\[Service\]/.test(out)).toBe(expected === 0)
+    expect(err).toContain('evaluates egress at the ClusterIP')
     writeFileSync(flows, readFileSync(flows, 'utf8').split('\n')[0].replace('"port":5432}', '"port":80}'))
     expect((await run('policy', 'audit', '--flows', flows)).code).toBe(expected)
   })
@@ -175,6 +180,96 @@ spec:
 `,
     )
     expect((await run('explain', 'shop/web', 'api.example.net:443', '--ignore-unsupported')).code).toBe(expected)
+  })
+})
+
+describe('a lookup', () => {
+  const withUrl = (url: string) => (objects: string) => objects.replaceAll('https://api.cards.example.net', url)
+  const onlyNames = (pattern: string) => (text: string) => text.replaceAll('*.*.svc.cluster.local', pattern)
+  const withDns = (spec: string) => (objects: string) =>
+    objects.replaceAll(
+      /\n( +)containers:\n +- name: main\n +image: registry.example\/web/g,
+      (all, indent) => `\n${indent}${spec.replaceAll('\n', `\n${indent}`)}${all}`,
+    )
+  const withCache = (objects: string) => `${objects}---
+apiVersion: v1
+kind: Pod
+metadata: {name: node-local-dns-1, namespace: kube-system, uid: c, labels: {k8s-app: node-local-dns}}
+spec:
+  nodeName: n1
+  hostNetwork: true
+  containers: [{name: node-cache, image: 'registry.k8s.io/dns/k8s-dns-node-cache:1.26.4', args: [-localip, 169.254.20.10]}]
+status: {phase: Running, podIP: 192.168.0.1, conditions: [{type: Ready, status: 'True'}]}
+`
+  const publicDns = withDns('dnsPolicy: None\ndnsConfig: {nameservers: [8.8.8.8]}')
+
+  test.each(['db', 'db.shop.svc.cluster.local'])('of the Service %s must pass the DNS proxy', async (host) => {
+    const { review, run, allow, items, text } = platform(
+      'dns-list',
+      withUrl(`postgres://${host}:5432/x`),
+      onlyNames('*.example.net'),
+    )
+    expect(JSON.stringify((await review()).items)).toContain('refuses the lookup of db.shop.svc.cluster.local')
+    const { code, out } = await run('explain', 'shop/web', `${host}:5432`)
+    expect([code, out]).toEqual([1, expect.stringMatching(/dns:\s+- matchName: db.shop.svc.cluster.local/)])
+    expect((await run('check')).out).toContain('does not resolve')
+    await allow()
+    expect(await items('denied')).toEqual([])
+    expect(text()).toMatch(/dns:[-[{\s]+matchName: db.shop.svc.cluster.local/)
+    expect(JSON.stringify(await review())).not.toContain('cancels the list')
+    expect((await run('explain', 'shop/web', `${host}:5432`)).code).toBe(0)
+  })
+
+  test('of a Service that no setting names is unknown while the DNS proxy refuses it', async () => {
+    const toDb = (text: string) =>
+      `${onlyNames('*.example.net')(text).trimEnd().replace('  - {}', '  - fromEndpoints: [{}]')}\n  - toEndpoints: [{matchLabels: {app: db}}]\n`
+    const { review, items, text } = platform('dns-list', undefined, toDb)
+    const item = (await review()).items.find(({ title }) => title === 'shop/web → shop/db:5432')
+    expect(item).toMatchObject({
+      kind: 'unseen',
+      evidence: expect.arrayContaining([expect.stringContaining('refuses the lookup of db.shop.svc')]),
+    })
+    await review('--allow', item.id)
+    expect(await items('unseen')).not.toContain(item.title)
+    expect(text()).toContain('matchName: db.shop.svc.cluster.local')
+  })
+
+  test.each([
+    ['NodeLocal DNSCache', withCache, '169.254.20.10/32'],
+    ['the nameserver of dnsPolicy None', publicDns, '8.8.8.8/32'],
+  ])('at %s is not seen by a DNS rule for kube-dns', async (_title, edit, cidr) => {
+    const plain = (text: string) =>
+      `${onlyNames('*')(text).trimEnd()}\n  - {toCIDR: [${cidr}], toPorts: [{ports: [{port: '53'}]}]}\n  - toFQDNs: [{matchName: api.cards.example.net}]\n`
+    const { items, run, allow } = platform('dns-list', edit, plain)
+    expect(await items('denied')).toContain('shop/web → api.cards.example.net:443')
+    expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(1)
+    await allow()
+    expect(await items('denied')).toEqual([])
+    expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(0)
+  })
+
+  test.each([
+    ['dnsPolicy None', publicDns, 'shop/web → its nameserver 8.8.8.8:53/UDP and TCP', 1],
+    [
+      'a further nameserver',
+      withDns('dnsConfig: {nameservers: [127.0.0.1, 10.9.0.2]}'),
+      'shop/web → its nameserver 10.9.0.2:53/UDP and TCP',
+      0,
+    ],
+    ['NodeLocal DNSCache', withCache, '2 workloads → cluster DNS:53/UDP and TCP', 1],
+  ])('needs the server of %s', async (_title, edit, title, status) => {
+    const toAll = (text: string) => `${onlyNames('*')(text).trimEnd()}\n  - toPorts: [{ports: [{port: '443'}]}]\n`
+    const { items, run, allow } = platform('dns-list', edit, toAll)
+    expect(await items('denied')).toContain(title)
+    expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(status)
+    await allow()
+    expect(await items('denied')).toEqual([])
+    expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(0)
+  })
+
+  test('with dnsPolicy Default goes to a server that is unknown', async () => {
+    const { items } = platform('dns-list', withDns('dnsPolicy: Default'))
+    expect(await items('unseen')).toContain('shop/web → the nameserver of its node:53/UDP')
   })
 })
 

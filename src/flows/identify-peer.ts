@@ -136,6 +136,11 @@ function rejection(address: string, { pod, direction, peerPort }: QueryInput): U
 
 export const dnsPort = 53
 
+export function isLoopback(address: string): boolean {
+  const ip = parseIp(address)
+  return ip !== undefined && loopback.some((range) => containsIp(range, ip))
+}
+
 export function isLinkLocal(address: string): boolean {
   const ip = parseIp(address)
   return ip !== undefined && linkLocal.some((range) => containsIp(range, ip))

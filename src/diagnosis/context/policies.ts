@@ -1,7 +1,7 @@
 /** The compiled policies of a context, under the detected policy engine. */
 
 import type { Finding } from '#base/finding'
-import { dnsPodsOf } from '#network/policy/cluster-dns-access'
+import { dnsServersOf } from '#network/policy/cluster-dns-access'
 import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { preparePolicies } from '#network/policy/evaluate/prepare-policies'
@@ -33,9 +33,11 @@ export type PreparedPolicies = {
 export const preparedPoliciesOf = memoizePerObjects((context): PreparedPolicies => {
   const { cluster, environment, gaps } = context
   const view = pluginViewOf(context)
-  // Cilium can see a resolver on the node as the host or as an address.
-  const dnsPods = (): ReturnType<typeof dnsPodsOf> => (view.resolver === undefined ? dnsPodsOf(cluster, view) : [])
-  const engine = policyEngines[environment.policyEngine.value].create(cluster, { ...ciliumOptions(context), dnsPods })
+  const dnsServers = (nameserver?: string): ReturnType<typeof dnsServersOf> => dnsServersOf(cluster, view, nameserver)
+  const engine = policyEngines[environment.policyEngine.value].create(cluster, {
+    ...ciliumOptions(context),
+    dnsServers,
+  })
   const { findings } = engine
   const semantics = { ...withPluginDeviations(context, engine.semantics), view }
   const base = preparePolicies(cluster, { semantics })

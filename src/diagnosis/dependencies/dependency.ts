@@ -138,7 +138,7 @@ export type Progress = {
   /** The ExternalName Services that lead to `name`. */
   readonly aliases?: readonly Service[] | undefined
   /** Set if a policy blocks the client's DNS query. The later stages still run, because they can need a fix too. */
-  readonly blockedQuery?: Denial & { readonly isOnlyOmitted: boolean }
+  readonly blockedQuery?: Denial & { readonly isOnlyOmitted: boolean; readonly refusedName?: string }
   /** Set if the target is the name of one pod of the Service. */
   readonly pod?: string | undefined
   readonly service?: Service | undefined

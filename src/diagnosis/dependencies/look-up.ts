@@ -1,5 +1,6 @@
 /** A client's lookup in the model that `dns` uses: its resolv.conf, the Corefile and the records of the cluster. */
 
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerObjects } from '#diagnosis/context/context'
 import { backendGaps } from '#diagnosis/context/coverage/object-gaps'
@@ -9,7 +10,7 @@ import { chooseClusterDomain, defaultClusterDomain } from '#network/dns/cluster-
 import { type ClusterResolution, resolveInCluster } from '#network/dns/resolve-in-cluster'
 import { buildPodResolvConf, type PodDns } from '#network/dns/resolver/pod-resolv-conf'
 import { emptyResolvConf } from '#network/dns/resolver/resolv-conf'
-import { emptyCluster } from '#objects/model/cluster'
+import { type Cluster, emptyCluster } from '#objects/model/cluster'
 import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf } from '#objects/model/meta'
 import { dnsLocations } from '#objects/model/platforms'
@@ -18,7 +19,11 @@ import { isHeadless, type Service } from '#objects/model/service'
 import type { DependencyFault, Progress } from './dependency'
 
 /** `isKnown` means that the input has the Corefile. */
-export const clusterDomainOf = memoizePerObjects(({ cluster }) => {
+export function clusterDomainOf({ cluster }: Pick<Context, 'cluster'>): ReturnType<typeof domainOf> {
+  return domainOf(cluster)
+}
+
+const domainOf = memoize((cluster: Cluster) => {
   const input = {
     cluster: { ...emptyCluster, configMaps: cluster.configMaps },
     slices: [],
@@ -39,6 +44,14 @@ const resolverOf = memoizePerObjects((context) => ({
 
 /** A private nameserver in `dnsConfig` can be the cluster's, or forward to it. */
 export const privateAddress = /^(?:10|127|172|192\.168|169\.254|100|198\.1[89])\.|^f[cde]|^::1$/
+
+/** The name in the pod's query. Cilium files the answer under it, and not under the target of an alias. */
+export function queriedName(context: Context, { dependency, name, service, pod, aliases = [] }: Progress): string {
+  const meta = aliases[0]?.meta ?? name ?? service?.meta
+  const written = String(dependency.target).replace(/\.$/, '')
+  if (meta === undefined || written.includes(`.${meta.namespace}.svc.`)) return written
+  return `${pod === undefined ? '' : `${pod}.`}${meta.name}.${meta.namespace}.svc.${clusterDomainOf(context).domain}`
+}
 
 export function lookUp(context: Context, dns: PodDns, name: string): ClusterResolution {
   const { server, results } = resolverOf(context)

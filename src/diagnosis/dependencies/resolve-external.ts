@@ -21,7 +21,7 @@ import { proxyServiceOf } from '#network/routes/listeners'
 import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
 import type { Dependency, Resolution } from './dependency'
-import { clusterDomainOf } from './look-up'
+import { queriedName } from './look-up'
 import { podOfSet } from './pod-sets'
 import { resolveDependency } from './resolve-dependency'
 
@@ -115,14 +115,6 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
   const reason = `${policy} allows no egress to ${seen[0] ?? 'addresses outside the cluster'} on port ${port}`
   const fix = `in a policy that selects only this workload, allow egress to the addresses of ${host} on port ${port}`
   return { ...own, outcome: { ...outcome, reason, fix }, stage: 'policy' }
-}
-
-/** The name in the pod's query. Cilium files the answer under it, and not under the target of an alias. */
-export function queriedName(context: Context, { dependency, service, aliases = [] }: Resolution): string {
-  const { meta } = aliases[0] ?? service ?? {}
-  return meta === undefined
-    ? String(dependency.target).replace(/\.$/, '')
-    : `${meta.name}.${meta.namespace}.svc.${clusterDomainOf(context).domain}`
 }
 
 /**

@@ -6,8 +6,9 @@ import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
 import { calledServiceOf } from '#network/policy/evaluate/evaluate-policies'
 import { connectionsOf, type DeclaredConnection, declaredConnectionsOf } from './declared-connections'
+import { queriedName } from './look-up'
 import { podOfSet } from './pod-sets'
-import { ownProxyCall, queriedName } from './resolve-external'
+import { ownProxyCall } from './resolve-external'
 
 export const seenConnectionsOf = memoizePerObjects((context): readonly DeclaredConnection[] =>
   declaredConnectionsOf(context)

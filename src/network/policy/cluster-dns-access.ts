@@ -7,7 +7,7 @@ import { joinWithLimit } from '#base/text'
 import { stableLabels } from '#flows/stable-labels'
 import { clusterNameservers } from '#network/dns/cluster-nameservers'
 import { classOf } from '#network/policy/evaluate/classify'
-import type { CalledService, EndpointClass } from '#network/policy/evaluate/endpoint'
+import type { CalledService, Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import { calledServiceOf } from '#network/policy/evaluate/evaluate-policies'
@@ -17,6 +17,7 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
+import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf, labelsMatchSelector } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import type { Service } from '#objects/model/service'
@@ -69,8 +70,31 @@ export function clusterDnsAccess(policyIndex: PolicyIndex): ClusterDnsAccess {
   }
 }
 
+type DnsServer = { readonly endpoint: Endpoint; readonly UDP: number }
+
+/** What gets a pod's queries to a nameserver, by default cluster DNS. Cilium can see a resolver on the node as the host. */
+export function dnsServersOf(cluster: Cluster, view: PluginView, nameserver: string | undefined): readonly DnsServer[] {
+  const ofPods = (pods: readonly { readonly pod: Pod; readonly UDP: number }[]): DnsServer[] =>
+    pods.map(({ pod, UDP }) => ({ endpoint: { kind: 'pod', pod } as const, UDP }))
+  const { resolver, heldAddresses = [] } = view
+  const service = [...cluster.services.values()].find(({ clusterIPs }) => clusterIPs.includes(nameserver ?? ''))
+  const isOnNode = nameserver === undefined || heldAddresses.includes(nameserver)
+  if (service === dnsService(cluster) && service && !isOnNode) return ofPods(dnsPodsOf(cluster, view))
+  if (service && !isOnNode)
+    return ofPods(selectedPods(cluster, service).map((pod) => ({ pod, UDP: dnsPort(pod, 'UDP', service) })))
+  const ips = (nameserver === undefined ? (resolver?.addresses ?? []) : [nameserver]).flatMap(
+    (one) => parseIp(one) ?? [],
+  )
+  const others = ips.map((ip): Endpoint => ({ kind: 'address', ip }))
+  if (isOnNode && others.length > 0) others.push({ kind: 'entity', name: 'host' })
+  return [
+    ...ofPods(nameserver === undefined && !resolver?.isCertain ? dnsPodsOf(cluster, view) : []),
+    ...others.map((endpoint) => ({ endpoint, UDP: 53 })),
+  ]
+}
+
 /** The pods that answer the queries for the DNS Service, with their ports. */
-export function dnsPodsOf(
+function dnsPodsOf(
   cluster: Cluster,
   { redirect }: PluginView,
 ): readonly { readonly pod: Pod; readonly UDP: number; readonly TCP: number }[] {

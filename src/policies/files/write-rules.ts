@@ -7,6 +7,7 @@ import { isRecord } from '#base/json'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { badRequest } from '#diagnosis/context/query-error'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { type TargetWorkload, targetOf } from '#policies/generate/choose-targets'
@@ -80,8 +81,13 @@ function usualKind({ context, parsed: { cluster } }: Assessment): PolicyKind {
   return isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy'
 }
 
-function addDns({ inventory, context }: Assessment, drafts: WorkloadRuleDrafts, kind: PolicyKind): void {
-  const rules = rulesForDns({ ...inventory, kind, view: clusterOptionsOf(context).view })
+function addDns(
+  { inventory, context }: Assessment,
+  drafts: WorkloadRuleDrafts,
+  kind: PolicyKind,
+  client?: Endpoint,
+): void {
+  const rules = rulesForDns({ ...inventory, kind, view: clusterOptionsOf(context).view }, client)
   allowDns(
     rules.map((rule) => ({ ...rule, comments: rule.comments?.length ? rule.comments : ['cluster DNS'] })),
     [drafts],
@@ -141,6 +147,8 @@ export type Addition = {
   readonly owner: PodOwner
   readonly direction: Direction
   readonly needsCilium: boolean
+  /** The names of Services that its DNS proxy must pass. */
+  readonly lookups?: readonly string[]
   readonly rules: (kind: PolicyKind) => readonly RuleDraftAddition[]
 }
 
@@ -155,9 +163,11 @@ export function writeAllowRules(assessed: Assessed, additions: readonly Addition
     const drafts = emptyRuleDrafts(selectTarget(assessed, owner))
     for (const { direction, rules } of own) for (const rule of rules(kind)) addRule(drafts[direction], rule)
     if (!isCilium) allowTunnelAddresses(drafts.ingress, clusterOptionsOf(assessed.context).tunnelAddresses)
+    const { of, endpoint } = assessed.endpointOf(owner)
+    const serviceNames = own.flatMap(({ lookups = [] }) => lookups)
+    if (addLookups(assessed.policyIndex, of, drafts, serviceNames)) addDns(assessed, drafts, kind, endpoint)
+    else if (lacksDns(assessed, host, drafts)) addDns(assessed, drafts, kind)
     const closed = directions.filter((direction) => drafts[direction].size > 0)
-    const needsProxy = addLookups(assessed.policyIndex, assessed.endpointOf(owner).of, drafts)
-    if (needsProxy || lacksDns(assessed, host, drafts)) addDns(assessed, drafts, kind)
     const annotations = { 'portolan.dev/workload': `${owner.kind}/${owner.name}` }
     if (
       assessed.parsed.templated.length > 0 ||

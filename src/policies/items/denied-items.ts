@@ -136,6 +136,11 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     ...describeUse(needs),
     ...(isUsual ? [] : describeVolume(needs)),
     ...cautions,
+    ...distinct((need) =>
+      assessed
+        .standingOf(need)
+        .obstacles.flatMap(({ lookups = [] }) => lookups.map((name) => `the DNS proxy refuses the lookup of ${name}`)),
+    ),
     ...distinct((need) => [...leftOutAllowing(assessed, need), ...calicoAdvice(assessed, need)]),
     ...(widening === undefined || !canAllow
       ? []

@@ -34,7 +34,11 @@ export function addDeclaredNeeds(
   for (const traffic of declared.map((one) => withSourceRanges(needs, sources, one))) {
     // Another setting has the port of this host.
     if (traffic.omitted && withPort.has(JSON.stringify([traffic.source, traffic.omitted.host]))) continue
-    const { target: server, comment, omitted } = traffic
+    const { target: server, comment, omitted, lookup } = traffic
+    const declare = (need: Need): void => {
+      need.reasons.add(comment)
+      if (lookup !== undefined) need.lookups = (need.lookups ?? new Set()).add(lookup)
+    }
     const { protocol = 'TCP', port: given = 0 } = traffic.port ?? {}
     const at = { protocol, port: typeof given === 'number' ? given : 0 }
     const isEvaluable = at.port > 0 || (server.kind === 'service' && omitted === undefined)
@@ -55,14 +59,14 @@ export function addDeclaredNeeds(
         const offered = (recorded.get(`${client} ${target.key}`) ?? []).filter(isOffered)
         const most = offered.reduce((days, need) => Math.max(days, daysOf(need)), 0)
         const same = offered.filter((need) => target.key === apiServer || daysOf(need) === most)
-        for (const need of same) need.reasons.add(comment)
+        for (const need of same) declare(need)
         return same.length > 0 && (isAnyPort || traffic.isFromApiServer === true)
       }
       if (targets.length === 0 || !isEvaluable) {
         const target = targets[0]?.end ?? unplacedEnd(traffic)
         if (confirm(target)) continue
         const need = addNeed(needs, { source: source.end, target, ...at })
-        need.reasons.add(comment)
+        declare(need)
         const why = omitted?.why ?? 'the endpoints or the port of its server are not in the input'
         if (need.uses.length === 0) need.unevaluated ??= { kind: 'unknown', why }
         continue
@@ -71,7 +75,7 @@ export function addDeclaredNeeds(
         const ends = { source: source.end, target: target.end, protocol, port: target.port }
         if (confirm(target.end) && !needs.has(keyOfNeed(ends))) continue
         const need = addNeed(needs, ends)
-        need.reasons.add(comment)
+        declare(need)
         if (need.facts.length > 0 && need.uses.some(({ isProbe }) => !isProbe)) continue
         const other = source.end.owner === undefined ? traffic.source : server
         const pair = { source: source.endpoint, target: target.endpoint, protocol, port: target.port }

@@ -9,7 +9,9 @@ import {
   onePerWorkload,
   printDeclaration,
 } from '#diagnosis/dependencies/declared-connections'
+import { queriedName } from '#diagnosis/dependencies/look-up'
 import { calledServiceOfDeclared, seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
+import { isLookedUp } from '#diagnosis/dependencies/stages/dns-query'
 import { workloadOwningPod } from '#flows/pod-workload'
 import { stableLabels } from '#flows/stable-labels'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
@@ -87,6 +89,8 @@ export function trafficOfDeclared(
   const { dependency, outcome, service } = resolution
   const origin = printDeclaration(connection)
   const server = callee.kind === 'pod' ? callee.pod : undefined
+  const isByName = caller.kind === 'workload' && callee.kind !== 'external' && resolution.name && isLookedUp(dependency)
+  const lookup = isByName ? queriedName(context, resolution) : undefined
   const add = (target: DeclaredEnd, warning?: Warning, note = '', hasRule = true): readonly DeclaredTraffic[] =>
     sourcesOf(caller).map((source) => ({
       source,
@@ -97,6 +101,7 @@ export function trafficOfDeclared(
       isFromApiServer: caller.kind === 'api-server',
       ...(caller.kind === 'external' &&
         caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
+      lookup,
       ...(warning && { warning }),
       ...(port !== undefined && keptRule(context, { source, target, port: { protocol, port } }, origin, server)),
     }))

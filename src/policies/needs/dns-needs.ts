@@ -1,14 +1,19 @@
-/** Completes the needs of cluster DNS, which a record rarely shows whole: TCP, idle clients, and pods that do not exist yet. */
-import { dnsPort, type PeerIdentity } from '#flows/identify-peer'
+/** Completes the needs of DNS, which a record rarely shows whole: TCP, idle clients, further nameservers, and pods that do not exist yet. */
+import { dnsPort, isLoopback, type PeerIdentity } from '#flows/identify-peer'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
+import { dnsSpecsOf, firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
+import { keyOf } from '#objects/model/meta'
 import { type DeclaredEnd, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { anyNamespace, type RulePeer } from '#policies/rules/rule-draft'
-import { addDeclaredNeeds } from './declared-needs'
-import { addNeed, hasPassed, type Need, type NeedGroup, type Use, workloadEnd } from './need'
+import { addDeclaredNeeds, declaredPlaces } from './declared-needs'
+import { addNeed, hasPassed, type Need, type NeedGroup, namedEnd, type Use, workloadEnd } from './need'
 import type { PodOwner } from './pod-owners'
 import type { NeedSources } from './recorded-needs'
 import { endpointOfOwner } from './revisions'
 
+const protocols = ['UDP', 'TCP'] as const
+const maxNameservers = 3
+const nodeResolver = namedEnd('the nameserver of its node', 'fixed')
 const clusterDns = 'cluster DNS'
 const everyPod: RulePeer = { kind: 'pods', namespace: anyNamespace, labels: {}, expressions: [] }
 
@@ -47,10 +52,51 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
     (recent.length > 0 ? recent : servers).map((need) => [`${need.target.key} ${need.port}`, need]),
   )
   const asking = new Set(recent.map(({ source }) => source.owner))
-  for (const owner of sources.inventory.byLabel.get(namespace) ?? [])
+  const { cluster, semantics } = sources.evaluator.policyIndex
+  // Unless the record shows otherwise, pods query the resolver that the kubelet gives them.
+  const onNode = recent.length === 0 && semantics.view?.resolver?.isCertain ? semantics.view.resolver.addresses : []
+  for (const owner of sources.inventory.byLabel.get(namespace) ?? []) {
+    if (owner.running.size === 0) continue
+    const spec = owner.isHostNetwork ? undefined : dnsSpecsOf(cluster).get(owner.key)
+    const first = firstNameserverOf(spec)
+    const addresses = [...(first === undefined ? onNode : []), ...(spec?.dnsConfig?.nameservers ?? [])]
+    for (const address of addresses.slice(0, maxNameservers)) addNameserver(needs, sources, owner, address)
+    if (first === nodeNameserver && !all.some(({ source, port }) => source.owner === owner && port === dnsPort)) {
+      const need = addNeed(needs, { source: workloadEnd(owner), target: nodeResolver, protocol: 'UDP', port: dnsPort })
+      need.reasons.add('dnsPolicy: Default')
+      need.unevaluated = {
+        kind: 'unknown',
+        why: 'only the resolv.conf of the node has its address, and no query was recorded',
+      }
+    }
+    if (first !== undefined || asking.has(owner) || onNode.length > 0) continue
     for (const resolver of resolvers.values())
-      if (owner.running.size > 0 && !asking.has(owner) && owner !== resolver.target.owner)
-        for (const protocol of ['UDP', 'TCP'] as const) add(owner, resolver, protocol)
+      if (owner !== resolver.target.owner) for (const protocol of protocols) add(owner, resolver, protocol)
+  }
+}
+
+function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: PodOwner, address: string): void {
+  if (isLoopback(address)) return
+  const { inventory, evaluator } = sources
+  const service = inventory.index.services.find(({ addresses }) => addresses.includes(address))
+  const server: DeclaredEnd = service
+    ? { kind: 'service', service: keyOf(service), port: dnsPort }
+    : { kind: 'peer', peer: { kind: 'address', address } }
+  const source = endpointOfOwner(inventory, evaluator.policyIndex, owner)
+  const isShared = service
+    ? dnsServiceKeys.includes(keyOf(service))
+    : evaluator.policyIndex.semantics.view?.heldAddresses?.includes(address)
+  const title = `${workloadEnd(owner).title} → its nameserver ${address}:53/UDP and TCP`
+  for (const protocol of protocols) {
+    const at = { protocol, port: dnsPort }
+    for (const { end, endpoint: target, port } of declaredPlaces(sources, server, at)) {
+      const need = addNeed(needs, { source: workloadEnd(owner), target: end, protocol, port })
+      need.reasons.add(isShared ? clusterDns : 'dnsConfig.nameservers')
+      need.group = isShared ? used : { key: `dns ${owner.key} ${address}`, title, isStandard: true }
+      const rules: Use['rules'] = () => rulesOfDeclaredEnd(inventory, server, at)
+      if (need.uses.length === 0) need.uses.push({ pair: { source, target, protocol, port }, rules, lastSeen: 0 })
+    }
+  }
 }
 
 /** The needs of any pod that calls the DNS Service. Without one in the input, it has the usual labels. */
@@ -60,7 +106,7 @@ function needsOfService(sources: NeedSources): readonly Need[] {
   const target: DeclaredEnd = service ? { kind: 'service', service, port: dnsPort } : { kind: 'peer', peer: usual }
   const source = { kind: 'peer', peer: everyPod } as const
   const needs = new Map<string, Need>()
-  const traffic = (['UDP', 'TCP'] as const).map((protocol) => ({
+  const traffic = protocols.map((protocol) => ({
     source,
     target,
     port: { protocol, port: dnsPort },

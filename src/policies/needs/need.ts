@@ -57,6 +57,8 @@ export type Need = {
   readonly facts: Traffic[]
   /** The fields that declare it. */
   readonly reasons: Set<string>
+  /** The names of Services under which those fields call the server. */
+  lookups?: Set<string>
   /** Zero if it was not recorded. */
   lastSeen: Instant
   unevaluated?: Unevaluated

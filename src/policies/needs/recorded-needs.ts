@@ -148,6 +148,8 @@ function endOfPod(inventory: PodInventory, pod: Pick<LocalEndpoint, 'namespace' 
 export function endOf(sources: NeedSources, end: AuditEndpoint, identity?: PeerIdentity): End {
   const owner = sources.revisions.ownerOf(end)
   if (owner !== undefined) return workloadEnd(owner)
+  if (identity?.kind === 'host' && isLinkLocal(identity.address))
+    return { ...namedEnd('the nodes', 'moving'), title: `the node-local address ${identity.address}` }
   if (end.isOnHost) return namedEnd('the nodes', 'moving')
   const isPlatform = identity?.kind === 'api-server' || (identity?.kind === 'address' && identity.entity !== undefined)
   return identity === undefined || isPlatform ? namedEnd(end.name, 'moving') : endOfIdentity(sources, identity)

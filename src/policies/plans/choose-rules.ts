@@ -38,7 +38,8 @@ export function chooseRules(assessed: Assessed, item: Item, allowed: ReadonlySet
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {
       const [own, other] = direction === 'ingress' ? [need.target, need.source] : [need.source, need.target]
       if (own.owner === undefined) return []
-      const uses = same.map(({ use }) => use)
+      const uses = same.flatMap(({ use, lookups }) => (lookups ? [] : use))
+      const lookups = same.flatMap((one) => one.lookups ?? [])
       const isSelector = direction === 'egress' && item.adds === 'current'
       const named =
         other.owner && ((isSelector && serviceSelector(assessed, need, allowed)) || ownerPeer(assessed, other.owner))
@@ -62,8 +63,9 @@ export function chooseRules(assessed: Assessed, item: Item, allowed: ReadonlySet
       }
       const isPlatform = other.kind === 'moving' || other.kind === 'name' || other.kind === 'guess'
       const needsCilium =
-        hasCiliumPolicies && (isPlatform || isPing(need) || uses.some(({ pair }) => pair.target.isOnHost))
-      return { owner: own.owner, direction, needsCilium, rules, item, other }
+        hasCiliumPolicies &&
+        (isPlatform || isPing(need) || lookups.length > 0 || uses.some(({ pair }) => pair.target.isOnHost))
+      return { owner: own.owner, direction, needsCilium, lookups, rules, item, other }
     })
   })
 }

@@ -32,11 +32,12 @@ import { allowDns, allowTunnelAddresses, rulesForDns } from './standard-rules'
 /** One workload's policy for one direction. `allows` names its rules. */
 export type AllowingPolicy = { readonly owner: PodOwner; readonly allows: readonly string[]; readonly yaml: string }
 
-/** `asker` is a client whose DNS queries are denied. A pod without labels cannot be selected alone, so it gets no policy. */
+/** `asker` is a client whose DNS queries are denied, or only that for `refusedName`. A pod without labels cannot be selected alone, so it gets no policy. */
 export function allowingPolicies(
   context: Context,
   connections: readonly EndpointConnection[],
   asker?: Endpoint,
+  refusedName?: string,
 ): readonly AllowingPolicy[] {
   const { view, ciliumLabels, tunnelAddresses } = clusterOptionsOf(context)
   const collector = createFlowCollector(directoryOfCluster(context.cluster))
@@ -74,11 +75,15 @@ export function allowingPolicies(
   return [...drafts.values()].flatMap((draft): readonly AllowingPolicy[] => {
     const { owner, subject, direction, name, rules } = draft
     const own = [...rules[direction].values()]
-    const needsDns = addLookups(base, classOf(base, subject), rules) || draft === asking
+    const needsDns =
+      addLookups(base, classOf(base, subject), rules, draft === asking && refusedName ? [refusedName] : []) ||
+      draft === asking
     const needsCilium = own.some(({ peer }) => ['host', 'api-server', 'fqdn'].includes(peer.kind))
     const isCilium = policySupportOf(context).hasCiliumPolicies && (needsCilium || base.cluster.ciliumPolicies.size > 0)
     if (needsDns)
-      allowDns(rulesForDns({ ...inventory, kind: isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy' }), [rules])
+      allowDns(rulesForDns({ ...inventory, kind: isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy' }, subject), [
+        rules,
+      ])
     if (!isCilium) allowTunnelAddresses(rules.ingress, tunnelAddresses)
     if (rules[direction].size === 0) return []
     const { apiVersion, kind, ...whole } = (isCilium ? renderCiliumPolicy : renderNetworkPolicy)(rules)

@@ -44,6 +44,8 @@ export type DeclaredTraffic = {
   readonly isFromApiServer?: boolean
   /** The only clients that a load balancer admits, if no node replaces their addresses. */
   readonly sourceRanges?: readonly string[]
+  /** The name of the Service that the client looks up. */
+  readonly lookup?: string | undefined
   /** The rule at one end would be wider than that of the current policy, whose peers it gets instead. */
   readonly kept?: { readonly at: 'source' | 'target'; readonly peers: readonly RulePeer[]; readonly comment: string }
   /** What the policies at one end must warn about. */

@@ -5,7 +5,7 @@ import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
 import { generateFinding } from '#policies/generate/findings'
 import type { RuleDrafts } from './rule-draft'
@@ -18,13 +18,16 @@ export function hasFqdns(drafts: RuleDrafts): boolean {
  * Whether the drafted names need a DNS rule, because their lookups do not pass the proxy yet. If the subject's policies
  * limit its lookups, the draft adds only these names.
  */
-export function addLookups(policyIndex: PolicyIndex, subject: EndpointClass, drafts: WorkloadRuleDrafts): boolean {
-  const { policies } = policiesSelecting(policyIndex, 'egress', subject)
-  const lookups = policyIndex.semantics.lookupsOf?.(policies)
-  const missing = [...drafts.egress.values()].flatMap(({ peer }) =>
-    peer.kind === 'fqdn' && !lookups?.isSeen(peer.name) ? peer.name : [],
-  )
-  if (missing.length > 0 && lookups?.isLimited) drafts.lookups = missing.sort(compareText)
+export function addLookups(
+  policyIndex: PolicyIndex,
+  subject: EndpointClass,
+  drafts: WorkloadRuleDrafts,
+  serviceNames: readonly string[],
+): boolean {
+  const lookups = lookupsOfSubject(policyIndex, subject)
+  const names = [...drafts.egress.values()].flatMap(({ peer }) => (peer.kind === 'fqdn' ? peer.name : []))
+  const missing = [...new Set([...names, ...serviceNames])].filter((name) => !lookups?.isSeen(name))
+  if (missing.length > 0 && lookups?.limitedBy) drafts.lookups = missing.sort(compareText)
   return missing.length > 0
 }
 

@@ -70,7 +70,9 @@ function renderRules(
   if (sorted.length === 0)
     return [{ comments: ['an empty rule allows nothing, and makes this direction default deny'], rule: {} }]
   const dns = rules.lookups?.map((matchName) => ({ matchName })) ?? [{ matchPattern: '*' }]
-  const proxiedPorts = new Map(hasFqdns(drafts) ? [...rules.dnsPorts].map((port) => [port, dns]) : [])
+  const proxiedPorts = new Map(
+    hasFqdns(drafts) || (direction === 'egress' && rules.lookups) ? [...rules.dnsPorts].map((port) => [port, dns]) : [],
+  )
   return sorted.map((rule) => renderRule(rule, { direction, namespace: target.namespace, proxiedPorts }))
 }
 

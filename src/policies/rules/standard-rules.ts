@@ -1,12 +1,15 @@
 /** The rules that a workload needs although its flows may not show them: cluster DNS, and the tunnel addresses of nodes. */
 
+import type { KnownService } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
+import { firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
 import type { PodInventory } from '#policies/needs/select-pods'
 import { rulesOfPeer } from './peer-rules'
-import { addRule, portText, type RuleDraftAddition, type RuleDrafts } from './rule-draft'
+import { addRule, portText, type RuleDraftAddition, type RuleDrafts, type RulePeer } from './rule-draft'
 import { rulesOfSeenService } from './seen-rules'
 
 /** A node reaches a pod on another node from its tunnel address, which a flow that names the node need not have. */
@@ -36,9 +39,18 @@ export function allowDns(rules: readonly RuleDraftAddition[], all: readonly Work
   }
 }
 
-export function rulesForDns(inventory: PodInventory): readonly RuleDraftAddition[] {
+/** The rules for cluster DNS, or for the server that `client` asks in its place. */
+export function rulesForDns(inventory: PodInventory, client?: Endpoint): readonly RuleDraftAddition[] {
   const { resolver, heldAddresses = [] } = inventory.view ?? {}
   const ports = (['UDP', 'TCP'] as const).map((protocol) => ({ protocol, port: dnsPort }))
+  const own = client?.kind === 'pod' ? firstNameserverOf(client.pod) : undefined
+  if (own !== undefined && !heldAddresses.includes(own)) {
+    const service = inventory.index.services.find(({ addresses }) => addresses.includes(own))
+    if (service !== undefined) return rulesForDnsService(inventory, [service])
+    const peer: RulePeer =
+      own === nodeNameserver ? { kind: 'anywhere', entities: ['world', 'host'] } : { kind: 'address', address: own }
+    return [{ peer, ports, time: 0, isOwn: true, comments: ['the nameserver that its dnsPolicy gives it'] }]
+  }
   const onNode = [...new Set([...(resolver?.addresses ?? []), ...heldAddresses])].flatMap(
     (address): readonly RuleDraftAddition[] => {
       const title = resolver?.title ?? ''
@@ -50,15 +62,13 @@ export function rulesForDns(inventory: PodInventory): readonly RuleDraftAddition
     },
   )
   // While the cache of a node is down, the queries for a ClusterIP that it holds go to the Service.
-  const isHeld = dnsServiceKeys.some((key) =>
-    inventory.index.servicesByName.get(key)?.[0]?.addresses.some((one) => heldAddresses.includes(one)),
-  )
+  const services = dnsServiceKeys.flatMap((key) => inventory.index.servicesByName.get(key) ?? [])
+  const isHeld = services.some(({ addresses }) => addresses.some((one) => heldAddresses.includes(one)))
   if (resolver?.isCertain === true && !isHeld) return onNode
-  return [...onNode, ...rulesForDnsService(inventory)]
+  return [...onNode, ...rulesForDnsService(inventory, services)]
 }
 
-function rulesForDnsService(inventory: PodInventory): readonly RuleDraftAddition[] {
-  const services = dnsServiceKeys.flatMap((key) => inventory.index.servicesByName.get(key) ?? [])
+function rulesForDnsService(inventory: PodInventory, services: readonly KnownService[]): readonly RuleDraftAddition[] {
   const service = services.find(({ selector }) => selector !== null && Object.keys(selector).length > 0)
   return (['UDP', 'TCP'] as const).flatMap((protocol): readonly RuleDraftAddition[] => {
     if (service === undefined) {

@@ -13,9 +13,10 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { isPing, type Need, type Use } from '#policies/needs/need'
 import type { NeedSources } from '#policies/needs/recorded-needs'
+import { refusedLookupsOf } from './judge-lookups'
 
-/** A direction of one use that is not shown to be allowed. */
-export type Obstacle = ClassPairDenial & { readonly use: Use }
+/** A direction of one use that is not shown to be allowed. With `lookups`, the obstacle is that these names are refused. */
+export type Obstacle = ClassPairDenial & { readonly use: Use; readonly lookups?: readonly string[] }
 
 export type Standing = {
   readonly kind: 'allowed' | 'denied' | 'exempt' | 'unknown'
@@ -40,7 +41,7 @@ const probed: Standing = { ...allowed, kind: 'exempt', why: 'no policy filters t
 
 /** `relabel` gives the pods other labels, such as those of the next release. */
 export function judgeNeed(
-  sources: Judging & Pick<NeedSources, 'since'>,
+  sources: Judging & Pick<NeedSources, 'since'> & { readonly namespace?: string },
   need: Need,
   relabel?: (end: AuditEndpoint) => AuditEndpoint,
 ): Standing {
@@ -58,7 +59,14 @@ export function judgeNeed(
       if (result !== undefined) why ??= 'the address of the name is unknown, and the rules allow only some addresses'
       continue
     }
-    isPartlyAllowed ||= result === undefined && !use.isProbe
+    const isOwn = !use.isProbe && !isPing(need) && pair.source.namespace === sources.namespace
+    const refused = isOwn ? refusedLookupsOf(sources.evaluator.policyIndex, need, pair) : undefined
+    if (refused !== undefined) {
+      obstacles.push({ direction: 'egress', policies: [refused.policy], isByRule: false, use, lookups: refused.names })
+      isDenied ||= refused.why === undefined
+      why ??= refused.why
+    }
+    isPartlyAllowed ||= result === undefined && refused === undefined && !use.isProbe
     isDenied ||= result !== undefined && result.why === undefined
     why ??= result?.why
     for (const denial of result?.denials ?? []) obstacles.push({ ...denial, use })

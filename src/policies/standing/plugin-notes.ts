@@ -18,10 +18,11 @@ export function pluginNotes(assessed: Assessed): readonly Finding[] {
   )
   const { lookupsOf } = policyIndex.semantics
   const cancelled = (inventory.byLabel.get(namespace) ?? []).flatMap((owner) => {
-    const { policies } = policiesSelecting(policyIndex, 'egress', endpointOf(owner).of)
-    if (lookupsOf === undefined || lookupsOf(policies).isLimited) return []
-    const limitsNames = (own: ReturnType<typeof lookupsOf>): boolean => own.isLimited && !own.isSeen('any.invalid')
-    return policies.filter((one) => limitsNames(lookupsOf([one]))).map(({ source }) => printRef(source.object))
+    const { of } = endpointOf(owner)
+    const { policies } = policiesSelecting(policyIndex, 'egress', of)
+    if (lookupsOf === undefined || lookupsOf(policies, of).limitedBy) return []
+    const limitsNames = (own: ReturnType<typeof lookupsOf>): boolean => !!own.limitedBy && !own.isSeen('any.invalid')
+    return policies.filter((one) => limitsNames(lookupsOf([one], of))).map(({ source }) => printRef(source.object))
   })
   return [
     proxied.length > 0 &&

@@ -7,7 +7,7 @@ import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { evaluateConnection } from '#diagnosis/context/policies'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { podOfSet } from '#diagnosis/dependencies/pod-sets'
-import { resolveDnsQuery } from '#diagnosis/dependencies/stages/dns-query'
+import { resolveDependency } from '#diagnosis/dependencies/resolve-dependency'
 import { servingBackends } from '#diagnosis/dependencies/stages/policy'
 import type { Answer, AnswerCause } from '#diagnosis/verdict/answer'
 import { prepareChange } from '#diagnosis/verdict/change/check-change'
@@ -85,11 +85,11 @@ function fixOf(
     asker !== undefined && dependency.port === undefined && new Set(denied.map(({ port }) => port)).size > 1
   const connections = isUnwritable || isPortOpen ? [] : denied
   if (client.kind === 'api-server' || (connections.length === 0 && asker === undefined)) return undefined
-  const policies = allowingPolicies(context, connections, asker)
+  const policies = allowingPolicies(context, connections, asker, blockedQuery?.refusedName)
   const { yaml, after } = withPolicies(context, policies)
   const isFixed =
     connections.every((one) => evaluateConnection(after, one).answer.allowed === true) &&
-    (asker === undefined || resolveDnsQuery(after, { dependency }).blockedQuery === undefined)
+    (asker === undefined || resolveDependency(after, dependency).blockedQuery === undefined)
   if (policies[0] === undefined || !isFixed) return undefined
   const lacking = [...groupBy(policies, ({ owner }) => `${owner.namespace}/${owner.name}`)].map(
     ([name, own]) => `${joinWithLimit(own.flatMap(({ allows }) => allows))} for ${name}`,

@@ -5,26 +5,68 @@ import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { type Context, memoizePerObjects } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { accessOfAny } from '#diagnosis/dependencies/access'
 import type { Dependency, Progress } from '#diagnosis/dependencies/dependency'
-import { privateAddress } from '#diagnosis/dependencies/look-up'
+import { privateAddress, queriedName } from '#diagnosis/dependencies/look-up'
 import { type PodSet, podOfSet } from '#diagnosis/dependencies/pod-sets'
-import { clusterDnsAccess } from '#network/policy/cluster-dns-access'
+import { isLoopback } from '#flows/identify-peer'
+import { clusterDnsAccess, dnsServersOf } from '#network/policy/cluster-dns-access'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { lookupsOfSubject, policiesSelecting } from '#network/policy/evaluate/select-rules'
 
 export function resolveDnsQuery(given: Context, progress: Progress): Progress {
   const { client, target } = progress.dependency
   if (client.kind !== 'workload' || typeof target !== 'string' || !isLookedUp(progress.dependency)) return progress
   const { dnsPolicy, hostNetwork, dnsConfig } = client.workload.template.spec
+  if (hostNetwork || preparedPoliciesOf(given).base.policies.length === 0) return progress
+  const nameservers = dnsConfig?.nameservers ?? []
   // A further nameserver can answer for an external name, and a private one for a Service too.
-  const hasFallback = dnsConfig?.nameservers.some(
-    (address) => progress.name === undefined || privateAddress.test(address),
-  )
-  const usesClusterDns = dnsPolicy.startsWith('ClusterFirst') && !hostNetwork && !hasFallback
-  if (!usesClusterDns || preparedPoliciesOf(given).base.policies.length === 0) return progress
-  const blockedQuery = blockedQueryOf(given)(client.workload)
-  return blockedQuery === null ? progress : { ...progress, blockedQuery }
+  const hasFallback = nameservers.some((address) => progress.name === undefined || privateAddress.test(address))
+  const usesClusterDns = dnsPolicy.startsWith('ClusterFirst') && !hasFallback
+  const blockedQuery =
+    (usesClusterDns && blockedQueryOf(given)(client.workload)) ||
+    (dnsPolicy === 'None' && blockedNameservers(given, client.workload, nameservers)) ||
+    refusedService(given, client.workload, progress)
+  return blockedQuery ? { ...progress, blockedQuery } : progress
+}
+
+function blockedNameservers(
+  context: Context,
+  workload: PodSet,
+  nameservers: readonly string[],
+): Progress['blockedQuery'] {
+  const { cluster, semantics } = preparedPoliciesOf(context).policyIndex
+  const source = { kind: 'pod', pod: podOfSet(workload) } as const
+  const results = nameservers.flatMap((address) => {
+    if (isLoopback(address)) return [undefined]
+    const servers = dnsServersOf(cluster, semantics.view ?? {}, address)
+    const service = [...cluster.services.values()].find(({ clusterIPs }) => clusterIPs.includes(address))
+    const at = { protocol: 'UDP', service, servicePort: 53 } as const
+    return servers.length === 0
+      ? [undefined]
+      : servers.map(({ endpoint, UDP }) => accessOfAny(context, [source], { ...at, endpoint, port: UDP }))
+  })
+  const [first] = results
+  if (first?.kind !== 'denied' || results.some((one) => one?.kind !== 'denied')) return undefined
+  const { direction, policy } = first
+  const servers = `its nameserver ${nameservers.join(' or ')}`
+  const reason = `${policy ? printRef(policy) : 'a policy'} does not allow queries to ${servers}`
+  const fix = `allow ${direction} for ${servers} on port 53, UDP and TCP`
+  return { kind: 'denied', direction, policy, reason, fix, isOnlyOmitted: true }
+}
+
+/** The policy engine evaluates the lookup of an external name together with its address. */
+function refusedService(context: Context, workload: PodSet, progress: Progress): Progress['blockedQuery'] {
+  if (progress.name === undefined || progress.outcome?.kind === 'external') return undefined
+  const { policyIndex } = preparedPoliciesOf(context)
+  const lookups = lookupsOfSubject(policyIndex, classOf(policyIndex, { kind: 'pod', pod: podOfSet(workload) }))
+  const policy = lookups?.limitedBy
+  const refusedName = policy && queriedName(context, progress)
+  if (!policy || !refusedName || lookups.isSeen(refusedName)) return undefined
+  const reason = `no DNS rule of ${printRef(policy)} matches ${refusedName}`
+  const fix = `add a DNS rule with matchName: ${refusedName}`
+  return { kind: 'denied', direction: 'egress', policy, reason, fix, isOnlyOmitted: true, refusedName }
 }
 
 /** Whether the client needs DNS to connect. */

@@ -64,7 +64,7 @@ export function blockedLookups(
 function faultsOfLookup(context: Context, workload: PodSet): readonly VerdictCause[] {
   const client = askedBy(context, { kind: 'workload', workload })
   const { blockedQuery } = resolveDependency(context, { ...client, target: 'kubernetes.default.svc' })
-  if (blockedQuery === undefined) return []
+  if (blockedQuery === undefined || blockedQuery.refusedName) return []
   const { reason, fix = 'allow DNS in that policy' } = blockedQuery
   const text = { title: 'A policy blocks DNS', message: `${reason}, so no name resolves`, hint: fix }
   return [newCause('name', 'warning', { code: 'check.dependency-unresolved', ...text })]

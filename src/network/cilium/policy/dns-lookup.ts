@@ -1,13 +1,13 @@
 /** What Cilium's DNS proxy does with a pod's lookups. It learns an address only from a query that it passed. */
 import { printRef } from '#base/finding'
-import { memoize } from '#base/memoize'
-import type { EndpointClass } from '#network/policy/evaluate/endpoint'
+import { firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
+import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { matchesPort } from '#network/policy/evaluate/port-match'
 import type { DirectionRules, ExplainedDecision } from '#network/policy/evaluate/semantics'
 import type { CompiledPolicy, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
 import type { FqdnSelector } from '#objects/model/cilium-policy'
 import { namedPorts } from '#objects/model/pod'
-import { ciliumRuleDetailOf } from './compile/rule'
+import { ciliumPeerOf, ciliumRuleDetailOf } from './compile/rule'
 import { matchesFqdnSelector } from './dns-cache'
 import type { CiliumSettings } from './options'
 
@@ -18,41 +18,61 @@ export type ProxiedLookups = {
   readonly limitedBy: CompiledPolicy | undefined
 }
 
-/** A DNS rule counts only if it is for a server that the pods query. Without known servers, every DNS rule does. */
+/** A DNS rule counts only if it is for the server that the pod queries. Without known servers, every DNS rule does. */
 export function lookupsByPolicies(
-  { dnsPods }: CiliumSettings,
+  { dnsServers, enforcement }: CiliumSettings,
   matches: (peer: PeerMatch, of: EndpointClass) => boolean,
-): (policies: readonly CompiledPolicy[]) => ProxiedLookups {
-  let servers: readonly (EndpointClass & { readonly UDP: number })[] | undefined
+): (policies: readonly CompiledPolicy[], subject?: EndpointClass) => ProxiedLookups {
+  const known = new Map<string | undefined, readonly (EndpointClass & { readonly UDP: number })[]>()
   const namesOf = (rule: PolicyRule): readonly FqdnSelector[] => ciliumRuleDetailOf(rule).dnsNames ?? []
-  const isForServer = (rule: PolicyRule): boolean => {
+  const isForServer = (rule: PolicyRule, nameserver: string | undefined): boolean => {
     const { ports, peers } = rule
     const hasPort = (port: number, named: EndpointClass['ports'] = []): boolean =>
       ports === 'any' || ports.some((one) => matchesPort(one, { protocol: 'UDP', port }, named))
-    servers ??= (dnsPods?.() ?? []).map(({ pod, UDP }) => {
-      const facts = { labels: pod.meta.labels, namespaceLabels: {}, ports: namedPorts(pod), isNodeKnown: true }
-      return { id: 0, kind: pod.hostNetwork ? 'node' : 'pod', endpoint: { kind: 'pod', pod }, ...facts, UDP }
-    })
+    if (nameserver === nodeNameserver)
+      return (
+        hasPort(53) &&
+        (peers === 'any' || peers.some((one) => one.kind === 'own' && ciliumPeerOf(one).kind !== 'endpoints'))
+      )
+    const servers =
+      known.get(nameserver) ??
+      (dnsServers?.(nameserver) ?? []).map(({ endpoint, UDP }) => ({ ...serverOf(endpoint), UDP }))
+    known.set(nameserver, servers)
     if (servers.length === 0) return namesOf(rule).length > 0 || hasPort(53)
     return servers.some((of) => hasPort(of.UDP, of.ports) && (peers === 'any' || peers.some((one) => matches(one, of))))
   }
-  return memoize((policies: readonly CompiledPolicy[]) => {
+  // Each subject has its own list of policies.
+  const results = new WeakMap<readonly CompiledPolicy[], ProxiedLookups>()
+  return (policies, subject) => {
+    const cached = results.get(policies)
+    if (cached !== undefined) return cached
+    const nameserver = subject?.endpoint.kind === 'pod' ? firstNameserverOf(subject.endpoint.pod) : undefined
     const all = policies.flatMap(({ rules }) => rules.filter(({ action }) => action === 'allow'))
-    const used = all.some((rule) => namesOf(rule).length > 0) ? all.filter(isForServer) : []
+    const used = all.some((rule) => namesOf(rule).length > 0) ? all.filter((rule) => isForServer(rule, nameserver)) : []
     const first = used.every((rule) => namesOf(rule).length > 0) ? used[0] : undefined
-    return { names: used.flatMap(namesOf), limitedBy: first && policies.find(({ rules }) => rules.includes(first)) }
-  })
+    const isEnforced = enforcement !== 'never' && policies.some(({ isolates }) => isolates)
+    const limitedBy = first && isEnforced ? policies.find(({ rules }) => rules.includes(first)) : undefined
+    const result = { names: used.flatMap(namesOf), limitedBy }
+    results.set(policies, result)
+    return result
+  }
+}
+
+function serverOf(endpoint: Endpoint): EndpointClass {
+  const facts = { id: 0, endpoint, labels: {}, namespaceLabels: {}, ports: [], isNodeKnown: true }
+  if (endpoint.kind !== 'pod') return { ...facts, kind: endpoint.kind, ...('ip' in endpoint && { ip: endpoint.ip }) }
+  const { pod } = endpoint
+  return { ...facts, kind: pod.hostNetwork ? 'node' : 'pod', labels: pod.meta.labels, ports: namedPorts(pod) }
 }
 
 /** A connection to a name fails at its lookup, whichever rule allows the address. */
 export function refusedLookup(
-  { direction, peer: { endpoint }, policies }: DirectionRules,
+  { direction, peer: { endpoint } }: DirectionRules,
   { names, limitedBy }: ProxiedLookups,
-  { version, enforcement }: CiliumSettings,
+  { version }: CiliumSettings,
 ): ExplainedDecision | undefined {
   const name = direction === 'egress' && endpoint.kind === 'address' ? endpoint.dnsName : undefined
-  const isEnforced = enforcement !== 'never' && limitedBy !== undefined && policies.some(({ isolates }) => isolates)
-  if (name === undefined || !isEnforced) return undefined
+  if (name === undefined || limitedBy === undefined) return undefined
   if (names.some((one) => matchesFqdnSelector(one, name, version))) return undefined
   const { object, origin } = limitedBy.source
   const sentence = `the DNS proxy refuses the lookup of ${name}, because no DNS rule of ${printRef(object)} matches it`

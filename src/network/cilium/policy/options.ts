@@ -1,9 +1,9 @@
 /** The Cilium settings that affect policy, taken from options, then cilium-config, then defaults. */
 
 import type { Family } from '#base/ip'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { type CiliumVersion, ciliumSupports, defaultCiliumVersion } from '#objects/model/cilium-version'
 import type { Cluster } from '#objects/model/cluster'
-import type { Pod } from '#objects/model/pod'
 import { parseBooleanSetting, parseEnforcementMode } from './config-values'
 import type { DnsCache } from './dns-cache'
 
@@ -43,8 +43,8 @@ export type CiliumSettings = {
   readonly allowsFragmentationNeeded: boolean
   /** The addresses learned for DNS names. */
   readonly dnsCache?: DnsCache
-  /** The pods that answer DNS queries, with their UDP port. Empty or absent if they are unknown. */
-  readonly dnsPods?: () => readonly { readonly pod: Pod; readonly UDP: number }[]
+  /** What answers the queries to a nameserver, by default cluster DNS, and on which port. Empty if that is unknown. */
+  readonly dnsServers?: (nameserver?: string) => readonly { readonly endpoint: Endpoint; readonly UDP: number }[]
   /** Whether peers have completed mutual authentication. Absent if unknown. */
   readonly isAuthenticated?: boolean
 }

@@ -17,6 +17,7 @@ import {
   isPortNameDefined,
 } from '#network/cilium/policy/map/named-ports'
 import { whyUnresolved } from '#network/cilium/policy/map/unresolved-rules'
+import { firstNameserverOf } from '#network/dns/own-nameservers'
 import { describeEndpoint, describePolicy } from '#network/policy/evaluate/describe-policy'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { Decision, PolicyReason } from '#network/policy/evaluate/result'
@@ -65,9 +66,11 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
   const unmodeled = unmodeledPolicyFeature(cluster, settings.version)
   const ruleNumbers = numberRules(compilation.policies)
   const lookupsOf = lookupsByPolicies(settings, (peer, of) => matchPeer(peer, of, identities) !== 'no')
-  const casesOf = rememberLast((given: DirectionRules) => casesIn(given, identities, lookupsOf(given.policies).names))
+  const casesOf = rememberLast((given: DirectionRules) =>
+    casesIn(given, identities, lookupsOf(given.policies, given.subject).names),
+  )
   const decided = (given: DirectionRules): ExplainedDecision | undefined =>
-    exempt(given, identities, unmodeled) ?? refusedLookup(given, lookupsOf(given.policies), settings)
+    exempt(given, identities, unmodeled) ?? refusedLookup(given, lookupsOf(given.policies, given.subject), settings)
   return {
     name: 'cilium',
     description: 'Cilium enforces them',
@@ -89,11 +92,13 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
     rangesOf: () => compilation.prefixes.map(({ prefix }) => prefix),
     directionText: (given) =>
       directionText(given, casesOf(given), ruleNumbers) +
-      (refusedLookup(given, lookupsOf(given.policies), settings) ? ' refused' : ''),
-    lookupsOf: (policies) => ({
-      isSeen: (name) => lookupsOf(policies).names.some((one) => matchesFqdnSelector(one, name, settings.version)),
-      isLimited: lookupsOf(policies).limitedBy !== undefined,
+      (refusedLookup(given, lookupsOf(given.policies, given.subject), settings) ? ' refused' : ''),
+    lookupsOf: (policies, subject) => ({
+      isSeen: (name) =>
+        lookupsOf(policies, subject).names.some((one) => matchesFqdnSelector(one, name, settings.version)),
+      limitedBy: lookupsOf(policies, subject).limitedBy?.source.object,
     }),
+    subjectText: ({ endpoint }) => `${endpoint.kind === 'pod' && firstNameserverOf(endpoint.pod)}`,
     portNames: (direction, target) => (direction === 'egress' && sharesNames ? egressNames(names, target) : undefined),
     explainName: (name, direction) => (sharesNames ? explainName(names, name, direction) : undefined),
     ownPorts: (protocol) => ownPorts(protocol, settings),
@@ -153,7 +158,7 @@ function distinguish(
     const given = context.cluster.ciliumEndpoints.get(
       `${endpoint.pod.meta.namespace}/${endpoint.pod.meta.name}`,
     )?.identity
-    return `${endpoint.pod.serviceAccountName ?? 'default'} ${given !== undefined && given < 256 ? given : ''}`
+    return `${endpoint.pod.serviceAccountName ?? 'default'} ${given !== undefined && given < 256 ? given : ''} ${firstNameserverOf(endpoint.pod)}`
   }
   const one = {
     id: 0,

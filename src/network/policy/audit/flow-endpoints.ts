@@ -1,9 +1,11 @@
 /** Converts the ends of recorded flows to policy endpoints, using their identity at the time of recording. */
+
 import { parseIp } from '#base/ip'
 import type { DirectoryIndex, KnownPod, KnownPort } from '#flows/directory'
 import type { AddressIdentity, HostIdentity, PeerIdentity, PodIdentity, ServiceIdentity } from '#flows/identify-peer'
 import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
+import { workloadKeyOf } from '#flows/pod-workload'
 import {
   backendPortNumbers,
   backendsOf,
@@ -13,6 +15,7 @@ import {
 } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { clusterLabelKey } from '#network/cilium/identities/label'
+import { dnsSpecsOf } from '#network/dns/own-nameservers'
 import type { CalledService, Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
@@ -59,7 +62,7 @@ export function localAuditEndpoint(
 ): AuditEndpoint | undefined {
   const { namespace, name, labels, address, isHostNetwork, pod: known, workload } = end
   if (namespace === null || (labels === null && !isHostNetwork)) return undefined
-  const endpoint = podEndpoint(index, {
+  const endpoint = podEndpoint(policyIndex, index, {
     namespace,
     name,
     labels: labels ?? {},
@@ -146,7 +149,7 @@ type PodFacts = {
 }
 
 /** Uses the labels stored with the flow, plus revision and replica labels if the directory has the pod. */
-function podEndpoint(index: DirectoryIndex, facts: PodFacts): Endpoint {
+function podEndpoint(policyIndex: PolicyIndex, index: DirectoryIndex, facts: PodFacts): Endpoint {
   const { namespace, name, labels, address, isHostNetwork, known, cluster } = facts
   const passing = known === undefined || !known.hasAllLabels ? {} : withoutStable(known.labels)
   const pod: Pod = {
@@ -167,6 +170,7 @@ function podEndpoint(index: DirectoryIndex, facts: PodFacts): Endpoint {
     hostNetwork: isHostNetwork,
     ...(cluster !== undefined && { remoteCluster: cluster }),
     dnsPolicy: 'ClusterFirst',
+    ...dnsSpecsOf(policyIndex.cluster).get(workloadKeyOf(namespace, facts.workload, name)),
     phase: 'Running',
     podIPs: address !== null && parseIp(address) !== undefined ? [address] : [],
     hostIPs: [],
@@ -206,7 +210,7 @@ function portsOf(index: DirectoryIndex, facts: PortFacts): Pod['containers'][num
 
 export function resolvedPod(policyIndex: PolicyIndex, index: DirectoryIndex, identity: PodIdentity): AuditEndpoint {
   const { namespace, name, labels, address, workload, pod: known, cluster } = identity
-  const endpoint = podEndpoint(index, {
+  const endpoint = podEndpoint(policyIndex, index, {
     namespace,
     name,
     labels,
@@ -314,14 +318,14 @@ function servicePlaces(
     const ports = knownPorts(index, facts)
     const endpoint = auditEndpoint(
       policyIndex,
-      withPorts(podEndpoint(index, facts), ports === undefined ? implied : null),
+      withPorts(podEndpoint(policyIndex, index, facts), ports === undefined ? implied : null),
       notes,
     )
     if (ports === undefined || target === undefined) return [{ ...place, endpoint }]
     return backendPortNumbers({ ports }, at.protocol, target).map((port) => ({ endpoint, port, name: called }))
   })
   if (places.length > 0) return places
-  const placeholder = podEndpoint(index, {
+  const placeholder = podEndpoint(policyIndex, index, {
     namespace,
     name: `behind ${name}`,
     labels: selector,

@@ -9,7 +9,7 @@ import type {
 import { candidatePolicies, candidateRules } from './candidates'
 import type { EndpointClass, Locality } from './endpoint'
 import type { IndexedRule, PolicyIndex, SubjectPolicies } from './policy-index'
-import type { DirectionRules, MatchedRule } from './semantics'
+import type { DirectionRules, Lookups, MatchedRule } from './semantics'
 
 export type DirectionEndpoints = {
   readonly subject: EndpointClass
@@ -63,6 +63,11 @@ export function policiesSelecting(
   while (known.length < subject.id) known.push(undefined)
   known[subject.id] = added
   return added
+}
+
+/** Undefined unless the engine has a DNS proxy. */
+export function lookupsOfSubject(policyIndex: PolicyIndex, subject: EndpointClass): Lookups | undefined {
+  return policyIndex.semantics.lookupsOf?.(policiesSelecting(policyIndex, 'egress', subject).policies, subject)
 }
 
 /** Whether a rule applies to this endpoint. A rule can be limited to some of the endpoints that its policy selects. */

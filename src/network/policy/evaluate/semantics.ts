@@ -1,5 +1,6 @@
 /** The interface that a policy engine implements for the evaluator. See `kubernetes-semantics.ts` for an example. */
 
+import type { ObjectRef } from '#base/finding'
 import type { Ip } from '#base/ip'
 import type { Prefix } from '#base/prefix'
 import type {
@@ -111,11 +112,8 @@ export type Semantics = {
    * once per endpoint.
    */
   readonly subjectText?: (subject: EndpointClass, policies: readonly CompiledPolicy[]) => string
-  /** For an engine with a DNS proxy: the names that it learns under a subject's egress policies, and whether it refuses others. */
-  readonly lookupsOf?: (policies: readonly CompiledPolicy[]) => {
-    readonly isSeen: (name: string) => boolean
-    readonly isLimited: boolean
-  }
+  /** For an engine with a DNS proxy: the names that it learns under a subject's egress policies, and the policy that refuses others. */
+  readonly lookupsOf?: (policies: readonly CompiledPolicy[], subject?: EndpointClass) => Lookups
   /** Resolves named ports. The default is the target's own ports. */
   readonly portNames?: (direction: Direction, target: EndpointClass) => readonly NamedPort[] | undefined
   /** Explains why a named port does not resolve. */
@@ -138,3 +136,5 @@ export type Semantics = {
   readonly explainPeer: (peer: PeerMatch, of: EndpointClass) => string
   readonly notes: (source: EndpointClass, target: EndpointClass, at: ProtocolAndPort) => readonly string[]
 }
+
+export type Lookups = { readonly isSeen: (name: string) => boolean; readonly limitedBy: ObjectRef | undefined }
