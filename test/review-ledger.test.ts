@@ -68,7 +68,7 @@ test.each([
   ['outages/metadata', [], 'denied shop/upload → 169.254.169.252:988'],
   ['outages/ping', [], 'denied shop/fetcher → vpn/gateway:8/ICMP'],
   ['outages/addresses', all, 'denied shop/sync → the internet:443'],
-  ['upstream/metadata', [], 'denied shop/web → the nodes:80'],
+  ['upstream/metadata', [], 'denied shop/web → the node-local address 169.254.170.23:80'],
   ['upstream/declared-name', [], 'denied shop/web → api.cards.example.net:443'],
   ['upstream/localhost', [], 'denied the nodes → shop/web:8080'],
   ['upstream/no-names', [], 'denied shop/web → 52.94.0.0/22:443'],
