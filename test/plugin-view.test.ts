@@ -263,7 +263,7 @@ status: {phase: Running, podIP: 192.168.0.1, conditions: [{type: Ready, status: 
     expect(await items('denied')).toContain(title)
     expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(status)
     await allow()
-    expect(await items('denied')).toEqual([])
+    expect([...(await items('denied')), ...(await items('fragile'))]).toEqual([])
     expect((await run('explain', 'shop/web', 'api.cards.example.net:443')).code).toBe(0)
   })
 

@@ -91,6 +91,8 @@ function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: Po
     const at = { protocol, port: dnsPort }
     for (const { end, endpoint: target, port } of declaredPlaces(sources, server, at)) {
       const need = addNeed(needs, { source: workloadEnd(owner), target: end, protocol, port })
+      // A public address can change, but not one that the spec names.
+      if (end.kind === 'public') Object.assign(need, { target: { ...end, kind: 'fixed' } })
       need.reasons.add(isShared ? clusterDns : 'dnsConfig.nameservers')
       need.group = isShared ? used : { key: `dns ${owner.key} ${address}`, title, isStandard: true }
       const rules: Use['rules'] = () => rulesOfDeclaredEnd(inventory, server, at)
