@@ -4,6 +4,7 @@ import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { emptyCluster } from '#objects/model/cluster'
+import { itemId } from '#policies/items/item'
 import { openPolicies } from '#sources/policies/open-policies'
 import { describeDeployment } from '../src/cli/policy/describe-deployment'
 import { runWords } from './run-words'
@@ -191,16 +192,138 @@ describe('a change beside the policies', () => {
     expect((await review('p')).titles).toEqual(['unseen Deployment desk/shop'])
   })
 
+  const bare = async (...words: string[]) => {
+    const start = ['policy', 'review', path('p'), '-n', 'desk', '--direction=ingress', '-o', 'json']
+    const { status, items } = JSON.parse((await runWords([...start, '--flows', path('flows.jsonl'), ...words])).out)
+    return [status, ...items.map(({ title }) => title)]
+  }
+  const webSpec = 'spec: {containers: [{name: web'
+  const withField = (field: string): string => `spec: {${field}, containers: [{name: web`
+
+  test('to the host network makes the need unknown', async () => {
+    change('p/app.yaml', webSpec, withField('hostNetwork: true'))
+    expect(await review('p')).toMatchObject({ status: 'unknown', titles: [webToDb] })
+  })
+
+  test('from the host network makes the workload unseen', async () => {
+    for (const name of ['p/app.yaml', 'cluster.yaml']) change(name, webSpec, withField('hostNetwork: true'))
+    change('p/policies.yaml', /- from:\n.*app: web.*\n +/, '- ')
+    const before = (await review('p')).titles
+    change('p/app.yaml', 'hostNetwork: true, ', '')
+    expect((await review('p')).titles.filter((one) => !before.includes(one))).toEqual([
+      'unseen no recorded pod of desk/web as the repository deploys it',
+    ])
+  })
+
+  test('to a service account matters if a rule selects by it', async () => {
+    change('p/app.yaml', webSpec, withField('serviceAccountName: shop'))
+    expect((await review('p')).status).toBe('ready')
+    change('p/app.yaml', 'serviceAccountName: shop, ', '')
+    change(
+      'p/policies.yaml',
+      /apiVersion: .*\n.*\n.*\n {2}name: db[\s\S]*/,
+      'apiVersion: cilium.io/v2\nkind: CiliumNetworkPolicy\nmetadata: {name: db, namespace: desk}\nspec: {endpointSelector: {matchLabels: {app: db}}, ingress: [{fromEndpoints: [{matchLabels: {io.cilium.k8s.policy.serviceaccount: web}}], toPorts: [{ports: [{port: "5432", protocol: TCP}]}]}]}\n',
+    )
+    for (const name of ['p/app.yaml', 'cluster.yaml']) change(name, webSpec, withField('serviceAccountName: web'))
+    change(
+      'cluster.yaml',
+      /$/,
+      '---\napiVersion: v1\nkind: Pod\nmetadata: {name: web-1, namespace: desk, uid: web, labels: {app: web}, ownerReferences: [{apiVersion: apps/v1, kind: Deployment, name: web, uid: a, controller: true}]}\nspec: {serviceAccountName: web, containers: [{name: web, image: web}]}\n',
+    )
+    expect((await review('p')).titles).toEqual([])
+    change('p/app.yaml', 'serviceAccountName: web', `serviceAccountName: "$\{NAME}"`)
+    expect((await review('p')).titles).toEqual([])
+    change('p/app.yaml', /serviceAccountName: ".*?"/, 'serviceAccountName: shop')
+    expect(await review('p')).toMatchObject({ status: 'unknown', titles: [webToDb] })
+  })
+
+  test('that renames a workload is noticed without the objects', async () => {
+    expect(await bare()).toEqual(['ready'])
+    change('p/app.yaml', /\bweb\b/g, 'shop')
+    expect(await bare()).toEqual(['unknown', 'no recorded pod of desk/shop as the repository deploys it'])
+    expect(await bare('--allow', itemId('unseen', 'desk', 'record deployed'))).toEqual(['ready'])
+  })
+
+  test('to the selector of a Service that a flow names is noticed without the objects', async () => {
+    const call = JSON.parse(read('flows.jsonl').split('\n')[1] ?? '')
+    const peer = {
+      kind: 'service',
+      namespace: 'desk',
+      name: 'db',
+      address: '10.43.0.9',
+      labels: { app: 'db' },
+      port: 5432,
+    }
+    change('flows.jsonl', /$/, `${JSON.stringify({ ...call, id: undefined, peer })}\n`)
+    change('p/app.yaml', 'targetPort: sql', 'targetPort: 5432')
+    // The web pods already serve this port, to another client.
+    change('flows.jsonl', /8080/g, '5432')
+    change('p/policies.yaml', /^ +ports:\n.*\n/gm, '')
+    expect(await bare()).toEqual(['ready'])
+    change('p/app.yaml', 'selector: {app: db}', 'selector: {app: web}')
+    expect(await bare()).toEqual(['unknown', webToDb])
+  })
+
+  test('that removes a label of a StatefulSet is noticed without the objects, unless it marks a leader', async () => {
+    for (const name of ['p/app.yaml', 'flows.jsonl']) change(name, /Deployment/g, 'StatefulSet')
+    change('flows.jsonl', /"app":"db"/g, '$&,"role":"main"')
+    change('p/policies.yaml', '{app: db}', '{role: main}')
+    change('p/app.yaml', '{labels: {app: db}}', '{labels: {app: db, role: main}}')
+    expect(await bare()).toEqual(['ready'])
+    change('p/app.yaml', ', role: main', '')
+    expect(await bare()).toEqual(['unknown', webToDb])
+    change('p/app.yaml', 'selector: {app: db}', 'selector: {role: main}')
+    expect(await bare()).toEqual(['ready'])
+  })
+
+  test('is accepted only as it is', async () => {
+    change('p/app.yaml', 'targetPort: sql', 'targetPort: 5433')
+    expect((await review('p', '--allow', (await review('p')).items[0].id)).status).toBe('ready')
+    change('p/app.yaml', '5433', '5434')
+    expect(await review('p')).toMatchObject({ status: 'unknown', titles: [webToDb] })
+  })
+
+  const lost = ['denied edge/gateway → desk/web:8080']
+  const edge = (name: string, rules: string, selector = '{}'): string =>
+    `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ${name}, namespace: edge}\nspec: {podSelector: ${selector}, policyTypes: [Egress], egress: ${rules}}\n`
+  const dns = '[{ports: [{port: 53, protocol: UDP}]}]'
+
+  test.each([[applied], [[]]])('to a policy of the other end counts in another directory, with %j', async (words) => {
+    const [deny, out] = [edge('deny', dns), edge('out', '[{}]')]
+    write('p/.git/HEAD', '')
+    write('p/prod/desk/all.yaml', read('p/policies.yaml'))
+    for (const name of ['p/policies.yaml', 'p/app.yaml']) rmSync(path(name))
+    write('p/dev/edge/all.yaml', edge('deny', '[]'))
+    change('applied.yaml', /$/, deny + out)
+    const titlesWith = async (text: string): Promise<unknown> => {
+      write('p/prod/edge/all.yaml', text)
+      return (await review('p/prod/desk', ...words)).titles
+    }
+    expect(await titlesWith(deny + out)).toEqual([])
+    expect(await titlesWith(deny)).toEqual(lost)
+    expect(await titlesWith(deny + edge('out', dns))).toEqual(lost)
+  })
+
+  test.each(['{}', '{matchLabels: {app: gateway}}'])(
+    'that deletes a policy for %s of the other end leaves its default deny with rules',
+    async (selector) => {
+      const out = edge('out', '[{}]', selector)
+      change('applied.yaml', /$/, out)
+      expect((await review('p', ...applied)).titles).toEqual([])
+      change('applied.yaml', /$/, edge('deny', dns))
+      expect((await review('p', ...applied)).titles).toEqual(lost)
+      change('p/app.yaml', /$/, out)
+      expect((await review('p', ...applied)).titles).toEqual([])
+    },
+  )
+
   test('that deletes an unmarked policy of the other end gives an item, if the files deploy that namespace', async () => {
-    const edge = (name: string, rules: string): string =>
-      `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ${name}, namespace: edge}\nspec: {podSelector: {}, policyTypes: [Egress], egress: ${rules}}\n`
     const [deny, out] = [edge('deny', '[]'), edge('out', '[{}]')]
     change('applied.yaml', /$/, deny + out)
     const titlesWith = async (text: string): Promise<unknown> => {
       write('p/app.yaml', text)
       return (await review('p', ...applied)).titles
     }
-    const lost = ['denied edge/gateway → desk/web:8080']
     expect(await titlesWith('')).toEqual([])
     expect(await titlesWith(deny + out)).toEqual([])
     expect(await titlesWith(deny)).toEqual(lost)

@@ -154,6 +154,21 @@ describeLab('a chart', () => {
     expect(execFileSync('helm', ['template', path('chart')], { encoding: 'utf8' })).toContain('app: export')
   })
 
+  test('is applied with helm upgrade, with a warning unless the default deny comes last', async () => {
+    const upgrade = `helm upgrade RELEASE ${path('chart')} -n desk --reuse-values`
+    const { deployment } = await review('chart', ...allowAll)
+    expect(deployment.apply).toEqual([`${upgrade} --dry-run=server`, upgrade])
+    const rendered = (): string => execFileSync('helm', ['template', path('chart')], { encoding: 'utf8' })
+    const isLast = (): boolean => /zz-default-deny/.test(rendered().split('# Source:').at(-1) ?? '')
+    const isWarned = async (): Promise<boolean> => /Helm\s+may\s+not/.test((await run('chart')).out)
+    expect([isLast(), await isWarned()]).toEqual([true, false])
+    write(
+      'chart/templates/cilium.yaml',
+      'apiVersion: cilium.io/v2\nkind: CiliumNetworkPolicy\nmetadata: {name: db}\nspec: {endpointSelector: {matchLabels: {app: db}}, ingress: [{fromEndpoints: [{matchLabels: {app: web}}], toPorts: [{ports: [{port: "5432", protocol: TCP}]}]}]}\n',
+    )
+    expect([isLast(), await isWarned()]).toEqual([false, true])
+  })
+
   test('is found from the root, also without policies', async () => {
     write(
       'chart/templates/policy.yaml',

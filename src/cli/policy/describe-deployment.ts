@@ -20,6 +20,8 @@ export type Deployment = {
   readonly leftOut: readonly LeftOutPolicy[]
   readonly by: readonly string[]
   readonly apply: readonly string[]
+  /** Set if the commands can apply the default deny before a policy that allows traffic. */
+  readonly closesEarly?: true
 }
 
 /** The commands must change the cluster that was reviewed, with the values that were rendered. */
@@ -82,7 +84,12 @@ export function describeDeployment(
             : steps(shellCommand` ${kind === 'plain' ? '-f' : '-k'} ${directory}`),
         )
   const by = [...new Set(view.pieces.flatMap(({ by }) => by?.owner ?? []))]
+  // Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).
+  const orderOf = ({ kind, origin }: RawObject): string => `${kind === 'NetworkPolicy' ? '' : kind} ${origin.file}`
+  const isEarly = (deny: RawObject): boolean =>
+    own.some((one) => !closing.includes(one) && orderOf(one) >= orderOf(deny))
   return {
+    ...(by.length === 0 && tops.some(({ kind }) => kind === 'chart') && closing.some(isEarly) && { closesEarly: true }),
     unapplied: context.hasObjects ? unapplied() : null,
     leftOut,
     by,
@@ -92,7 +99,7 @@ export function describeDeployment(
 
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply }: Deployment,
+  { unapplied, leftOut, by, apply, closesEarly }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
   const namesOf = (isPruned: boolean): readonly string[] =>
@@ -107,6 +114,9 @@ export function printDeployment(
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
     ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
+    ...(isDue && closesEarly
+      ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']
+      : []),
   ]
   return { sentences: sentences.length === 0 ? [] : [sentences.join(' ')], commands: isDue ? apply : [] }
 }

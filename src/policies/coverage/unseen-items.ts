@@ -18,7 +18,7 @@ type Lack = {
   readonly owner?: PodOwner
 }
 
-const kindNames = ['gap', 'traffic', 'start', 'operator', 'release', 'renewal'] as const
+const kindNames = ['gap', 'traffic', 'start', 'operator', 'release', 'renewal', 'deployed'] as const
 
 type Kind = {
   /** Part of the ids, so it must never change. */
@@ -84,6 +84,13 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
       advice: ([first]) =>
         `the ingress proxy calls a new HTTP-01 solver pod on port 8089, and --allow leaves that cut off; write a rule for the label ${solverLabel}=true, or record it: ${shellCommand`cmctl renew -n ${namespace} ${first?.name ?? ''}`}`,
     },
+    {
+      kind: 'deployed',
+      title: (names) => `no recorded pod of ${names} as the repository deploys it`,
+      lacks: unrecorded(assessed),
+      advice: () =>
+        'it is new, renamed or leaves the host network, so the files can cut it off; write its rules by hand',
+    },
   ]
   return kinds.flatMap(({ kind, title, lacks: all, advice }) => {
     const idOf = ({ subject }: Lack): string => itemId('unseen', namespace, `${kind} ${subject}`)
@@ -110,6 +117,17 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
 /** Accepting such an item again changes nothing. */
 export function isUnseenItemId(namespace: string, id: string): boolean {
   return kindNames.some((kind) => itemId('unseen', namespace, `record ${kind}`) === id)
+}
+
+/** A workload that the cluster's objects have gets an item of its own. A Job can be gone for good. */
+function unrecorded({ parsed, inventory, namespace }: Assessed): readonly Lack[] {
+  // Hubble can omit the StatefulSet of a pod.
+  const known = new Set(
+    inventory.byLabel.get(namespace)?.map(({ kind, name }) => (kind === 'Pod' ? name.replace(/-\d+$/, '') : name)),
+  )
+  return (parsed.deployed?.workloads ?? [])
+    .filter((one) => one.namespace === namespace && one.kind !== 'Job' && !one.isHostNetwork && !known.has(one.name))
+    .map((one) => ({ subject: printOwner(one), name: one.name, details: [] }))
 }
 
 const maxDetails = 6

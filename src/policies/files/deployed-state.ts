@@ -1,5 +1,6 @@
 /** The cluster's policies after the files are deployed, and those that the files no longer have are pruned. */
 import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
@@ -59,7 +60,16 @@ export function deployedState(
     // Files without a cluster-wide policy hardly owned one.
     return canDeny(policy) || (isWide && !kept.some((one) => one.namespace === '')) ? 'likely' : 'unknown'
   }
-  const written = kinds.flatMap((kind) => [...policiesOf(files, kind).values()].map(({ meta }) => meta))
+  const neighbors = kinds.flatMap((kind) =>
+    (deployed?.neighbors ?? []).flatMap((one) =>
+      [...policiesOf(one, kind)].map(([key, policy]) => ({ kind, key, policy })),
+    ),
+  )
+  const listed = new Set<Policy | undefined>(neighbors.map(({ kind, key }) => applied[kind].get(key)))
+  const written = [
+    ...kinds.flatMap((kind) => [...policiesOf(files, kind).values()]),
+    ...neighbors.map(({ policy }) => policy),
+  ].map(({ meta }) => meta)
   const served = new Set([...written, ...(deployed?.workloads ?? [])].map((one) => one.namespace))
   /** The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it. */
   const fateAnywhere: typeof fateOf = (policy, kind) => {
@@ -74,17 +84,26 @@ export function deployedState(
     kinds.flatMap((kind) =>
       [...policiesOf(applied, kind)].map(([key, one]) => [
         one,
-        files[kind].has(key) ? 'stays' : fateAnywhere(one, kind),
+        files[kind].has(key) || listed.has(one) ? 'stays' : fateAnywhere(one, kind),
       ]),
     ),
   )
   const leftOut = [...fates].flatMap(([{ meta }, fate]) =>
     fate === 'stays' ? [] : { policy: printRef(refOf(meta)), isPruned: fate === 'pruned' },
   )
+  const edited = neighbors.filter(
+    ({ kind, key, policy }) => !files[kind].has(key) && contentOf(policy) !== contentOf(applied[kind].get(key)),
+  )
+  /** `wanted` has fates and single policies. With `edited`, the other directories are deployed too. */
   const keeping = (...wanted: readonly unknown[]): Cluster => {
     const entries = kinds.map((kind) => {
-      const staying = [...policiesOf(applied, kind)].filter(([, policy]) => wanted.includes(fates.get(policy)))
-      return [kind, new Map([...staying, ...policiesOf(files, kind)])] as const
+      const staying = [...policiesOf(applied, kind)].filter(
+        ([, policy]) => wanted.includes(fates.get(policy)) || wanted.includes(policy),
+      )
+      const beside = edited.flatMap((one) =>
+        wanted.includes(edited) && one.kind === kind ? [[one.key, one.policy] as const] : [],
+      )
+      return [kind, new Map([...staying, ...beside, ...policiesOf(files, kind)])] as const
     })
     return { ...applied, ...Object.fromEntries(entries) }
   }
@@ -102,11 +121,18 @@ export function deployedState(
           kinds.map((kind) => [...cluster[kind].values()]),
           ['meta'],
         )
+  // Any policy for all pods of another namespace can be its default deny, and outlast the rest.
+  const closing = [...fates].flatMap(([one, fate]) =>
+    fate === 'likely' && ![namespace, ''].includes(one.meta.namespace) && selectsAll(one) ? one : [],
+  )
+  const rivals = groupBy(closing, ({ meta }) => meta.namespace)
+  const rounds = groupBy(closing, (one) => rivals.get(one.meta.namespace)?.indexOf(one))
   const alternatives = [
+    ...[...rounds.values()].map((some) => keeping('stays', edited, ...some)),
     ...(changed.some((key) => specs.includes(key))
       ? [{ ...cluster, namespaces: new Map([...applied.namespaces, ...(deployed?.namespaces ?? [])]) }]
       : []),
-    ...(found.has('likely') ? [keeping('stays')] : []),
+    ...(found.has('likely') || edited.length > 0 ? [keeping('stays', edited)] : []),
     ...(found.has('unknown') ? [keeping('stays', 'likely', 'unknown')] : []),
   ]
   const unapplied = (): readonly string[] =>
@@ -141,6 +167,11 @@ function ownerOf({ labels, annotations }: Meta): string | undefined {
 
 function canDeny(policy: Policy): boolean {
   return /"action":"(?:deny|pass)"|"(?:in|e)gressDeny":/i.test(JSON.stringify({ ...policy, meta: undefined }))
+}
+
+function selectsAll(policy: Policy): boolean {
+  const subject = sortedJson(policy, ['meta', 'path', 'ingress', 'egress', 'ingressDeny', 'egressDeny'])
+  return !/"matchLabels":\{"|"key":/.test(subject)
 }
 
 function hasRules(policy: Policy): boolean {

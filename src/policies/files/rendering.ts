@@ -1,7 +1,7 @@
 /** What a repository deploys to a namespace, traced to its files, and what it should deploy after an edit. */
 
 import { isRecord } from '#base/json'
-import type { Directory } from '#flows/directory'
+import type { Directory, KnownWorkload } from '#flows/directory'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
@@ -19,7 +19,12 @@ export type RenderedPolicy = {
 }
 
 /** The workloads, Services and Namespaces as the repository has them. */
-export type Deployed = Pick<Directory, 'workloads' | 'services'> & Pick<Cluster, 'namespaces'>
+export type Deployed = Pick<Directory, 'services'> &
+  Pick<Cluster, 'namespaces'> & {
+    readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string })[]
+    /** Each has one policy of another namespace, from outside the directory. */
+    readonly neighbors: readonly Cluster[]
+  }
 
 export type Rendering = {
   readonly deployed?: Deployed | undefined

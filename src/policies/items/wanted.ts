@@ -38,8 +38,8 @@ export function deniedId({ namespace }: Assessed, { key }: Need): string {
   return itemId('denied', namespace, key)
 }
 
-export function unknownId({ namespace }: Assessed, { key }: Need): string {
-  return itemId('unseen', namespace, key)
+export function unknownId({ namespace, standingOf }: Assessed, need: Need): string {
+  return itemId('unseen', namespace, need.key + (standingOf(need).change ?? ''))
 }
 
 export function openId({ namespace }: Assessed, { key }: Need): string {

@@ -2,6 +2,7 @@
 
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
+import type { Directory } from '#flows/directory'
 import type { Labels } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
 import {
@@ -115,11 +116,19 @@ const injectedLabel = /^(?:[a-z.]*istio\.io|linkerd\.io)\//
 function keptLabels({ index }: PodOwners, owner: PodOwner | undefined, labels: Labels): Labels {
   const template = owner && index.workloadsByName.get(`${owner.kind} ${owner.namespace}/${owner.name}`)?.labels
   if (!owner || !template || !/^(?:Deployment|DaemonSet|CronJob)$/.test(owner.kind)) return labels
-  const isKept = ([key, value]: [string, string]): boolean =>
-    key in template ||
-    injectedLabel.test(key) ||
-    index.services.some(({ namespace, selector }) => namespace === owner.namespace && selector?.[key] === value)
-  return Object.fromEntries(Object.entries(labels).filter(isKept))
+  return Object.fromEntries(
+    Object.entries(labels).filter((label) => label[0] in template || isSetLater(index, owner, label)),
+  )
+}
+
+export function isSetLater(
+  { services }: Pick<Directory, 'services'>,
+  pod: { readonly namespace: string },
+  [key, value]: readonly [string, string],
+): boolean {
+  return (
+    injectedLabel.test(key) || services.some((one) => one.namespace === pod.namespace && one.selector?.[key] === value)
+  )
 }
 
 /** The most similar labels that a pod of the workload has now, with those of its template. */

@@ -1,42 +1,58 @@
 /** Judges a need again with the workloads and Services of the repository, which a pull request can change too. */
 import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
-import { indexDirectory, joinWorkloads, type KnownService, type KnownWorkload } from '#flows/directory'
+import type { KnownService, KnownWorkload } from '#flows/directory'
 import { backendPortNumbers } from '#flows/service-backends'
+import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
 import { labelsMatchSelector } from '#objects/model/meta'
 import type { Deployed } from '#policies/files/rendering'
 import type { Need, Use } from '#policies/needs/need'
 import { printOwner } from '#policies/needs/pod-owners'
 import type { NeedSources } from '#policies/needs/recorded-needs'
-import { createRevisions, endpointOfOwner } from '#policies/needs/revisions'
-import { judgeNeed } from './judge-need'
+import { createRevisions, endpointOfOwner, isSetLater } from '#policies/needs/revisions'
+import { judgeNeed, type Standing } from './judge-need'
 
 /** Returns why an allowed need may fail after the deployment. The present pods run until they are replaced, so both must pass. */
 export function judgeDeployed(
   sources: NeedSources,
   deployed: Deployed,
   needs: readonly Need[],
-): (need: Need) => string | undefined {
+): (need: Need) => Pick<Standing, 'why' | 'change'> | undefined {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
-  const workloads = joinWorkloads(deployed.workloads, index.workloads)
-  const { workloadsByName } = indexDirectory({ workloads, services: [], pods: [], nodes: [] })
+  const templates = new Map(deployed.workloads.map((one) => [printOwner(one), one]))
+  const workloadsByName = new Map([...index.workloadsByName, ...templates])
   const revisions = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
-  const templatesOf = (end: AuditEndpoint): readonly (KnownWorkload | undefined)[] => {
+  const templatesOf = (
+    end: AuditEndpoint,
+  ): readonly [KnownWorkload | undefined, Deployed['workloads'][number] | undefined] => {
     const owner = present.ownerOf(end)
-    return [index.workloadsByName, workloadsByName].map((all) => owner && all.get(printOwner(owner)))
+    return [owner && index.workloadsByName.get(printOwner(owner)), owner && templates.get(printOwner(owner))]
   }
   const next = memoize((end: AuditEndpoint): AuditEndpoint => {
     const [old, own] = templatesOf(end)
-    if (own === undefined || (old && isSame([old.labels, old.ports], [own.labels, own.ports]))) return end
-    const kept = Object.entries(end.of.labels).filter(([key]) => !(key in (old?.labels ?? {})))
-    const set = Object.entries(own.labels).map(([key, value]) => [
+    if (own === undefined || end.endpoint.kind !== 'pod') return end
+    const { serviceAccountName: account = 'default', podIPs } = end.endpoint.pod
+    const { labels, ports, serviceAccount, isHostNetwork: isOnHost } = own
+    if (old && !isOnHost && isSame([old.labels, old.ports, account], [labels, ports, serviceAccount])) return end
+    // Without the old template, any label of the pod can have come from it.
+    const former = old?.labels ?? stableLabels(end.of.labels)
+    const kept = Object.entries(end.of.labels).filter(
+      (one) => !(one[0] in former) || (!old && isSetLater(deployed, end, one)),
+    )
+    const serviceAccountName = serviceAccount.includes('${') ? account : serviceAccount
+    const pod = { ...end.endpoint.pod, serviceAccountName, hostNetwork: isOnHost, podIPs: isOnHost ? [] : podIPs }
+    const set = Object.entries(labels).map(([key, value]) => [
       key,
       value.includes('${') ? (end.of.labels[key] ?? '') : value,
     ])
-    const endpoint = withPorts(end.endpoint, old ? own.ports : null)
-    return podAuditEndpoint(evaluator.policyIndex, { ...end, endpoint }, Object.fromEntries([...kept, ...set]))
+    const endpoint = withPorts({ kind: 'pod', pod }, old ? ports : null)
+    return podAuditEndpoint(
+      evaluator.policyIndex,
+      { ...end, endpoint, isOnHost },
+      Object.fromEntries([...kept, ...set]),
+    )
   })
   const selects = ({ selector }: KnownService, end: AuditEndpoint): boolean =>
     selector !== null && labelsMatchSelector(selector, end.of.labels)
@@ -45,7 +61,9 @@ export function judgeDeployed(
   const servicesOf = memoize((end: AuditEndpoint) =>
     deployed.services.filter((one) => {
       const old = one.namespace === end.namespace && oldOf(one)
-      return old === undefined ? index.services.length === 0 && selects(one, next(end)) : old && selects(old, end)
+      return old === undefined
+        ? index.services.length === 0 && (end.via?.name === one.name || selects(one, next(end)))
+        : old && selects(old, end)
     }),
   )
   /** Where a Service that leads to the server now will send its clients. */
@@ -56,8 +74,10 @@ export function judgeDeployed(
       end: AuditEndpoint,
       at: number,
       { targetPort }: KnownService['ports'][number],
-    ): readonly number[] => backendPortNumbers({ ports: templatesOf(end)[at]?.ports ?? null }, protocol, targetPort)
+    ): readonly number[] =>
+      backendPortNumbers({ ports: (templatesOf(end)[at] ?? templatesOf(end)[0])?.ports ?? null }, protocol, targetPort)
     const old = oldOf(service)
+    const isMoved = old ? !isSame(service.selector, old.selector) : !selects(service, next(target))
     const offered = service.ports.filter((one) => one.protocol === protocol)
     const isCalled = (one: (typeof offered)[number]): boolean =>
       needs.some((need) => need.target.owner === present.ownerOf(target) && numbers(target, 1, one).includes(need.port))
@@ -66,12 +86,16 @@ export function judgeDeployed(
       ? old.ports
           .filter((one) => one.protocol === protocol && numbers(target, 0, one).includes(port))
           .flatMap((was) => offered.find((one) => one.port === was.port) ?? offered)
-      : offered.filter(() => !offered.some(isCalled))
+      : offered.filter((one) => (isMoved ? one.port === target.via?.port : !offered.some(isCalled)))
     const backends =
-      ports.length === 0 || isSame(service.selector, (old ?? service).selector)
+      ports.length === 0 || !isMoved
         ? [target]
         : (inventory.byLabel.get(service.namespace) ?? [])
-            .flatMap((one) => (one.running.size > 0 ? endpointOfOwner(inventory, evaluator.policyIndex, one) : []))
+            .flatMap((one) =>
+              one.running.size > 0 || templates.has(printOwner(one))
+                ? endpointOfOwner(inventory, evaluator.policyIndex, one)
+                : [],
+            )
             .filter((one) => selects(service, next(one)))
     return backends
       .flatMap((end) =>
@@ -83,10 +107,12 @@ export function judgeDeployed(
     const changes = [
       ...[need.source, need.target].map(({ owner }, at) => ({
         what: owner && `the pods of ${printOwner(owner)}`,
+        to: owner && templates.get(printOwner(owner)),
         uses: need.uses.filter(({ pair: { source, target } }) => next(at ? target : source) !== (at ? target : source)),
       })),
       ...[...new Set(need.target.owner ? need.uses.flatMap(({ pair }) => servicesOf(pair.target)) : [])].map((one) => ({
         what: `Service ${one.namespace}/${one.name}`,
+        to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
         uses: need.uses.flatMap((use) => moved(use, one)),
       })),
     ]
@@ -96,9 +122,8 @@ export function judgeDeployed(
       const own = uses.map((use) => ({ ...use, pair: { ...use.pair, isPortUnknown: false } }))
       return /denied|unknown/.test(judgeNeed({ ...sources, revisions }, { ...need, uses: own }, next).kind)
     })
-    return failing.length === 0
-      ? undefined
-      : `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards; add one, and keep the old rule until the rollout ends`
+    const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards; add one, and keep the old rule until the rollout ends`
+    return failing.length === 0 ? undefined : { why, change: sortedJson(failing.map(({ to }) => to)) }
   }
 }
 

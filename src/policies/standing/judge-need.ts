@@ -22,6 +22,8 @@ export type Standing = {
   readonly kind: 'allowed' | 'denied' | 'exempt' | 'unknown'
   /** The reason for `exempt` or `unknown`. */
   readonly why?: string | undefined
+  /** The change in the repository that makes it unknown. An acceptance holds for no other. */
+  readonly change?: string
   /** The directions that deny it, and those that an allow rule would make certain. */
   readonly obstacles: readonly Obstacle[]
   /** Some of its addresses or pods get through. */

@@ -58,8 +58,8 @@ export function createLedger(sources: LedgerSources): Ledger {
     needs: new Map([...all].sort(([a], [b]) => compareText(a, b))),
     standingOf: memoize((need: Need): Standing => {
       const standing = others.map((judge) => judge(need)).reduce(worse, judgeNeed(sources, need))
-      const why = standing.kind === 'allowed' ? whyLater?.(need) : undefined
-      return why === undefined ? standing : { ...standing, kind: 'unknown', why }
+      const later = standing.kind === 'allowed' ? whyLater?.(need) : undefined
+      return later === undefined ? standing : { ...standing, kind: 'unknown', ...later }
     }),
   }
 }

@@ -135,7 +135,7 @@ const keysOf = memoize(({ pieces }: Deployment) => [
   ),
 ])
 
-/** `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories. */
+/** `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories, the nearest first. */
 export function chooseDeployments(
   repository: Repository,
   scope: Scope,
@@ -188,5 +188,8 @@ export function chooseDeployments(
       doubts.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
     }
   }
-  return { taken, beside: all.filter((one) => one.isPlain && one.rank <= rank && !taken.includes(one)), doubts }
+  const distance = (one: Deployment): number =>
+    relative(directory, slotsIn(one)[0]?.directory ?? root).lastIndexOf('..')
+  const beside = all.filter((one) => one.isPlain && one.rank <= rank && !taken.includes(one))
+  return { taken, beside: beside.sort((a, b) => distance(a) - distance(b)), doubts }
 }

@@ -19,7 +19,16 @@ import {
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { parseDocuments } from '../repository/read-kustomizations'
-import { chooseDeployments, claims, type Deployment, holds, place, type Repository, type Scope } from './choose-pieces'
+import {
+  chooseDeployments,
+  claims,
+  type Deployment,
+  holds,
+  isUnplaced,
+  place,
+  type Repository,
+  type Scope,
+} from './choose-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -57,7 +66,7 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
       } else if (first !== undefined) {
         if (isOurs && contentOf(first) !== contentOf(object))
           doubts.push(`${first.origin.file} and ${object.origin.file} both define ${key}`)
-      } else if (isOurs || isValid(object)) {
+      } else if (isOurs || validCluster(object)) {
         const { file } = object.origin
         const sharer = sharerOf(file)
         const lock =
@@ -145,19 +154,33 @@ function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Sco
         (deployedKind.test(one.kind) && (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) || [],
     ),
   )
-  const found = [...groupBy(objects, (one) => printRef(refOfManifest(one))).values()].map(([one]) => directoryOf(one))
+  const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
+    [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
+  const found = firstOf(objects).map(directoryOf)
+  const isNeighbor = (one: RawObject): boolean =>
+    !isUnplaced(one) &&
+    (namespaceOf(one) ?? scope.namespace) !== scope.namespace &&
+    !isWithin(repository.directory, one.origin.file)
+  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(({ object }) => object).filter(isNeighbor)))
   const namespaces = new Map(found.flatMap((one) => one.namespaces))
   return {
     workloads: found.flatMap((one) => one.workloads),
     services: found.flatMap((one) => one.services),
     namespaces,
+    neighbors: neighbors.flatMap((one) => (!isTemplate(one) && validCluster(one)) || []),
   }
 }
 
 const deployedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service|Namespace)$/
 const directoryOf = memoize((object: RawObject) => {
   const cluster = buildCluster([object]).value
-  return { ...directoryOfCluster(cluster), namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [] }
+  const { workloads, services } = directoryOfCluster(cluster)
+  const serviceAccount = [...cluster.workloads.values()][0]?.template.spec.serviceAccountName ?? 'default'
+  return {
+    workloads: workloads.map((one) => ({ ...one, serviceAccount })),
+    services,
+    namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [],
+  }
 })
 
 function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
@@ -170,9 +193,9 @@ function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boo
   )
 }
 
-const isValid = memoize((object: RawObject) => {
+const validCluster = memoize((object: RawObject) => {
   const { value, findings } = buildCluster([object])
-  return value.gaps.size === 0 && findings.every(({ severity }) => severity !== 'error')
+  return value.gaps.size === 0 && findings.every(({ severity }) => severity !== 'error') && value
 })
 
 const comparisons = memoize((_object: RawObject) => new Map<RawObject, boolean>())
@@ -274,7 +297,7 @@ function ownersOf(
       kind === 'HelmRelease' ? `Release ${by?.release?.name}` : `${kind} ${basename(id)}`,
       ...(chart && by === undefined ? [`Chart ${chart}`, `Release ${chart}`] : []),
     ]
-    const isRead = piece.policies.every(({ object }) => !isTemplate(object) && isValid(object))
+    const isRead = piece.policies.every(({ object }) => !isTemplate(object) && validCluster(object))
     for (const key of keys) owners.set(key, isWhole && isRead && owners.get(key) !== false)
   }
   return owners
