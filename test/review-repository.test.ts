@@ -302,20 +302,24 @@ describe('a change beside the policies', () => {
     expect(await titlesWith(deny + out)).toEqual([])
     expect(await titlesWith(deny)).toEqual(lost)
     expect(await titlesWith(deny + edge('out', dns))).toEqual(lost)
+    expect(await titlesWith((deny + out).replaceAll(', namespace: edge', ''))).toEqual([])
+    expect(await titlesWith(deny.replace(', namespace: edge', ''))).toEqual(lost)
   })
 
-  test.each(['{}', '{matchLabels: {app: gateway}}'])(
-    'that deletes a policy for %s of the other end leaves its default deny with rules',
-    async (selector) => {
-      const out = edge('out', '[{}]', selector)
-      change('applied.yaml', /$/, out)
-      expect((await review('p', ...applied)).titles).toEqual([])
-      change('applied.yaml', /$/, edge('deny', dns))
-      expect((await review('p', ...applied)).titles).toEqual(lost)
-      change('p/app.yaml', /$/, out)
-      expect((await review('p', ...applied)).titles).toEqual([])
-    },
-  )
+  const gateway = '{matchLabels: {app: gateway}}'
+  test.each([
+    ['{}', '{}'],
+    [gateway, '{}'],
+    ['{}', gateway],
+  ])('that deletes a policy for %s of the other end leaves the one for %s', async (selector, closed) => {
+    const out = edge('out', '[{}]', selector)
+    change('applied.yaml', /$/, out)
+    expect((await review('p', ...applied)).titles).toEqual([])
+    change('applied.yaml', /$/, edge('deny', dns, closed))
+    expect((await review('p', ...applied)).titles).toEqual(lost)
+    change('p/app.yaml', /$/, out)
+    expect((await review('p', ...applied)).titles).toEqual([])
+  })
 
   test('that deletes an unmarked policy of the other end gives an item, if the files deploy that namespace', async () => {
     const [deny, out] = [edge('deny', '[]'), edge('out', '[{}]')]

@@ -121,9 +121,9 @@ export function deployedState(
           kinds.map((kind) => [...cluster[kind].values()]),
           ['meta'],
         )
-  // Any policy for all pods of another namespace can be its default deny, and outlast the rest.
+  // Any policy of another namespace can outlast the rest, and keep its pods isolated.
   const closing = [...fates].flatMap(([one, fate]) =>
-    fate === 'likely' && ![namespace, ''].includes(one.meta.namespace) && selectsAll(one) ? one : [],
+    fate === 'likely' && ![namespace, ''].includes(one.meta.namespace) ? one : [],
   )
   const rivals = groupBy(closing, ({ meta }) => meta.namespace)
   const rounds = groupBy(closing, (one) => rivals.get(one.meta.namespace)?.indexOf(one))
@@ -167,11 +167,6 @@ function ownerOf({ labels, annotations }: Meta): string | undefined {
 
 function canDeny(policy: Policy): boolean {
   return /"action":"(?:deny|pass)"|"(?:in|e)gressDeny":/i.test(JSON.stringify({ ...policy, meta: undefined }))
-}
-
-function selectsAll(policy: Policy): boolean {
-  const subject = sortedJson(policy, ['meta', 'path', 'ingress', 'egress', 'ingressDeny', 'egressDeny'])
-  return !/"matchLabels":\{"|"key":/.test(subject)
 }
 
 function hasRules(policy: Policy): boolean {

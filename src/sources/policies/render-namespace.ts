@@ -29,7 +29,7 @@ import {
   type Repository,
   type Scope,
 } from './choose-pieces'
-import type { Piece, Slot } from './trace-policies'
+import type { Piece, Slot, TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
 export type RenderedNamespace = {
@@ -158,10 +158,11 @@ function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Sco
     [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
   const found = firstOf(objects).map(directoryOf)
   const isNeighbor = (one: RawObject): boolean =>
-    !isUnplaced(one) &&
-    (namespaceOf(one) ?? scope.namespace) !== scope.namespace &&
-    !isWithin(repository.directory, one.origin.file)
-  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(({ object }) => object).filter(isNeighbor)))
+    (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
+  // A policy without a namespace goes to the one that its folder names.
+  const placed = ({ object }: TracedPolicy): RawObject =>
+    isUnplaced(object) ? inNamespace(object, basename(dirname(object.origin.file))) : object
+  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(placed).filter(isNeighbor)))
   const namespaces = new Map(found.flatMap((one) => one.namespaces))
   return {
     workloads: found.flatMap((one) => one.workloads),
