@@ -39,6 +39,10 @@ export class Failure extends Error {
   }
 }
 
+export function badArgument(message: string): Failure {
+  return new Failure('usage.bad-argument', message)
+}
+
 /** Works without `instanceof Error`, which fails across JavaScript realms. */
 export function errorMessageOf(error: unknown): string {
   return typeof error === 'object' && error !== null && 'message' in error ? String(error.message) : String(error)
@@ -49,12 +53,32 @@ export function errorCodeOf(error: unknown): string {
   return typeof error === 'object' && error !== null && 'code' in error ? String(error.code ?? '') : ''
 }
 
-/** Returns undefined if `run` throws a `Failure`. Other errors are bugs, and propagate. */
-export function undefinedOnFailure<T>(run: () => T): T | undefined {
+/** Returns undefined if `run` throws a `Failure`, or the given subclass. Other errors propagate. */
+export function undefinedOnFailure<T>(run: () => T, expected: typeof Failure = Failure): T | undefined {
   try {
     return run()
   } catch (error) {
-    if (error instanceof Failure) return undefined
+    if (error instanceof expected) return undefined
+    throw error
+  }
+}
+
+/** For a call into the system or a parser, when the cause of its error makes no difference. */
+export function undefinedOnError<T>(run: () => T): T | undefined {
+  try {
+    return run()
+  } catch {
+    return undefined
+  }
+}
+
+/** Returns the message of a Failure. Other errors are bugs and are rethrown. */
+export function failureMessageOf(work: () => unknown): string | undefined {
+  try {
+    work()
+    return undefined
+  } catch (error) {
+    if (error instanceof Failure) return error.message
     throw error
   }
 }

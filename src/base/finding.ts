@@ -25,8 +25,17 @@ export type Finding = {
   readonly hint?: string
 }
 
+export type FindingDetails = Omit<Finding, 'code' | 'severity'>
+
 /** A parser's result. Parsers report invalid input as findings instead of throwing. */
 export type Parsed<T> = { readonly value: T; readonly findings: readonly Finding[] }
+
+/** Creates the findings of one table, each with the severity of its code. */
+export function findingFactory<Table extends FindingTable>(
+  table: Table,
+): (code: keyof Table & string, details: FindingDetails) => Finding {
+  return (code, details) => ({ code, severity: (table[code] as FindingTable[string]).severity, ...details })
+}
 
 export function printRef(ref: ObjectRef): string {
   return ref.namespace === undefined ? `${ref.kind} ${ref.name}` : `${ref.kind} ${ref.namespace}/${ref.name}`

@@ -73,3 +73,24 @@ export function lengthOfMask(mask: Ip): number | undefined {
   const words = maskWords(mask.family, length)
   return words.every((word, index) => word === mask.words[index]) ? length : undefined
 }
+
+/** False if `address` is not an IP. */
+export function isAddressInAny(address: string, prefixes: readonly Prefix[]): boolean {
+  const ip = parseIp(address)
+  return ip !== undefined && prefixes.some((prefix) => containsIp(prefix, ip))
+}
+
+/** The row with the longest prefix that contains `ip`. Of equal ones, the first wins. */
+export function longestMatch<Row extends { readonly prefix: Prefix }>(rows: readonly Row[], ip: Ip): Row | undefined {
+  let best: Row | undefined
+  for (const row of rows) {
+    if (containsIp(row.prefix, ip) && row.prefix.length > (best?.prefix.length ?? -1)) best = row
+  }
+  return best
+}
+
+/** Like `isAddressInAny`, for CIDRs as text. Invalid ones contain nothing. */
+export function isAddressInCidrs(address: string, cidrs: readonly string[]): boolean {
+  const prefixes = cidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
+  return isAddressInAny(address, prefixes)
+}

@@ -38,3 +38,8 @@ export function printBytes(bytes: number): string {
   const power = Math.min(4, Math.floor(Math.log10(Math.max(1, bytes)) / 3))
   return `${Number((bytes / 1000 ** power).toPrecision(3))} ${['B', 'kB', 'MB', 'GB', 'TB'][power]}`
 }
+
+/** Ends each line with a newline. */
+export function printLines(lines: readonly string[]): string {
+  return lines.map((line) => `${line}\n`).join('')
+}

@@ -1,7 +1,7 @@
 /** Starts a broker from its settings and shuts it down gracefully. */
 
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { printEndpoint } from '#base/ip'
 import type { Store } from '#broker/store/store'
 import type { ClusterClient } from '#sources/cluster/client'
@@ -176,8 +176,7 @@ export function requireAuthOffLoopback({
   authCluster,
 }: Pick<BrokerOptions, 'listen' | 'tokens' | 'isInsecure' | 'authCluster'>): void {
   if (isLoopbackAddress(listen.address) || !tokens.isOpen || isInsecure || authCluster) return
-  throw new Failure(
-    'usage.bad-argument',
+  throw badArgument(
     `${listen.address} can be reached from other machines, and no token is set; set BROKER_TOKEN_INGEST and ` +
       'BROKER_TOKEN_READ, add --kubernetes-auth, or add --insecure to let anyone read and write',
   )

@@ -1,5 +1,5 @@
 /** The source and target of `path`, `trace` and `policy eval`, as arguments or as --source and --to. */
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 
 type Ends = { readonly source?: string | undefined; readonly to?: string | undefined }
 
@@ -7,7 +7,7 @@ type Ends = { readonly source?: string | undefined; readonly to?: string | undef
 export function parseSourceAndTarget(words: readonly (string | undefined)[], { source, to }: Ends): Ends {
   const given = words.filter((word) => word !== undefined)
   if (given.length + Number(source !== undefined) + Number(to !== undefined) > 2) {
-    throw new Failure('usage.bad-argument', 'too many ends: use the arguments SOURCE and TARGET, or --source and --to')
+    throw badArgument('too many ends: use the arguments SOURCE and TARGET, or --source and --to')
   }
   const target = to ?? given.pop()
   return { source: source ?? given.pop(), to: target }
@@ -18,5 +18,5 @@ export function requireSourceAndTarget(
   { source, to }: Ends,
 ): { readonly source: string; readonly to: string } {
   if (source !== undefined && to !== undefined) return { source, to }
-  throw new Failure('usage.bad-argument', `SOURCE and TARGET are required: portolan ${command} SOURCE TARGET:PORT`)
+  throw badArgument(`SOURCE and TARGET are required: portolan ${command} SOURCE TARGET:PORT`)
 }

@@ -1,7 +1,7 @@
 /** The help that is not about one command: the lists of commands, and the finding codes. */
 
 import { didYouMean } from '#base/closest-name'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { printLabeledField } from '#base/terminal'
 import { printCommands } from './commands'
 import { type Io, terminalStyle } from './io'
@@ -39,8 +39,7 @@ export async function printHelpTopic(io: Io, topic: string): Promise<string | un
   const code = topic.replace(/^\[(.*)\]$/, '$1')
   const row = codes.get(code)
   if (row === undefined)
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `${code} is not a finding code${didYouMean(code, codes.keys()) ?? '; portolan help codes lists them'}`,
     )
   const style = terminalStyle(io)

@@ -1,7 +1,7 @@
 /** Shared command-line options and their validation. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { explainBadIp, type Family, familyOf, type Ip, parseIp } from '#base/ip'
 import { parsePrefix, printPrefix } from '#base/prefix'
 import { parseProtocol } from '#diagnosis/context/targets/target-syntax'
@@ -208,23 +208,24 @@ export const proxyFlags: readonly Flag[] = [
 
 /** Throws if the settings conflict or do not cover the requested IP family. */
 export function checkProxyOptions(options: ProxyOptions, family: Family): void {
-  const usage = (sentence: string): Failure => new Failure('usage.bad-argument', sentence)
   const { detectLocalMode: mode, clusterCidr, podBridgeInterface: bridge, podInterfaceNamePrefix: prefix } = options
   if (mode === 'BridgeInterface' && bridge === undefined) {
-    throw usage('--detect-local-mode BridgeInterface needs the bridge; add --pod-bridge-interface NAME')
+    throw badArgument('--detect-local-mode BridgeInterface needs the bridge; add --pod-bridge-interface NAME')
   }
   if (mode === 'InterfaceNamePrefix' && prefix === undefined) {
-    throw usage('--detect-local-mode InterfaceNamePrefix needs the prefix; add --pod-interface-name-prefix PREFIX')
+    throw badArgument(
+      '--detect-local-mode InterfaceNamePrefix needs the prefix; add --pod-interface-name-prefix PREFIX',
+    )
   }
   if (bridge !== undefined && mode !== undefined && mode !== 'BridgeInterface') {
-    throw usage(`--pod-bridge-interface is for mode BridgeInterface, not ${mode}; remove one of them`)
+    throw badArgument(`--pod-bridge-interface is for mode BridgeInterface, not ${mode}; remove one of them`)
   }
   if (prefix !== undefined && mode !== undefined && mode !== 'InterfaceNamePrefix') {
-    throw usage(`--pod-interface-name-prefix is for mode InterfaceNamePrefix, not ${mode}; remove one of them`)
+    throw badArgument(`--pod-interface-name-prefix is for mode InterfaceNamePrefix, not ${mode}; remove one of them`)
   }
   if (clusterCidr?.some((cidr) => familyOf(cidr) === family) === false) {
     const name = family === 'ipv4' ? 'IPv4' : 'IPv6'
-    throw usage(
+    throw badArgument(
       `--cluster-cidr ${clusterCidr.join(',')} has no ${name} CIDR, but ${name} rules were requested; add one`,
     )
   }

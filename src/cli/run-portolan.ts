@@ -1,6 +1,6 @@
 /** Runs one command line, and returns an exit code for every outcome. */
 import { Command, CommanderError, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { expandBareBroker } from './bare-broker'
 import type { AddCommand, ExitCode } from './command'
 import { commandHelp, shortenHelp } from './command-help'
@@ -100,7 +100,7 @@ function refuseRepeats(command: Command): void {
     let count = 0
     command.on(`option:${option.name()}`, () => {
       count++
-      if (count === 2) throw new Failure('usage.bad-argument', `${option.long} is given twice; specify it once`)
+      if (count === 2) throw badArgument(`${option.long} is given twice; specify it once`)
     })
   }
 }

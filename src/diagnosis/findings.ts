@@ -1,5 +1,5 @@
 /** Finding codes for recorded connections and requests. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const diagnosisFindings = {
   'route.no-match': {
@@ -71,9 +71,4 @@ export const diagnosisFindings = {
   },
 } as const satisfies FindingTable
 
-export function diagnosisFinding(
-  code: keyof typeof diagnosisFindings,
-  rest: Omit<Finding, 'code' | 'severity'>,
-): Finding {
-  return { code, severity: diagnosisFindings[code].severity, ...rest }
-}
+export const diagnosisFinding = findingFactory(diagnosisFindings)

@@ -1,6 +1,6 @@
 /** Sends the attempts of `--probe` and their controls, and returns what they show. */
 
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import type { Context } from '#diagnosis/context/context'
 import type { ProbePlans, ProbeResults } from '#diagnosis/probes/probe-plan'
 import type { Probed } from '#query/dependency/explain'
@@ -15,7 +15,7 @@ export async function addProbes(
   context: Context,
   plans: ProbePlans,
 ): Promise<Probed & { readonly results: ProbeResults }> {
-  if (live === undefined) throw new Failure('usage.bad-argument', '--probe needs a cluster; add --kubeconfig FILE')
+  if (live === undefined) throw badArgument('--probe needs a cluster; add --kubeconfig FILE')
   const [
     { readLogsOfFailures, runProbes },
     { probeObservations },

@@ -13,7 +13,7 @@ import { pipeline } from 'node:stream/promises'
 import { createGunzip, createGzip, gunzipSync, gzipSync } from 'node:zlib'
 import { errorMessageOf, Failure } from '#base/failure'
 import { groupBy } from '#base/group-by'
-import { isRecord } from '#base/json'
+import { isRecord, parseJsonOrUndefined } from '#base/json'
 import type { RecordedFailure } from '#flows/recorded-failure'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import type { Gap } from '#objects/model/gap'
@@ -89,12 +89,7 @@ export async function writeArchive(
 }
 
 export function parseArchiveIndex(text: string, path: string): Index {
-  let index: Partial<Index> | undefined
-  try {
-    index = JSON.parse(text)
-  } catch {
-    index = undefined
-  }
+  const index = parseJsonOrUndefined(text) as Partial<Index> | undefined
   if (Number(index?.version) > archiveVersion)
     throw new Failure(
       'input.unreadable',

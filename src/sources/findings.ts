@@ -1,5 +1,5 @@
 /** The finding codes for files, directories and live clusters, with their severity and meaning. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const sourceFindings = {
   'source.unreadable-file': {
@@ -67,8 +67,4 @@ export const sourceFindings = {
   },
 } as const satisfies FindingTable
 
-export type SourceFindingCode = keyof typeof sourceFindings
-
-export function sourceFinding(code: SourceFindingCode, rest: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: sourceFindings[code].severity, ...rest }
-}
+export const sourceFinding = findingFactory(sourceFindings)

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
-import { errorMessageOf, Failure } from '#base/failure'
+import { badArgument, errorMessageOf, Failure } from '#base/failure'
 import { isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
@@ -44,7 +44,7 @@ export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: r
     const bytes = statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined
     if (bytes?.toString() !== read.get(path)) {
       const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'
-      throw new Failure('usage.bad-argument', `${path} ${change}, so no file was written`)
+      throw badArgument(`${path} ${change}, so no file was written`)
     }
     if (written.includes(path) && bytes?.equals(Buffer.from(bytes.toString())) === false)
       throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)

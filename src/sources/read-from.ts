@@ -2,7 +2,7 @@
 
 import { existsSync, realpathSync } from 'node:fs'
 import { basename, dirname, relative, sep } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding, Parsed } from '#base/finding'
 import { recordOf } from '#base/json'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
@@ -43,10 +43,10 @@ export async function readFrom(
   options: ReadOptions & BuildOptions & { readonly skipsTemplates?: boolean } = {},
 ): Promise<Parsed<Cluster>> {
   if (paths.length === 0) {
-    throw new Failure('usage.bad-argument', 'no input; add --from with a file, a directory, or - for standard input')
+    throw badArgument('no input; add --from with a file, a directory, or - for standard input')
   }
   if (paths.filter((path) => path === '-').length > 1) {
-    throw new Failure('usage.bad-argument', 'standard input (-) can be read only once; use a file for the other input')
+    throw badArgument('standard input (-) can be read only once; use a file for the other input')
   }
   return readCluster(
     paths.map((path) => (options.skipsTemplates === true ? sourceWithoutTemplates : objectSourceAt)(path, options)),

@@ -1,6 +1,7 @@
 /** Renders a Kustomize or Helm directory with the user's own kubectl or helm. Plugins stay off. */
+
 import { createHash } from 'node:crypto'
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
 import type { Finding, ObjectRef, Origin } from '#base/finding'
@@ -9,6 +10,7 @@ import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { type ParsedText, parseManifestText } from '#objects/manifests/parse-text'
 import { sourceFinding } from './findings'
+import { tryReadFile } from './optional-files'
 import { digestFiles, digestOf, withRenderCache } from './render-cache'
 import { renderTimeoutSeconds, runRenderTool, withScratchDirectory } from './run-render-tool'
 
@@ -221,20 +223,12 @@ function findTemplates(output: string, directory: string): (line: number, kind?:
   })
   return (line, kind) => {
     const file = sources.findLast((one) => one.line <= line)?.file
-    const text = file === undefined ? undefined : readTemplate(file)
+    const text = file === undefined ? undefined : tryReadFile(file)
     if (file === undefined || text === undefined) return undefined
     const [first, ...others] = text
       .split('\n')
       .flatMap((one, index) => (one.trimEnd() === `kind: ${kind}` ? index + 1 : []))
     return first === undefined || others.length > 0 ? { file } : { file, line: first }
-  }
-}
-
-function readTemplate(file: string): string | undefined {
-  try {
-    return readFileSync(file, 'utf8')
-  } catch {
-    return undefined
   }
 }
 

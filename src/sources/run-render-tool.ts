@@ -1,9 +1,11 @@
 /** Runs kubectl or helm on untrusted files: without the user's credentials, configuration, plugins or network. */
+
 import { execFile } from 'node:child_process'
 import { mkdtemp, realpath, rm } from 'node:fs/promises'
 import { devNull, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import { getOrAdd } from '#base/get-or-add'
 import { maxInputBytes } from './decode-text'
 
 export const renderTimeoutSeconds = 120
@@ -61,14 +63,12 @@ const unshareResults = new Map<string, Promise<boolean>>()
 function canUnshare(tool: RenderCommand['tool'], env: NodeJS.ProcessEnv): Promise<boolean> {
   if (process.platform !== 'linux') return Promise.resolve(false)
   const key = `${tool} ${env.PATH}`
-  const result =
-    unshareResults.get(key) ??
+  return getOrAdd(unshareResults, key, () =>
     run('unshare', [...unshareFlags, tool, 'version', ...(tool === 'kubectl' ? ['--client'] : [])], env).then(
       () => true,
       () => false,
-    )
-  unshareResults.set(key, result)
-  return result
+    ),
+  )
 }
 
 async function run(file: string, args: readonly string[], env: NodeJS.ProcessEnv, input?: string): Promise<string> {

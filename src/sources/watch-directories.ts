@@ -1,6 +1,9 @@
 /** Watches the directories that contain some files, following symlinks and replaced directories. */
+
 import { type FSWatcher, readdirSync, realpathSync, statSync, watch } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { undefinedOnError } from '#base/failure'
+import { isDirectory } from './optional-files'
 
 export type DirectoryWatch = {
   /** Replaces the set of watched paths. */
@@ -64,27 +67,10 @@ function directoriesIn(directory: string): readonly string[] {
 }
 
 function realOf(path: string): string {
-  try {
-    return realpathSync(path)
-  } catch {
-    return path
-  }
-}
-
-function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory()
-  } catch {
-    // This also happens when a parent directory was replaced by a file.
-    return false
-  }
+  return undefinedOnError(() => realpathSync(path)) ?? path
 }
 
 /** If the system is out of watches, the next periodic refresh finds the changes. */
 export function tryWatchDirectory(directory: string, changed: () => void): FSWatcher | undefined {
-  try {
-    return watch(directory, { persistent: false }, changed)
-  } catch {
-    return undefined
-  }
+  return undefinedOnError(() => watch(directory, { persistent: false }, changed))
 }

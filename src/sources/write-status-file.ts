@@ -1,8 +1,10 @@
 /** Writes a status file atomically, by renaming a temporary file. */
-import { readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+
+import { readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { Failure } from '#base/failure'
 import { makeDirectories } from './make-directories'
+import { tryRemoveFile } from './optional-files'
 
 export function writeStatusFile(path: string, patch: object): void {
   const beside = `${path}.part`
@@ -11,7 +13,7 @@ export function writeStatusFile(path: string, patch: object): void {
     writeFileSync(beside, `${JSON.stringify(patch, undefined, 2)}\n`)
     renameSync(beside, path)
   } catch (cause) {
-    drop(beside)
+    tryRemoveFile(beside)
     throw cannotWrite(path, cause)
   }
 }
@@ -22,14 +24,6 @@ export function makeStatusDirectory(path: string): void {
     readdirSync(path)
   } catch (cause) {
     throw cannotWrite(path, cause)
-  }
-}
-
-function drop(path: string): void {
-  try {
-    rmSync(path, { force: true })
-  } catch {
-    // If the temporary file cannot be accessed, it was never written.
   }
 }
 

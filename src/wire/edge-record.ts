@@ -35,25 +35,28 @@ export const EdgeRecord = Type.Object(
 
 export type EdgeRecord = Static<typeof EdgeRecord>
 
-type PrintableEnd = {
+/** An end of an edge: a workload, a bare pod, a Service, or a group of external addresses. */
+export type EdgeEndpoint = {
   readonly kind: PeerKind | 'internet' | 'private-network' | 'unattributed'
   readonly namespace: string | null
   readonly workload: Workload | null
+  /** Set for a Service or a pod without a workload. */
   readonly name: string | null
 }
 
-export type PrintableEdge = {
-  readonly from: PrintableEnd
-  readonly to: PrintableEnd
+export type Edge = {
+  readonly from: EdgeEndpoint
+  readonly to: EdgeEndpoint
   readonly protocol: string
   readonly port: number
   readonly decision: string
+  /** The end that recorded the edge. A connection between two captured pods is recorded at both. */
   readonly observedAt: 'from' | 'to'
   readonly hits: number
   readonly firstSeen: Instant
   readonly lastSeen: Instant
 }
 
-export function printEdge(edge: PrintableEdge): EdgeRecord {
+export function printEdge(edge: Edge): EdgeRecord {
   return { ...edge, firstSeen: printInstant(edge.firstSeen), lastSeen: printInstant(edge.lastSeen) }
 }

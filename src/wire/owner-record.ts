@@ -2,17 +2,12 @@
 
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
+import { objectField } from '#flows/file/row'
 import { type Instant, printInstant } from '#flows/instant'
-import type {
-  IpOwner,
-  IpOwnerResult,
-  IpOwnershipPeriod,
-  Labels,
-  RejectionReason,
-  ServiceAddressKind,
-} from '#flows/ip-owner'
+import type { IpOwner, IpOwnerResult, IpOwnershipPeriod, RejectionReason, ServiceAddressKind } from '#flows/ip-owner'
+import type { StoredPod, StoredService } from '#flows/stored-owner'
 import { WorkloadRecord } from './flow-record'
-import { labelsOf, objectField, type PrintablePod } from './pod-record'
+import { labelsOf } from './pod-record'
 import { enumSchema, isPort, nullableFlag, nullableObject, nullableText } from './schema-parts'
 
 const kindOfPeer = enumSchema(['pod', 'node', 'service'], 'node includes host-network pods, which use the node’s IP')
@@ -128,31 +123,7 @@ export type ServiceOwnerRecord = Static<typeof ServiceOwnerRecord>
 export type AddressRecord = Static<typeof AddressRecord>
 export type OwnershipRecord = Static<typeof OwnershipRecord>
 
-/** The shapes of the store's records, repeated here because this layer cannot import the store. */
-type AnswerablePod = Omit<PrintablePod, 'record' | 'identity' | 'selectorLabels'> & {
-  readonly uid: string | null
-  readonly stableLabels: Labels | null
-  readonly firstSeen: Instant
-  readonly diedAt: Instant | null
-  readonly deathReason: string | null
-}
-
-type AnswerableService = {
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string | null
-  readonly addresses: readonly { readonly address: string; readonly kind: ServiceAddressKind }[]
-  readonly nodePorts: readonly { readonly protocol: string; readonly port: number }[]
-  readonly selector: Labels | null
-  readonly stableLabels: Labels | null
-  readonly record: unknown
-  readonly createdAt: Instant | null
-  readonly firstSeen: Instant
-  readonly lastSeen: Instant
-  readonly deletedAt: Instant | null
-}
-
-export function printPodOwner(pod: AnswerablePod & { readonly record?: unknown }): PodOwnerRecord {
+export function printPodOwner(pod: StoredPod): PodOwnerRecord {
   const allLabels = isRecord(pod.record) ? labelsOf(objectField(pod.record, 'metadata')?.labels) : null
   return {
     namespace: pod.namespace,
@@ -173,7 +144,7 @@ export function printPodOwner(pod: AnswerablePod & { readonly record?: unknown }
   }
 }
 
-export function printServiceOwner(service: AnswerableService): ServiceOwnerRecord {
+export function printServiceOwner(service: StoredService): ServiceOwnerRecord {
   return {
     namespace: service.namespace,
     name: service.name,

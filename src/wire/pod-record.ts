@@ -1,9 +1,12 @@
 /** The pod format of the kguardian-compatible routes, and the compaction of its manifest. */
+
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
+import { objectField, stringField } from '#flows/file/row'
 import { type Instant, parseInstant, printWithoutZone } from '#flows/instant'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { workloadOwningPod } from '#flows/pod-workload'
+import type { StoredPod } from '#flows/stored-owner'
 import { type JsonObject, nullableFlag, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 
@@ -121,24 +124,7 @@ function finishTimeOf(status: JsonObject | undefined, startedAt: Instant | null)
   return times.reduce((latest, time) => Math.max(latest, time), startedAt ?? 0)
 }
 
-/** The fields of `StoredPod` used here, repeated because this layer cannot import the store. */
-export type PrintablePod = {
-  readonly namespace: string
-  readonly name: string
-  readonly addresses: readonly string[]
-  readonly nodeName: string | null
-  readonly startedAt: Instant | null
-  readonly isHostNetwork: boolean | null
-  readonly workload: Workload | null
-  readonly identity: string | null
-  readonly selectorLabels: Labels | null
-  readonly record: unknown
-  readonly stableLabels?: Labels | null
-  readonly lastSeen: Instant
-  readonly isDead: boolean
-}
-
-export function printPodRecord(pod: PrintablePod): PodRecord {
+export function printPodRecord(pod: StoredPod): PodRecord {
   return {
     pod_name: pod.name,
     pod_ip: pod.addresses[0] ?? '',
@@ -199,16 +185,6 @@ function ownerIn(metadata: JsonObject | undefined): Workload | null {
     isController: owner.controller === true,
   }))
   return workloadOwningPod({ owners, labels: labelsOf(metadata?.labels) ?? {} })
-}
-
-export function objectField(object: JsonObject | null | undefined, field: string): JsonObject | undefined {
-  const value = object?.[field]
-  return isRecord(value) ? value : undefined
-}
-
-export function stringField(object: JsonObject | null | undefined, field: string): string | null {
-  const value = object?.[field]
-  return typeof value === 'string' ? blankAsNull(value) : null
 }
 
 /** Drops non-string values. */

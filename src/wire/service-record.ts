@@ -1,9 +1,12 @@
 /** The Service format of the kguardian-compatible routes, with one record per address, and the compaction of its manifest. */
+
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
+import { objectField, stringField } from '#flows/file/row'
 import { type Instant, parseInstant, printWithoutZone } from '#flows/instant'
 import type { Labels, ServiceAddressKind } from '#flows/ip-owner'
-import { compactMetadata, labelsOf, objectField, stringField } from './pod-record'
+import type { StoredService } from '#flows/stored-owner'
+import { compactMetadata, labelsOf } from './pod-record'
 import { isPort, type JsonObject, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 
@@ -126,14 +129,7 @@ function compactService(manifest: JsonObject | null): JsonObject | null {
   return { ...(isRecord(metadata) ? { metadata: compactMetadata(metadata) } : {}), ...kept }
 }
 
-export type PrintableService = {
-  readonly namespace: string
-  readonly name: string
-  readonly record: unknown
-  readonly lastSeen: Instant
-}
-
-export function printServiceRecord(service: PrintableService, address: string): ServiceRecord {
+export function printServiceRecord(service: StoredService, address: string): ServiceRecord {
   return {
     svc_ip: address,
     svc_name: blankAsNull(service.name),

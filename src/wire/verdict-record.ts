@@ -28,22 +28,7 @@ export const VerdictRecord = Type.Object(
 
 export type VerdictRecord = Static<typeof VerdictRecord>
 
-/** The fields of `StoredVerdict`, repeated here because this layer cannot import the store. */
-type PrintableVerdict = {
-  readonly id: number
-  readonly policyUid: string
-  readonly policyNamespace: string
-  readonly policyName: string
-  readonly direction: (typeof policyDirections)[number]
-  readonly source: { readonly namespace: string | null; readonly pod: string | null }
-  readonly destination: { readonly namespace: string | null; readonly pod: string | null; readonly port: number }
-  readonly protocol: string
-  readonly reason: string | null
-  readonly observedAt: Instant
-  readonly verdict: (typeof verdictNames)[number]
-}
-
-export function printVerdict(verdict: PrintableVerdict): VerdictRecord {
+export function printVerdict(verdict: StoredVerdict): VerdictRecord {
   return {
     id: verdict.id,
     policy_uid: verdict.policyUid,
@@ -60,4 +45,19 @@ export function printVerdict(verdict: PrintableVerdict): VerdictRecord {
     observed_at: printWithoutZone(verdict.observedAt),
     verdict: verdict.verdict,
   }
+}
+
+/** The verdict that an audited policy would have given a flow. */
+export type StoredVerdict = {
+  readonly id: number
+  readonly policyUid: string
+  readonly policyNamespace: string
+  readonly policyName: string
+  readonly direction: 'Ingress' | 'Egress'
+  readonly source: { readonly namespace: string | null; readonly pod: string | null }
+  readonly destination: { readonly namespace: string | null; readonly pod: string | null; readonly port: number }
+  readonly protocol: string
+  readonly reason: string | null
+  readonly observedAt: Instant
+  readonly verdict: 'Allow' | 'WouldDeny'
 }

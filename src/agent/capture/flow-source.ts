@@ -1,4 +1,5 @@
 /** The interface of a flow source, and the batch in which equal flows are added up until the next report. */
+import { getOrAdd } from '#base/get-or-add'
 import { addSignals, type FlowSignals } from '#flows/flow-signals'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { AgentState, ReportedFlow } from '#wire/agent-report'
@@ -124,14 +125,6 @@ function similarFlows(index: FlowIndex, { pod, direction, peer, backend, port }:
 
 const newMap = <Key, Value>(): Map<Key, Value> => new Map()
 const newList = (): ReportedFlow[] => []
-
-function getOrAdd<Key, Value>(map: Map<Key, Value>, key: Key, create: () => NoInfer<Value>): Value {
-  const known = map.get(key)
-  if (known !== undefined) return known
-  const value = create()
-  map.set(key, value)
-  return value
-}
 
 function canMerge(flow: ReportedFlow, one: FlowObservation): boolean {
   // The broker counts connections per hour, so a backlog must not merge across hours.

@@ -1,5 +1,5 @@
 /** Applies a plan: unbinds first, then binds the rest in one swap. One failed step does not affect the others. */
-import { Failure } from '#base/failure'
+import { failureMessageOf } from '#base/failure'
 import type { Direction } from '#enforce/bpf/traffic-policy/entry'
 import type { DirectionState, PlanStep } from '#enforce/plans/plan-direction'
 import type { AttachPoint, NodePlan, PlannedDirection, PlannedInterface } from '#enforce/plans/plan-node'
@@ -18,7 +18,7 @@ export function applyNodePlan(datapath: AgentDatapath, plan: NodePlan): AppliedP
   const failures = new Map<string, string>()
   const unbound: AttachPoint[] = []
   const unbind = (place: AttachPoint): void => {
-    const failure = attempt(() => datapath.unbind(place))
+    const failure = failureMessageOf(() => datapath.unbind(place))
     if (failure === undefined) unbound.push(place)
     else failures.set(attachPointName(place), failure)
   }
@@ -82,7 +82,7 @@ function publishAll(
     policy: step.compiled,
     startsAtZero: step.startsAtZero,
   }))
-  const failure = attempt(() => datapath.publish(requests))
+  const failure = failureMessageOf(() => datapath.publish(requests))
   if (failure === undefined) return
   if (others.length === 0) {
     fail(first, failure)
@@ -91,15 +91,4 @@ function publishAll(
   const half = Math.ceil(publications.length / 2)
   publishAll(datapath, publications.slice(0, half), fail)
   publishAll(datapath, publications.slice(half), fail)
-}
-
-/** Returns the message of a Failure. Other errors are bugs and are rethrown. */
-function attempt(work: () => unknown): string | undefined {
-  try {
-    work()
-    return undefined
-  } catch (error) {
-    if (error instanceof Failure) return error.message
-    throw error
-  }
 }

@@ -1,5 +1,5 @@
 /** Holds the agent's datapath, and retries opening it with backoff. */
-import { Failure } from '#base/failure'
+import { Failure, undefinedOnFailure } from '#base/failure'
 import type { NodeMode } from '#enforce/plans/node-view'
 import type { AgentDatapath } from './agent-datapath'
 import type { AgentOptions } from './agent-options'
@@ -67,10 +67,5 @@ export function openDatapathHandle({ open, mode, pathMark, modeWithout, clock, l
 }
 
 function readMode(datapath: AgentDatapath): NodeMode | undefined {
-  try {
-    return datapath.mode()
-  } catch (error) {
-    if (error instanceof Failure) return undefined
-    throw error
-  }
+  return undefinedOnFailure(() => datapath.mode())
 }

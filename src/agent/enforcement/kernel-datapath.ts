@@ -9,7 +9,7 @@ import { pinDirectoriesOfVersion } from '#agent/kernel/datapath/tables'
 import type { Native } from '#agent/kernel/native'
 import { namespaceInode, ownNamespace } from '#agent/kernel/netlink/network-namespace'
 import { listInterfaces, watchLinks } from '#agent/kernel/netlink/rtnetlink'
-import { Failure } from '#base/failure'
+import { Failure, undefinedOnFailure } from '#base/failure'
 import type { NodeMode } from '#enforce/plans/node-view'
 import { tryWatchDirectory } from '#sources/watch-directories'
 import type { AgentDatapath } from './agent-datapath'
@@ -46,12 +46,7 @@ export function openKernelDatapath({ directory, native }: KernelLocation): Kerne
 
 /** Pinned programs keep enforcing even if this process cannot open the datapath. */
 export function readKernelMode({ directory, native }: KernelLocation): NodeMode {
-  try {
-    return readNodeMode({ directory, native: native() }).mode
-  } catch (error) {
-    if (error instanceof Failure) return 'unknown'
-    throw error
-  }
+  return undefinedOnFailure(() => readNodeMode({ directory, native: native() }).mode) ?? 'unknown'
 }
 
 /**

@@ -4,8 +4,9 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { errorMessageOf, Failure } from '#base/failure'
+import { errorMessageOf } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import { listenFailure } from '#sources/listen-failure'
 import { buildMetricsRegistry, type MetricsRegistry, type ReadNodeView } from './metrics-registry'
 
 export const metricsPort = 9179
@@ -99,20 +100,7 @@ async function openPort(server: Server, { address, port }: { address: string; po
       server.listen(port, address, done)
     })
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    throw new Failure(
-      'usage.bad-argument',
-      `cannot serve metrics on ${printEndpoint(address, port)}: ${adviceFor(code) ?? message}`,
-      error,
-    )
+    throw listenFailure(`cannot serve metrics on ${printEndpoint(address, port)}`, '--metrics-listen', error)
   }
   return (server.address() as AddressInfo).port
-}
-
-function adviceFor(code: string | undefined): string | undefined {
-  if (code === 'EADDRINUSE')
-    return 'the port is in use; stop the other process, or choose another port with --metrics-listen'
-  if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --metrics-listen'
-  if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --metrics-listen'
-  return undefined
 }

@@ -1,6 +1,6 @@
 /** Fault injection for tests: makes selected datapath operations fail with a kernel error. */
 import { constants } from 'node:os'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { bpfCommands } from './bpf/bpf-sys'
 import { loadNative, type Native } from './native'
 
@@ -26,10 +26,7 @@ export function parseFaults(text: string): readonly InjectedFault[] {
     .filter((name) => name !== '')
     .map((name) => {
       if (Object.hasOwn(faults, name)) return name as InjectedFault
-      throw new Failure(
-        'usage.bad-argument',
-        `"${name}" is not a known fault; choose from ${Object.keys(faults).join(', ')}`,
-      )
+      throw badArgument(`"${name}" is not a known fault; choose from ${Object.keys(faults).join(', ')}`)
     })
 }
 

@@ -1,6 +1,7 @@
 /** Evaluates pending flows against every audited policy set and updates each policy's counters. */
 
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type {
   AuditedFlows,
   AuditKey,
@@ -105,16 +106,13 @@ function zero(): Open<PolicySetCounts> {
 }
 
 function countsOf({ sets }: Draft, semantics: string): Open<PolicySetCounts> {
-  const counts = sets.get(semantics) ?? zero()
-  sets.set(semantics, counts)
-  return counts
+  return getOrAdd(sets, semantics, () => zero())
 }
 
 function countPolicy({ policies }: Draft, { kind, namespace, name }: AuditKey, isDenied: boolean): void {
   const key = { kind, namespace, name }
   const text = refText(key)
-  const counts = policies.get(text) ?? { key, evaluated: 0, allowed: 0, wouldDeny: 0 }
-  policies.set(text, counts)
+  const counts = getOrAdd(policies, text, () => ({ key, evaluated: 0, allowed: 0, wouldDeny: 0 }))
   counts.evaluated++
   if (isDenied) counts.wouldDeny++
   else counts.allowed++
@@ -126,8 +124,7 @@ function countOffender(
   { peer, flow }: { readonly peer: string; readonly flow: StoredFlow },
 ): void {
   const key = `${kind} ${namespace}/${name} ${peer}`
-  const known = offenders.get(key) ?? { kind, namespace, name, peer, flows: 0, lastSeen: flow.lastSeen }
-  offenders.set(key, known)
+  const known = getOrAdd(offenders, key, () => ({ kind, namespace, name, peer, flows: 0, lastSeen: flow.lastSeen }))
   known.flows++
   known.lastSeen = Math.max(known.lastSeen, flow.lastSeen)
 }

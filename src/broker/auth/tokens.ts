@@ -1,6 +1,6 @@
 /** Bearer tokens, their scopes, and constant-time lookup. */
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 
 export type Scope = 'read' | 'ingest' | 'admin'
@@ -75,18 +75,14 @@ function refuseDoubles(given: readonly ConfiguredToken[]): void {
     const others = given.filter((other) => other.source !== source && other.value === value)
     if (others.length === 0) continue
     const sources = [source, ...others.map((other) => other.source)]
-    throw new Failure(
-      'usage.bad-argument',
-      `${joinWithLimit(sources)} have the same token; use a different token for each scope`,
-    )
+    throw badArgument(`${joinWithLimit(sources)} have the same token; use a different token for each scope`)
   }
 }
 
 function refuseUnsendable(given: readonly ConfiguredToken[]): void {
   for (const { source, value } of given) {
     if (/^[\x21-\x7e]+$/.test(value)) continue
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `${source} has characters that an Authorization header cannot carry; use printable ASCII without spaces`,
     )
   }

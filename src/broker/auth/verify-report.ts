@@ -2,8 +2,7 @@
 
 import { LRUCache } from 'lru-cache'
 import { Failure } from '#base/failure'
-import { parseIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { isAddressInCidrs } from '#base/prefix'
 import { canonicalAddresses, classifyAddress } from '#flows/address'
 import { unverifiedNamespace } from '#flows/capture-gaps'
 import type { Labels } from '#flows/ip-owner'
@@ -97,7 +96,8 @@ export function startReportVerifier(client: ClusterClient, warn: (message: strin
     const podCidrs = real?.spec?.podCIDRs ?? []
     // The Node does not list its gateway and tunnel addresses, which are private or in its pod CIDRs.
     const addresses = canonicalAddresses(claimed.addresses).filter(
-      (address) => listed.includes(address) || classifyAddress(address) === 'private' || isInAny(address, podCidrs),
+      (address) =>
+        listed.includes(address) || classifyAddress(address) === 'private' || isAddressInCidrs(address, podCidrs),
     )
     return { ...claimed, addresses, podCidrs }
   }
@@ -128,10 +128,4 @@ function belongsTo(owner: Owner, workload: Owner): boolean {
   if (owner.kind === 'Job' && ['CronJob', 'JobSet'].includes(workload.kind))
     return owner.name.startsWith(`${workload.name}-`)
   return [owner.name, owner.name.replace(/-[^-]+$/, '')].includes(workload.name)
-}
-
-function isInAny(address: string, cidrs: readonly string[]): boolean {
-  const ip = parseIp(address)
-  const prefixes = cidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
-  return ip !== undefined && prefixes.some((prefix) => containsIp(prefix, ip))
 }

@@ -1,8 +1,10 @@
 /** Opens and closes the listening socket of a server. */
+
 import type { AddressInfo } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Failure } from '#base/failure'
 import { printEndpoint } from '#base/ip'
+import { listenFailure } from '#sources/listen-failure'
 import type { App } from '../app'
 
 export type ListenAddress = { readonly address: string; readonly port: number }
@@ -14,21 +16,9 @@ export async function openPort(app: App, { address, port }: ListenAddress): Prom
   try {
     await app.listen({ host: address, port })
   } catch (error) {
-    const { code, message } = error as NodeJS.ErrnoException
-    throw new Failure(
-      'usage.bad-argument',
-      `cannot listen on ${printEndpoint(address, port)}: ${adviceFor(code) ?? message}`,
-      error,
-    )
+    throw listenFailure(`cannot listen on ${printEndpoint(address, port)}`, '--listen', error)
   }
   return (app.server.address() as AddressInfo).port
-}
-
-function adviceFor(code: string | undefined): string | undefined {
-  if (code === 'EADDRINUSE') return 'the port is in use; stop the other process, or choose another port with --listen'
-  if (code === 'EACCES') return 'ports below 1024 need privileges; choose another with --listen'
-  if (code === 'EADDRNOTAVAIL') return 'this machine does not have the address; choose another with --listen'
-  return undefined
 }
 
 export async function closeServer(app: App): Promise<void> {

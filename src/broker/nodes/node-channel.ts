@@ -2,8 +2,10 @@
  * Requests node state from agents. The request is part of the response to the agent's next report, and the agent then posts the
  * state.
  */
+
 import { randomUUID } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { getOrAdd } from '#base/get-or-add'
 import type { Store } from '#broker/store/store'
 import type { SnapshotRequest } from '#objects/model/node-snapshot'
 import type { NodeStateRecord, NodeStateRequest, NodeStateResponse } from '#wire/node-state-record'
@@ -81,13 +83,11 @@ export function openNodeChannel({ store, clock, isReadOnly, timeoutMs }: Options
     read(node, request) {
       // Equal requests that overlap share one snapshot.
       const key = JSON.stringify([node, request.addresses ?? [], request.maps === true])
-      const result =
-        running.get(key) ??
+      return getOrAdd(running, key, () =>
         ask(node, request)
           .then((content) => ({ node, ...content }))
-          .finally(() => running.delete(key))
-      running.set(key, result)
-      return result
+          .finally(() => running.delete(key)),
+      )
     },
     async requestsFor(node) {
       const local = [...open.values()].filter(({ content }) => content === undefined)

@@ -1,6 +1,6 @@
 /** Routes for node state and recorded failures. They are not in the list for namespace users, so they need cluster-wide rights. */
 import Type from 'typebox'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { canonicalIp } from '#base/ip'
 import { isHandshakeFailure } from '#flows/assess-health'
 import { AgentParams } from '#wire/agent-report'
@@ -96,8 +96,5 @@ function parseAddresses(parameter: string, list: string | undefined, limit: numb
   const given = list?.split(',') ?? []
   const addresses = given.flatMap((text) => canonicalIp(text) ?? [])
   if (addresses.length === given.length && given.length <= limit) return addresses
-  throw new Failure(
-    'usage.bad-argument',
-    `query.${parameter} must be at most ${limit} IP addresses, separated by commas`,
-  )
+  throw badArgument(`query.${parameter} must be at most ${limit} IP addresses, separated by commas`)
 }

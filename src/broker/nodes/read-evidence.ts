@@ -1,5 +1,6 @@
 /** Adds the state of nodes to the broker's own objects. */
 
+import { undefinedOnFailure } from '#base/failure'
 import type { Context } from '#diagnosis/context/context'
 import type { NodeEvidence, NodeGap } from '#diagnosis/context/node-evidence'
 import { QueryError } from '#diagnosis/context/query-error'
@@ -55,10 +56,5 @@ export async function withNodes(
 
 /** Returns the nodes and failures to read, or undefined for an invalid request, which the caller's own query then reports. */
 function tryEvidenceOfPath(context: Context, request: PathRequest): PathEvidence | undefined {
-  try {
-    return evidenceOfPath(context, request)
-  } catch (error) {
-    if (error instanceof QueryError) return undefined
-    throw error
-  }
+  return undefinedOnFailure(() => evidenceOfPath(context, request), QueryError)
 }

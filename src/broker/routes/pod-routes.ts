@@ -1,8 +1,9 @@
 /** The kguardian-compatible pod routes. */
+
 import Type from 'typebox'
-import type { StoredPod } from '#broker/store/store'
 import { canonicalAddress } from '#flows/address'
 import { parseInstant } from '#flows/instant'
+import type { StoredPod } from '#flows/stored-owner'
 import { checkPod, checkTermination } from '#wire/check-report'
 import { PodRecord, PostedPod, PostedTermination, printPodRecord, readPostedPod } from '#wire/pod-record'
 import { Problem } from '#wire/problem'

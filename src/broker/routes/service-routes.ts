@@ -1,7 +1,8 @@
 /** The kguardian-compatible Service routes. */
+
 import Type from 'typebox'
-import type { StoredService } from '#broker/store/store'
 import { canonicalAddress } from '#flows/address'
+import type { StoredService } from '#flows/stored-owner'
 import { checkService } from '#wire/check-report'
 import { Problem } from '#wire/problem'
 import {

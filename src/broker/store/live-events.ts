@@ -1,5 +1,7 @@
 /** Notifies all brokers of newly stored flows. Notifications carry only keys, and each broker reads the rows itself. */
+
 import { randomUUID } from 'node:crypto'
+import { groupBy } from '#base/group-by'
 import type { Engine } from './engines/engine'
 import { listenerName, openListener } from './engines/postgres-engine'
 import { flowsByKeys } from './reads/read-flows'
@@ -176,14 +178,7 @@ async function notify(engine: Engine, from: string, keys: readonly string[]): Pr
 }
 
 function groupByDay(keys: readonly string[]): Map<string, string[]> {
-  const days = new Map<string, string[]>()
-  for (const key of keys) {
-    const day = key.slice(0, 10)
-    const others = days.get(day)
-    if (others === undefined) days.set(day, [key])
-    else others.push(key)
-  }
-  return days
+  return groupBy(keys, (key) => key.slice(0, 10))
 }
 
 function pack(keys: readonly string[]): string {

@@ -1,9 +1,10 @@
 /** Interns label sets and edge ends, so that rows refer to them by ID. */
+
 import { createHash } from 'node:crypto'
 import type { Labels } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
+import type { EdgeEndpoint } from '#wire/edge-record'
 import { arrayLiteral, type Session } from './engines/engine'
-import type { EdgeEndpoint } from './store'
 
 /** Returns the ID of a label set, or null for unknown labels. */
 export async function internLabels(session: Session, labels: Labels | null | undefined): Promise<number | null> {

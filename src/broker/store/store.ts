@@ -4,25 +4,19 @@ import type { Failure } from '#base/failure'
 import type { FlowFilter } from '#flows/filter'
 import type { BadRow, IncomingFlow, StoredFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
-import type {
-  IpOwnerResult,
-  IpOwnershipPeriod,
-  Labels,
-  PeerKind,
-  ServiceAddressKind,
-  TerminationReason,
-  Workload,
-} from '#flows/ip-owner'
+import type { IpOwnerResult, IpOwnershipPeriod, Labels, ServiceAddressKind, Workload } from '#flows/ip-owner'
+import type { NodePort, StoredPod, StoredService } from '#flows/stored-owner'
+import type { Edge } from '#wire/edge-record'
+import type { StoredVerdict } from '#wire/verdict-record'
 import type { AgentStore } from './agents/agent-store'
 import type { NodeRequestStore } from './agents/node-requests'
-import type { AuditJobResult, AuditJobSettings, AuditStore, StoredVerdict } from './audit/audit-store'
+import type { AuditJobResult, AuditJobSettings, AuditStore } from './audit/audit-store'
 import type { Volume } from './engines/volume'
 import type { JobResult } from './job-lock'
 import type { MemoryStore } from './memory/memory-store'
 import type { StorageUse } from './read-storage'
 import type { TrafficReads } from './reads/traffic-store'
 
-export type { StoredVerdict } from './audit/audit-store'
 export type { JobResult } from './job-lock'
 
 export type Store = {
@@ -145,26 +139,6 @@ export type PodUpsert = {
   readonly seenAt?: Instant
 }
 
-export type StoredPod = {
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string | null
-  readonly addresses: readonly string[]
-  readonly nodeName: string | null
-  readonly startedAt: Instant | null
-  readonly isHostNetwork: boolean | null
-  readonly workload: Workload | null
-  readonly identity: string | null
-  readonly selectorLabels: Labels | null
-  readonly stableLabels: Labels | null
-  readonly record: unknown
-  readonly firstSeen: Instant
-  readonly lastSeen: Instant
-  readonly isDead: boolean
-  readonly diedAt: Instant | null
-  readonly deathReason: TerminationReason | null
-}
-
 /** Identifies the pod to mark as terminated. A blank name matches nothing, and `address`, if given, must be the pod's. */
 export type PodTermination = {
   readonly name: string
@@ -172,8 +146,6 @@ export type PodTermination = {
   readonly uid?: string
   readonly address?: string
 }
-
-export type NodePort = { readonly protocol: string; readonly port: number }
 
 export type ServiceUpsert = {
   readonly namespace: string
@@ -192,21 +164,6 @@ export type ServiceUpsert = {
   readonly createdAt?: Instant | null
   readonly record?: unknown
   readonly seenAt?: Instant
-}
-
-export type StoredService = {
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string | null
-  readonly addresses: readonly { readonly address: string; readonly kind: ServiceAddressKind }[]
-  readonly nodePorts: readonly NodePort[]
-  readonly selector: Labels | null
-  readonly stableLabels: Labels | null
-  readonly record: unknown
-  readonly createdAt: Instant | null
-  readonly firstSeen: Instant
-  readonly lastSeen: Instant
-  readonly deletedAt: Instant | null
 }
 
 export type ServiceTarget = { readonly namespace: string; readonly name: string; readonly uid?: string }
@@ -236,15 +193,6 @@ export type ServiceQuery = Visibility & {
   readonly withDeleted?: boolean
 }
 
-/** An end of an edge: a workload, a bare pod, a Service, or a group of external addresses. */
-export type EdgeEndpoint = {
-  readonly kind: PeerKind | 'internet' | 'private-network' | 'unattributed'
-  readonly namespace: string | null
-  readonly workload: Workload | null
-  /** Set for a Service or a pod without a workload. */
-  readonly name: string | null
-}
-
 export type EdgeQuery = {
   readonly since: Instant
   readonly until: Instant
@@ -253,19 +201,6 @@ export type EdgeQuery = {
   /** The namespaces that the caller may read. An edge needs an end in one of them too. */
   readonly visibleNamespaces?: readonly string[] | undefined
   readonly decision?: string
-}
-
-export type Edge = {
-  readonly from: EdgeEndpoint
-  readonly to: EdgeEndpoint
-  readonly protocol: string
-  readonly port: number
-  readonly decision: string
-  /** The end that recorded the edge. A connection between two captured pods is recorded at both. */
-  readonly observedAt: 'from' | 'to'
-  readonly hits: number
-  readonly firstSeen: Instant
-  readonly lastSeen: Instant
 }
 
 export type VerdictQuery = {

@@ -1,7 +1,7 @@
 /** The network map in its four modes. */
 
 import Type, { type Static } from 'typebox'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { pluralize } from '#base/text'
 import type { TrafficFilter } from '#broker/store/reads/traffic-store'
 import { type DirectoryIndex, emptyDirectory, indexDirectory } from '#flows/directory'
@@ -44,8 +44,7 @@ export function addMapRoute(app: App, backend: UiBackend): void {
   app.get('/api/v1/map', { config: readAccessConfig, schema }, async (request, reply) => {
     const { mode = 'observed', namespace = [], since, until, ...others } = request.query as QueryParameters
     const [unsupported] = mode === 'observed' ? [] : Object.keys(others)
-    if (unsupported !== undefined)
-      throw new Failure('usage.bad-argument', `The ${unsupported} filter works only with mode=observed.`)
+    if (unsupported !== undefined) throw badArgument(`The ${unsupported} filter works only with mode=observed.`)
     if (mode === 'allowed')
       return mapRecord(await backend.analyze(requireObjects(backend), 'allowedMap', [namespace].flat()))
     if (mode === 'declared' && backend.broker === undefined)

@@ -1,6 +1,6 @@
 /** Failing, new, stopped and largest connections. */
 import Type from 'typebox'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { pluralize } from '#base/text'
 import { createContext } from '#diagnosis/context/context'
 import { isCurrent } from '#flows/assess-health'
@@ -38,7 +38,7 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
     const { by, limit: given = '20', ...others } = query as QueryParameters
     const limit = Number(given)
     if (!Number.isInteger(limit) || limit < 1 || limit > maxLimit)
-      throw new Failure('usage.bad-argument', `query.limit must be a whole number from 1 to ${maxLimit}`)
+      throw badArgument(`query.limit must be a whole number from 1 to ${maxLimit}`)
     const filter = readTrafficFilter(others, broker, reply)
     if (filter === undefined) return reply
     const visible = caller?.namespaces

@@ -1,7 +1,7 @@
 /** Reads the flows behind a workload's policy, and keeps them briefly so that an edit needs no database query. */
 import { randomUUID } from 'node:crypto'
 import type { FastifyReply } from 'fastify'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { captureGaps } from '#flows/capture-gaps'
 import { directoryOfMemory, indexDirectory, joinDirectories } from '#flows/directory'
 import type { FlowFilter } from '#flows/filter'
@@ -35,7 +35,7 @@ export function workloadFlowReader(backend: UiBackend): Reader {
   const cache = new Map<string, { readonly expires: number; readonly recorded: RecordedFlows }>()
   return async ({ target, since, until }, reply, { isFresh }) => {
     if (!/^[^/]+\/[^/]+\/[^/]+$/.test(target))
-      throw new Failure('usage.bad-argument', 'query.target must be NAMESPACE/KIND/NAME, such as shop/StatefulSet/db')
+      throw badArgument('query.target must be NAMESPACE/KIND/NAME, such as shop/StatefulSet/db')
     if (broker === undefined) return { id: randomUUID(), flows: [], directory: await backend.directory() }
     // Read the flows of the whole namespace, because clients record the Service instead of the workload, and an edited
     // selector can match other pods.
@@ -79,8 +79,7 @@ async function readAll({ store }: Broker, filter: FlowFilter): Promise<readonly 
   for await (const page of streamWithMemory(store, filter)) {
     for (const flow of page) flows.push(flow)
     if (flows.length > maxFlows)
-      throw new Failure(
-        'usage.bad-argument',
+      throw badArgument(
         `This namespace has more than ${maxFlows} flows to read. Use portolan policy review or portolan generate, or narrow a draft's time range.`,
       )
   }

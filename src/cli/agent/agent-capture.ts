@@ -1,7 +1,7 @@
 /** The flow capture options of `portolan agent`. */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CaptureOptions, RunningCapture } from '#agent/capture/start-capture'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { brokerToken, parseBrokerUrl } from '../broker/broker-address'
 import { asBoolean } from '../options'
 import { version } from '../version'
@@ -45,8 +45,7 @@ export function checkCaptureFlags(flags: CaptureFlags): void {
     ['--spool-size', flags.spoolSize, '--spool', flags.spool],
   ] as const
   for (const [option, value, required, given] of requirements) {
-    if (value !== undefined && given === undefined)
-      throw new Failure('usage.bad-argument', `${option} requires ${required}`)
+    if (value !== undefined && given === undefined) throw badArgument(`${option} requires ${required}`)
   }
   if (flags.broker === undefined) return
   parseBrokerUrl(flags.broker)

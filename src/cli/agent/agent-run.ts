@@ -5,7 +5,7 @@ import type { RunningCapture } from '#agent/capture/start-capture'
 import type { PathMark } from '#agent/enforcement/agent-options'
 import type { KernelDatapath } from '#agent/enforcement/kernel-datapath'
 import type { RunningAgent } from '#agent/enforcement/start-agent'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { type DatapathMode, enforcementModeCodes } from '#enforce/bpf/traffic-policy/datapath-maps'
 import type { ClusterClient } from '#sources/cluster/client'
 import type { ClusterOptions } from '#sources/cluster/kubeconfig'
@@ -98,11 +98,10 @@ function asMask(text: string): PathMark {
 async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
   const { node, role, trafficPolicy = role === 'node' } = flags
   if (node === undefined) {
-    throw new Failure('usage.bad-argument', '--node is required; see portolan agent --help')
+    throw badArgument('--node is required; see portolan agent --help')
   }
   if (role === 'route-reflector' && trafficPolicy) {
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       'a route reflector forwards no packets, so there is nothing to enforce; omit --traffic-policy (or GALACTIC_ROUTER_TRAFFIC_POLICY), or --role route-reflector',
     )
   }
@@ -216,10 +215,10 @@ async function startPolicy(
 
 function checkSource({ from, status, cniConfDir }: AgentFlags): void {
   if (from === undefined && status !== undefined) {
-    throw new Failure('usage.bad-argument', '--status requires --from; in a cluster, status is written to the API')
+    throw badArgument('--status requires --from; in a cluster, status is written to the API')
   }
   if (from !== undefined && cniConfDir !== undefined) {
-    throw new Failure('usage.bad-argument', '--cni-conf-dir needs the pods of a cluster; omit --from')
+    throw badArgument('--cni-conf-dir needs the pods of a cluster; omit --from')
   }
 }
 
@@ -231,10 +230,7 @@ async function checkPaths(from: readonly string[], status: string | undefined): 
     const isDirectory = (await kindOfPath(path)) === 'folder'
     if (!isDirectory || status === undefined) continue
     if (`${resolve(status)}${sep}`.startsWith(`${resolve(path)}${sep}`)) {
-      throw new Failure(
-        'usage.bad-argument',
-        `--status ${status} is inside ${path}, which is an input; choose another directory`,
-      )
+      throw badArgument(`--status ${status} is inside ${path}, which is an input; choose another directory`)
     }
   }
 }
@@ -246,10 +242,7 @@ async function checkPrefixes(path: string): Promise<void> {
   const { describeProblems } = await import('#enforce/bpf/traffic-policy/compile-policy')
   const reading = readPathPrefixes(await readText(path))
   if (reading.kind === 'prefixes') return
-  throw new Failure(
-    'usage.bad-argument',
-    `--path-prefixes ${path} cannot be used:\n${describeProblems(reading.problems)}`,
-  )
+  throw badArgument(`--path-prefixes ${path} cannot be used:\n${describeProblems(reading.problems)}`)
 }
 
 async function serveMetrics(

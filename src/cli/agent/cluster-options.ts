@@ -1,7 +1,7 @@
 /** Options that the agent and the controller need in a cluster. */
 import { type Command, InvalidArgumentError } from 'commander'
 import type { CniDirectories } from '#agent/enforcement/cni/install-plugin'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { parseEndpoint, printIp } from '#base/ip'
 import type { ClusterClient } from '#sources/cluster/client'
 import type { ClusterOptions } from '#sources/cluster/kubeconfig'
@@ -15,7 +15,7 @@ export async function requireCluster(io: Io, flags: ClusterOptions, remedy: stri
   const { connectCluster } = await import('#sources/cluster/client')
   const client = await connectCluster({ ...flags, environment: process.env, say: (line) => io.err(`${line}\n`) })
   if (client !== undefined) return client
-  throw new Failure('usage.bad-argument', `no kubeconfig or service account found; add --kubeconfig FILE, or ${remedy}`)
+  throw badArgument(`no kubeconfig or service account found; add --kubeconfig FILE, or ${remedy}`)
 }
 
 export function addCniOptions(command: Command): Command {

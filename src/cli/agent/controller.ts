@@ -3,7 +3,7 @@ import { resolve, sep } from 'node:path'
 import { type Command, Option } from 'commander'
 import { dump } from 'js-yaml'
 import type { ObjectStore } from '#agent/controller/object-store'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { CommandContext, ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
@@ -83,21 +83,20 @@ async function runOnCluster(io: Io, flags: ControllerFlags): Promise<ExitCode> {
 }
 
 function checkPlaces({ from = [], status, once, output, broker, metricsListen }: ControllerFlags): void {
-  const usage = (sentence: string): Failure => new Failure('usage.bad-argument', sentence)
   if (from.length === 0 && status !== undefined) {
-    throw usage('--status requires --from; in a cluster, status is written to the API')
+    throw badArgument('--status requires --from; in a cluster, status is written to the API')
   }
   if ((from.length > 0 || once === true) && (broker ?? metricsListen) !== undefined) {
-    throw usage('--broker and --metrics-listen cannot be combined with --from or --once')
+    throw badArgument('--broker and --metrics-listen cannot be combined with --from or --once')
   }
   if (from.length > 0 && status === undefined && once !== true) {
-    throw usage('--from requires --status with the agents’ status directory, or --once')
+    throw badArgument('--from requires --status with the agents’ status directory, or --once')
   }
-  if (output !== undefined && once !== true) throw usage('-o requires --once')
+  if (output !== undefined && once !== true) throw badArgument('-o requires --once')
   for (const path of from) {
     if (status === undefined || path === '-') continue
     if (!`${resolve(status)}${sep}`.startsWith(`${resolve(path)}${sep}`)) continue
-    throw usage(`--status ${status} is inside ${path}, which is an input; choose another directory`)
+    throw badArgument(`--status ${status} is inside ${path}, which is an input; choose another directory`)
   }
 }
 

@@ -3,7 +3,7 @@
 import { hostname } from 'node:os'
 import type { Command } from 'commander'
 import type { NodeMode } from '#agent/kernel/datapath/node-mode'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { DatapathState } from '#enforce/plans/datapath-state'
 import { mergeStatuses } from '#enforce/plans/merge-status'
 import type { Cluster } from '#objects/model/cluster'
@@ -55,7 +55,7 @@ type ShowRequest = ShowOptions & { readonly name: string }
 async function runPolicyShow(io: Io, request: ShowRequest, open: OpenNodeDatapath): Promise<ExitCode> {
   const { name, node = hostname() } = request
   if (!/^[^/]+\/[^/]+$/.test(name)) {
-    throw new Failure('usage.bad-argument', `"${name}" is not an attachment name; use NAMESPACE/NAME`)
+    throw badArgument(`"${name}" is not an attachment name; use NAMESPACE/NAME`)
   }
   const cluster = await readShown(io, request)
   const here = findAttachments(cluster, name, node)

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { rename, stat, writeFile } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { pluralize } from '#base/text'
 import { type VerifiedBackup, verifyBackup } from '#broker/store/backup/read-backup'
 import { syncDirectory } from '#broker/store/engines/sync-files'
@@ -23,7 +23,7 @@ export function addBackup(program: Command, { io, end }: CommandContext): void {
 
 async function download(file: string, flags: BrokerFlags): Promise<VerifiedBackup> {
   if (file === '-' || (await stat(file).catch(() => undefined))?.isFile() === false) {
-    throw new Failure('usage.bad-argument', `${file} is not a regular file; specify a file such as portolan.backup`)
+    throw badArgument(`${file} is not a regular file; specify a file such as portolan.backup`)
   }
   const partial = `${file}.partial-${process.pid}`
   try {

@@ -3,7 +3,7 @@
 import { type Command, Option } from 'commander'
 import type { Static, TSchema } from 'typebox'
 import { Failure } from '#base/failure'
-import { isRecord } from '#base/json'
+import { parseJsonOrUndefined, recordOf } from '#base/json'
 import { localBroker } from '#cli/bare-broker'
 import { brokerToken, parseBrokerUrl } from './broker-address'
 import { brokerErrorOf, brokerUnreachableFailure, connectionLostFailure, withOtherScheme } from './broker-errors'
@@ -103,12 +103,8 @@ async function rejection({ base, hasToken }: QueryInput, response: Response): Pr
 }
 
 function detailIn(text: string): string | undefined {
-  try {
-    const body: unknown = JSON.parse(text)
-    return isRecord(body) && typeof body.detail === 'string' ? body.detail : undefined
-  } catch {
-    return undefined
-  }
+  const { detail } = recordOf(parseJsonOrUndefined(text))
+  return typeof detail === 'string' ? detail : undefined
 }
 
 function adviceFor({ status, headers }: Response, hasToken: boolean): string {

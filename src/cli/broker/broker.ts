@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { setFlagsFromString } from 'node:v8'
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { parseIp } from '#base/ip'
 import { parsePrefix } from '#base/prefix'
 import { type Certificate, readCertificate } from '#broker/auth/certificate'
@@ -106,7 +106,7 @@ function asNumber(text: string): string {
 
 async function openObjects(io: Io, flags: BrokerFlags): Promise<ObjectFeed | undefined> {
   if (flags.from !== undefined && flags.watchCluster === true) {
-    throw new Failure('usage.bad-argument', '--from and --watch-cluster cannot be combined; remove one of them')
+    throw badArgument('--from and --watch-cluster cannot be combined; remove one of them')
   }
   const isWanted = flags.from !== undefined || flags.watchCluster === true || selectsLiveCluster(flags)
   // Ingest must not depend on the API server.
@@ -234,7 +234,7 @@ function addProxy(text: string, before: readonly string[] = []): readonly string
 function certificateOf({ tlsCertFile, tlsKeyFile }: AccessFlags): Certificate | undefined {
   if (tlsCertFile !== undefined && tlsKeyFile !== undefined) return readCertificate(tlsCertFile, tlsKeyFile)
   if (tlsCertFile === undefined && tlsKeyFile === undefined) return undefined
-  throw new Failure('usage.bad-argument', '--tls-cert-file and --tls-key-file must be used together')
+  throw badArgument('--tls-cert-file and --tls-key-file must be used together')
 }
 
 async function connectAuthCluster(io: Io, flags: AccessFlags): Promise<ClusterClient | undefined> {

@@ -1,6 +1,6 @@
 /** The database that a command's flags and DATABASE_URL select. */
 import { dirname, resolve } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { hidePasswords } from '#broker/log'
 import { readSettings, type Settings } from '#broker/settings'
 import type { StoreOptions } from '#broker/store/open-store'
@@ -23,13 +23,12 @@ export function chooseDatabase(
   { poolSize, batchConnections, statementTimeoutMs }: Settings = readSettings({}).settings,
 ): ChosenDatabase {
   if (data !== undefined && database !== undefined)
-    throw new Failure('usage.bad-argument', '--data and --database cannot be combined; leave one out')
-  if (distribute && readOnly)
-    throw new Failure('usage.bad-argument', '--distribute and --read-only cannot be combined; leave one out')
+    throw badArgument('--data and --database cannot be combined; leave one out')
+  if (distribute && readOnly) throw badArgument('--distribute and --read-only cannot be combined; leave one out')
   const url = database ?? (data === undefined ? process.env.DATABASE_URL?.trim() || undefined : undefined)
   if (url === undefined) {
     if (distribute || readOnly)
-      throw new Failure('usage.bad-argument', `${distribute ? '--distribute' : '--read-only'} requires --database URL`)
+      throw badArgument(`${distribute ? '--distribute' : '--read-only'} requires --database URL`)
     const directory = data ?? defaultDataDirectory
     requireDirectory(dirname(resolve(directory)), '--data')
     return {
@@ -39,7 +38,7 @@ export function chooseDatabase(
   }
   if (!/^postgres(ql)?:\/\//.test(url)) {
     const source = database === undefined ? 'DATABASE_URL' : '--database'
-    throw new Failure('usage.bad-argument', `${source} ${hidePasswords(url)}: write postgres://user@host:5432/name`)
+    throw badArgument(`${source} ${hidePasswords(url)}: write postgres://user@host:5432/name`)
   }
   const pool = { poolSize, batchConnections, statementTimeoutMillis: statementTimeoutMs }
   return {

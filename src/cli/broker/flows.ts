@@ -1,7 +1,7 @@
 /** `portolan flows`: lists or follows recorded flows, with Hubble-style filters. */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { gather } from '#cli/options'
 import { flowFailures } from '#flows/flow-detail'
@@ -176,7 +176,7 @@ function readNegation(text: string): { readonly name: string; readonly value: st
   const found = filters.find(({ name }) => flagOf(name) === text.slice(0, at).replace(/^--/, ''))
   if (at > 0 && found !== undefined) return { name: found.name, value: text.slice(at + 1) }
   const names = filters.map(({ name }) => flagOf(name)).join(', ')
-  throw new Failure('usage.bad-argument', `--not ${text}: write FILTER=VALUE with a filter of ${names}`)
+  throw badArgument(`--not ${text}: write FILTER=VALUE with a filter of ${names}`)
 }
 
 /** Validates the filter locally, so that the error can name the flag instead of the query parameter. */
@@ -185,7 +185,7 @@ function refuseBadQuery(query: QueryParameters): void {
   if (first === undefined) return
   const name = first.field.replace(/^query\./, '')
   const flag = name.startsWith('not.') ? `--not ${flagOf(name.slice('not.'.length))}=…` : `--${flagOf(name)}`
-  throw new Failure('usage.bad-argument', `${flag} ${first.message}`)
+  throw badArgument(`${flag} ${first.message}`)
 }
 
 /** The words that the tables print for a flow with the verdict DROP. */

@@ -1,6 +1,6 @@
 /** `portolan restore`: loads a backup into an embedded database or PostgreSQL. */
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { verifyBackup } from '#broker/store/backup/read-backup'
 import { restoreBackup } from '#broker/store/backup/restore-backup'
 import { openEngine } from '#broker/store/open-store'
@@ -19,7 +19,7 @@ export function addRestore(program: Command, { io, end }: CommandContext): void 
     .option('--replace', 'Delete the data that the database already has')
     .action(async (file: string, flags: DatabaseFlags & { readonly replace?: true }) => {
       if (!(flags.data ?? flags.database ?? process.env.DATABASE_URL?.trim())) {
-        throw new Failure('usage.bad-argument', '--data DIR or --database URL is required')
+        throw badArgument('--data DIR or --database URL is required')
       }
       const { options, name } = chooseDatabase(flags)
       // Verify the backup first, so that a bad file does not create a database.

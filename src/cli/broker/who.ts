@@ -1,7 +1,7 @@
 /** `portolan who IP`: shows who owned an address at a given time, with the evidence. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
 import { printTable, wrapText } from '#base/terminal'
@@ -33,10 +33,7 @@ export function addWho(program: Command, { io, end }: CommandContext): void {
 export async function runWho(io: Io, ip: string, flags: WhoFlags): Promise<ExitCode> {
   const { address, target } = parseAddressArgument(ip)
   if (flags.at !== undefined && parseTimeOrAge(flags.at, 0) === undefined) {
-    throw new Failure(
-      'usage.bad-argument',
-      `--at ${flags.at}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`,
-    )
+    throw badArgument(`--at ${flags.at}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`)
   }
   const client = openBrokerClient(flags)
   const query = new URLSearchParams({ ...(flags.at !== undefined && { at: flags.at }), ...target })
@@ -73,17 +70,11 @@ function parseAddressArgument(text: string): { readonly address: string; readonl
   const [ip = '', port = '', protocol = 'TCP'] = [parts?.[1] ?? parts?.[2], parts?.[3], parts?.[4]]
   const address = canonicalIp(canonicalAddress(ip))
   if (parts === null && /^[a-z][\w.-]*(\/|$)/i.test(text))
-    throw new Failure(
-      'usage.bad-argument',
-      `who takes an IP address; for the callers of ${text}, run portolan flows ${text}`,
-    )
-  if (parts === null) throw new Failure('usage.bad-argument', explainBadIp(text))
-  if (address === undefined) throw new Failure('usage.bad-argument', explainBadIp(ip))
+    throw badArgument(`who takes an IP address; for the callers of ${text}, run portolan flows ${text}`)
+  if (parts === null) throw badArgument(explainBadIp(text))
+  if (address === undefined) throw badArgument(explainBadIp(ip))
   if ((parsePort(port) ?? 0) === 0) {
-    throw new Failure(
-      'usage.bad-argument',
-      `${port} is not a port from 1 to 65535; write ${ip}:30080 or ${ip}:30053/UDP`,
-    )
+    throw badArgument(`${port} is not a port from 1 to 65535; write ${ip}:30080 or ${ip}:30053/UDP`)
   }
   return { address, target: { port, protocol: protocol.toUpperCase() } }
 }

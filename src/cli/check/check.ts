@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { runWithProgress } from '#base/progress-generator'
 import type { CheckRequest, CheckResult } from '#diagnosis/checks/check-cluster'
 import { type FlowReplayResult, type ProposedChange, prepareChange } from '#diagnosis/verdict/change/check-change'
@@ -90,10 +90,7 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
     .action(async (paths: readonly string[], given: CheckFlags) => {
       const flags = paths.length === 0 ? given : { ...given, from: [...(given.from ?? []), ...paths] }
       if (flags.apply === undefined && flags.flows !== undefined)
-        throw new Failure(
-          'usage.bad-argument',
-          '--flows requires --apply; use portolan policy audit for the current policies',
-        )
+        throw badArgument('--flows requires --apply; use portolan policy audit for the current policies')
       // PORTOLAN_BROKER alone must not compare a set of files with a running cluster.
       const namesBroker = command.getOptionValueSource('broker') === 'cli'
       end(await runCheck(io, { ...flags, namesBroker }))
@@ -102,8 +99,7 @@ export function addCheck(program: Command, { io, end }: CommandContext): void {
 
 export async function runCheck(io: Io, flags: CheckFlags): Promise<ExitCode> {
   const readsNodes = flags.apply === undefined && flags.namesBroker === true
-  if (readsNodes && flags.base !== undefined)
-    throw new Failure('usage.bad-argument', '--broker cannot be combined with --base')
+  if (readsNodes && flags.base !== undefined) throw badArgument('--broker cannot be combined with --base')
   // Piped output often ends up in the log of a CI job.
   const quotes = io.isTerminal || flags.output === 'wide' ? undefined : 'brief'
   const input = await readCheckInput(io, { ...flags, quotes, readsNodes })
@@ -119,10 +115,7 @@ export async function runCheck(io: Io, flags: CheckFlags): Promise<ExitCode> {
 
 async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
   if (manifestPaths(flags).filter((path) => path === '-').length > 1) {
-    throw new Failure(
-      'usage.bad-argument',
-      'standard input (-) can be read only once; use a file for --from or --apply',
-    )
+    throw badArgument('standard input (-) can be read only once; use a file for --from or --apply')
   }
   const reading = {
     stdin: io.stdin,
@@ -134,7 +127,7 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
     readTrees(path, { ...flags, reading, query: await readQueryOptions(io, flags) })
   const [root, ...others] = flags.from ?? []
   if (flags.base !== undefined && (root === undefined || others.length > 0))
-    throw new Failure('usage.bad-argument', '--base requires exactly one --from, which names the new tree')
+    throw badArgument('--base requires exactly one --from, which names the new tree')
   if (flags.base !== undefined && flags.base !== '-' && !existsSync(flags.base))
     throw new Failure(
       'input.unreadable',
@@ -148,10 +141,7 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
     flags.ruleset === undefined
   const treeFlag = (['charts', 'download', 'values'] as const).find((name) => flags[name] !== undefined)
   if (treeFlag !== undefined && !isTree)
-    throw new Failure(
-      'usage.bad-argument',
-      `--${treeFlag} requires exactly one --from, which names a repository, and no --broker`,
-    )
+    throw badArgument(`--${treeFlag} requires exactly one --from, which names a repository, and no --broker`)
   if (isTree && ((flags.base ?? treeFlag) !== undefined || (await isRepository(root)))) {
     rejectFilesWithClusterFlags(flags)
     return treesAt(root)

@@ -2,7 +2,7 @@
 
 import { hostname } from 'node:os'
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { selectsLiveCluster } from '#cli/input/read-inputs-objects'
 import type { NodeEvidence } from '#diagnosis/context/node-evidence'
@@ -50,9 +50,8 @@ export function addCollect(program: Command, { io, end }: CommandContext): void 
     .option('--bpffs <dir>', 'With --local: the BPF filesystem with Cilium’s maps', '/sys/fs/bpf')
   addObjectOptions(command).action(async (file: string, flags: CollectFlags) => {
     if (flags.local ? command.getOptionValueSource('broker') === 'cli' : flags.broker === undefined)
-      throw new Failure('usage.bad-argument', 'specify either --broker URL or --local')
-    if (flags.local && (flags.node?.length ?? 0) > 1)
-      throw new Failure('usage.bad-argument', '--local reads one node; specify one --node')
+      throw badArgument('specify either --broker URL or --local')
+    if (flags.local && (flags.node?.length ?? 0) > 1) throw badArgument('--local reads one node; specify one --node')
     end(await runCollect(io, file, flags))
   })
 }

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { type Command, Option } from 'commander'
-import { errorMessageOf, Failure } from '#base/failure'
+import { badArgument, errorMessageOf, Failure } from '#base/failure'
 import { parseEndpoint, printIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
 import { readFrom } from '#sources/read-from'
@@ -93,12 +93,11 @@ function listenOf({ once, listen }: DemoFlags): Pick<DemoBrokerOptions, 'listen'
   if (listen === undefined && once === true) return { listen: { address: '127.0.0.1', port: 0 }, mayMove: false }
   const parsed = parseEndpoint(listen ?? usualListen)
   if (parsed?.port === undefined) {
-    throw new Failure('usage.bad-argument', `--listen ${listen}: write IP:PORT such as ${usualListen}`)
+    throw badArgument(`--listen ${listen}: write IP:PORT such as ${usualListen}`)
   }
   const { ip, port } = parsed
   if (!loopback.some((range) => containsIp(range, ip))) {
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `--listen ${listen}: the demo has no authentication, so it listens only on loopback; use 127.0.0.1:${port}`,
     )
   }

@@ -1,7 +1,7 @@
 /** `portolan dns`: resolves a name as a pod would and shows each query, or serves the cluster zone to real clients. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { hostOfTarget, withSlashes } from '#diagnosis/context/targets/target-syntax'
 import { printResolution } from '#network/dns/print-resolution'
 import type { Libc } from '#network/dns/resolver/resolver-settings'
@@ -57,7 +57,7 @@ function asType(text: string): string {
 
 async function runDns(io: Io, name: string | undefined, options: DnsOptions): Promise<ExitCode> {
   if (name === undefined && options.serve === undefined) {
-    throw new Failure('usage.bad-argument', 'specify a name to resolve, or serve the zone with --serve 127.0.0.1:5353')
+    throw badArgument('specify a name to resolve, or serve the zone with --serve 127.0.0.1:5353')
   }
   const listen = options.serve === undefined ? undefined : parseDnsListenAddress(options.serve)
   // The second label of a Service name is its namespace.

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { dump } from 'js-yaml'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { createContext } from '#diagnosis/context/context'
 import { printResolvConf } from '#network/dns/resolver/resolv-conf'
 import { queryResolvConf } from '#query/service/resolv-conf'
@@ -45,7 +45,7 @@ async function readInput(io: Io, options: ResolvConfOptions): Promise<ClusterInp
   if (needsNone) return undefined
   if ((await findCluster(options)) !== undefined) return readClusterInput(io, flags, wanted)
   if (options.pod === undefined) return undefined
-  throw new Failure('usage.bad-argument', `--pod ${options.pod} requires the Pod object; add --from or --kubeconfig`)
+  throw badArgument(`--pod ${options.pod} requires the Pod object; add --from or --kubeconfig`)
 }
 
 async function runResolvConf(io: Io, options: ResolvConfOptions): Promise<void> {

@@ -1,6 +1,6 @@
 /** `portolan dns --serve`: serves the computed zone over UDP and TCP and logs each query, until interrupted. */
 
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import type { AnsweredQuery } from '#cli/nameserver/answer-message'
 import { type ListenAddress, serveDns } from '#cli/nameserver/serve-dns'
@@ -10,6 +10,7 @@ import { syntheticAnswer } from '#network/dns/plugins/synthetic-answers'
 import { isServiceName } from '#network/dns/zone/suggest-names'
 import type { Cluster } from '#objects/model/cluster'
 import type { DnsClient } from '#query/service/pod-resolver'
+import { waitForInterrupt } from '../broker/serving'
 import type { ExitCode } from '../command'
 import type { Io } from '../io'
 
@@ -42,7 +43,7 @@ export async function serveClusterDns(
   io.err(
     `answering on ${printEndpoint(address, port)}, UDP and TCP; names outside the cluster resolve to placeholders (192.0.2.1, 2001:db8::1); press Ctrl-C to stop\n`,
   )
-  await interruption()
+  await waitForInterrupt()
   await nameserver.close()
   return 0
 }
@@ -50,10 +51,7 @@ export async function serveClusterDns(
 export function parseDnsListenAddress(text: string): ListenAddress {
   const parsed = parseEndpoint(text)
   if (parsed === undefined) {
-    throw new Failure(
-      'usage.bad-argument',
-      `--serve ${text}: write IP:PORT such as 127.0.0.1:5353, or [IP]:PORT for IPv6`,
-    )
+    throw badArgument(`--serve ${text}: write IP:PORT such as 127.0.0.1:5353, or [IP]:PORT for IPv6`)
   }
   return { address: printIp(parsed.ip), port: parsed.port ?? 53 }
 }
@@ -67,10 +65,4 @@ function printAnswered({ from, transport, name, type, reply }: AnsweredQuery): s
   const result = describeResponse({ rcode, answers, because, isPositive: answers.length > 0 })
   const doubt = unsure.length === 0 ? '' : ` (unknown: ${unsure.join(', ')})`
   return `${from} ${transport} ${type} ${name} ${result}: ${because}${doubt}\n`
-}
-
-function interruption(): Promise<void> {
-  return new Promise((done) => {
-    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => done())
-  })
 }

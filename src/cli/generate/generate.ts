@@ -5,7 +5,7 @@
 
 import { type Command, Option } from 'commander'
 import { load } from 'js-yaml'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { pluralize } from '#base/text'
 import { printPeriod } from '#flows/recorded-period'
 import type { GenerationResult, PolicyKind } from '#policies/generate/generate-policies'
@@ -90,14 +90,13 @@ type QueryInput = { readonly workload: string | undefined; readonly flags: Gener
 
 async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: QueryInput): Promise<ExitCode> {
   if (flags.output === 'json' && flags.outputDir !== undefined)
-    throw new Failure('usage.bad-argument', '--output-dir writes YAML files; remove it or -o json')
+    throw badArgument('--output-dir writes YAML files; remove it or -o json')
   const request = { ...flags, kind, workload }
   const choice = targetChoiceOf(request)
   const hasFlows = flags.flows !== undefined || flags.broker !== undefined
   if (!hasFlows && flags.declared === undefined)
-    throw new Failure('usage.bad-argument', '--flows FILE or --broker URL is required; without flows, use --declared')
-  if (!hasFlows && (flags.since ?? flags.until) !== undefined)
-    throw new Failure('usage.bad-argument', '--since and --until require --broker')
+    throw badArgument('--flows FILE or --broker URL is required; without flows, use --declared')
+  if (!hasFlows && (flags.since ?? flags.until) !== undefined) throw badArgument('--since and --until require --broker')
   // Flows already identify their peers, so Kubernetes objects are read only if a flag asks for them.
   const hasObjects = flags.from !== undefined || flags.declared === true || selectsLiveCluster(flags)
   const source = !hasFlows

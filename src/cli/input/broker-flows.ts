@@ -1,8 +1,9 @@
 /** Reads recorded flows from a broker. */
 
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { pluralize } from '#base/text'
+import { withoutUndefined } from '#base/without-undefined'
 import { captureGaps } from '#flows/capture-gaps'
 import { type Directory, directoryOfMemory, joinDirectories } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
@@ -108,13 +109,11 @@ const maxBufferedFlows = 5000
 /** Validates the time range locally, so that the error appears without waiting for the broker. */
 function queryOf({ since, until }: TimeRange, namespace: string | undefined): URLSearchParams {
   const query: QueryParameters = {
-    ...(namespace !== undefined && { namespace }),
-    ...(since !== undefined && { since }),
-    ...(until !== undefined && { until }),
+    ...withoutUndefined({ namespace, since, until }),
   }
   const [error] = parseFlowQuery(query, Date.now() * 1000).errors
   if (error !== undefined) {
-    throw new Failure('usage.bad-argument', `--${error.field.replace(/^query\./, '')} ${error.message}`)
+    throw badArgument(`--${error.field.replace(/^query\./, '')} ${error.message}`)
   }
   return new URLSearchParams(Object.entries(query).map(([name, value]): [string, string] => [name, String(value)]))
 }

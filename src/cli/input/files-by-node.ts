@@ -1,7 +1,7 @@
 /** Assigns dump files to nodes, by `NODE=FILE` or by file name. */
 
 import { basename } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { requireNode } from '#diagnosis/context/targets/require-node'
 import type { Cluster } from '#objects/model/cluster'
 
@@ -26,7 +26,7 @@ function parseFileName(text: string, flag: string): { readonly node?: string; re
   const match = /^([a-z0-9](?:[-a-z0-9.]*[a-z0-9])?)=(.+)$/.exec(text)
   if (match === null) {
     if (!text.startsWith('=')) return { file: text }
-    throw new Failure('usage.bad-argument', `${flag} ${text} has an empty node name; use NODE=FILE or FILE`)
+    throw badArgument(`${flag} ${text} has an empty node name; use NODE=FILE or FILE`)
   }
   return { node: String(match[1]), file: String(match[2]) }
 }

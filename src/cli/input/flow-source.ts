@@ -1,6 +1,6 @@
 /** Reads recorded flows from files or a broker, together with the known pods and Services. */
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { emptyDirectory } from '#flows/directory'
 import { coverageFinding } from '#flows/export-coverage'
@@ -47,7 +47,7 @@ function refuseTwoSources(command: Command): void {
   const written = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
   const request = written('broker') ? '--broker' : written('tokenFile') ? '--token-file' : undefined
   if (request === undefined) return
-  throw new Failure('usage.bad-argument', `--flows and ${request} cannot be combined; remove one of them`)
+  throw badArgument(`--flows and ${request} cannot be combined; remove one of them`)
 }
 
 export async function openFlowSource(
@@ -61,7 +61,7 @@ export async function openFlowSource(
     return { directory: emptyDirectory, read: (take) => readFiles(io, files, wanted, take) }
   }
   if (broker === undefined) {
-    throw new Failure('usage.bad-argument', '--flows FILE or --broker URL is required')
+    throw badArgument('--flows FILE or --broker URL is required')
   }
   // Import lazily, because loading the API schemas takes longer than most commands run.
   const { openBrokerFlows } = await import('./broker-flows')
@@ -70,11 +70,11 @@ export async function openFlowSource(
 
 function refuseBoth({ flows = [], since, until }: FlowSourceFlags, objects: readonly string[]): void {
   if (since !== undefined || until !== undefined) {
-    throw new Failure('usage.bad-argument', '--since and --until require --broker and cannot be combined with --flows')
+    throw badArgument('--since and --until require --broker and cannot be combined with --flows')
   }
   const times = [...flows, ...objects].filter((path) => path === '-').length
   if (times < 2) return
-  throw new Failure('usage.bad-argument', 'standard input (-) can be read only once; use a file for the other input')
+  throw badArgument('standard input (-) can be read only once; use a file for the other input')
 }
 
 const maxFlowCharacters = 64e6

@@ -1,6 +1,6 @@
 /** Reads a command's objects from `--from`, or else from the kubeconfig's cluster, as kubectl does. */
 
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
@@ -103,7 +103,7 @@ export async function repositoryOptions({
   const [flag] = Object.entries({ charts, download, values }).find(([, value]) => value !== undefined) ?? []
   const [root = '-', ...others] = from
   if (flag !== undefined && (root === '-' || others.length > 0 || (await kindOfPath(root)) !== 'folder'))
-    throw new Failure('usage.bad-argument', `--${flag} requires exactly one path, which names a chart or a repository`)
+    throw badArgument(`--${flag} requires exactly one path, which names a chart or a repository`)
   return { charts, download, values }
 }
 
@@ -111,7 +111,7 @@ export function rejectFilesWithClusterFlags({ from, kubeconfig, context, as, asG
   const flags = { '--kubeconfig': kubeconfig, '--context': context, '--as': as, '--as-group': asGroup }
   const [flag] = Object.entries(flags).find(([, value]) => value) ?? []
   if (from === undefined || flag === undefined) return
-  throw new Failure('usage.bad-argument', `--from cannot be combined with ${flag}; use files or a cluster`)
+  throw badArgument(`--from cannot be combined with ${flag}; use files or a cluster`)
 }
 
 /** Returns undefined when no cluster is configured. */
@@ -121,8 +121,7 @@ export async function findCluster(flags: ClusterOptions): Promise<ChosenCluster 
 }
 
 export function noObjectsFailure(): Failure {
-  return new Failure(
-    'usage.bad-argument',
+  return badArgument(
     'no input and no kubeconfig found; add --from with a file, a directory or - (stdin), or add --kubeconfig FILE',
   )
 }
@@ -135,7 +134,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
   const namespace = wanted.onlyNamespace?.(chosen.namespace)
   // The namespace becomes part of a URL path, where a value such as `..` would change the request.
   if (namespace !== undefined && !isNamespace(namespace)) {
-    throw new Failure('usage.bad-argument', `${explainBadNamespace(namespace)}; choose another with -n`)
+    throw badArgument(`${explainBadNamespace(namespace)}; choose another with -n`)
   }
   const { readLiveCluster } = await import('#sources/cluster/read-cluster')
   const { cluster, findings, unread, serverVersion } = await readLiveCluster(

@@ -1,6 +1,6 @@
 /** Adds node state to a command's context, from `--broker` or from the archives in `--from`. */
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Context } from '#diagnosis/context/context'
 import type { NodeEvidence } from '#diagnosis/context/node-evidence'
 import { withNodeEvidence } from '#diagnosis/node/node-state'
@@ -40,10 +40,7 @@ export async function readNodeEvidence(
   if (broker !== undefined) {
     const selection = { nodes: allNodes, ...select() }
     if (selection.nodes.length === 0 && allNodes.length === 0)
-      throw new Failure(
-        'usage.bad-argument',
-        '--broker needs the Nodes of the cluster, and the input has none; omit --from',
-      )
+      throw badArgument('--broker needs the Nodes of the cluster, and the input has none; omit --from')
     const { readBrokerNodes } = await import('./broker-nodes')
     return readBrokerNodes(io, { broker, ...(tokenFile !== undefined && { tokenFile }) }, selection)
   }

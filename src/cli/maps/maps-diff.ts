@@ -1,7 +1,7 @@
 /** `portolan maps diff`: compares a node's real BPF maps with the state expected from the objects. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { defaultFixOf, type Finding, type FindingTable, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
@@ -50,8 +50,7 @@ export function addMapsDiff(maps: Command, { io, end }: CommandContext): void {
 }
 
 async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
-  if (options.output === 'mermaid')
-    throw new Failure('usage.bad-argument', 'maps diff has no Mermaid output; use -o text or -o json')
+  if (options.output === 'mermaid') throw badArgument('maps diff has no Mermaid output; use -o text or -o json')
   const node = nodeNameOfOptions(options)
   const { context } = await readClusterInput(io, options, { command: 'maps diff' })
   requireNode(context.cluster, node)
@@ -71,7 +70,7 @@ async function runDiff(io: Io, options: DiffOptions): Promise<ExitCode> {
 
 async function readNodeMaps(io: Io, flags: NodeFlags, node: string): Promise<readonly DumpFile[]> {
   const snapshot = (await readOneNode(io, flags, node, { maps: true }))?.snapshots.get(node)?.()
-  if (snapshot === undefined) throw new Failure('usage.bad-argument', '--dump PATH or --broker URL is required')
+  if (snapshot === undefined) throw badArgument('--dump PATH or --broker URL is required')
   const maps = Object.entries(snapshot.parts).filter(([name]) => name.startsWith(mapPartPrefix))
   if (maps.length > 0) return maps.map(([name, text]) => ({ file: `${node}/${name}`, text }))
   throw new Failure(

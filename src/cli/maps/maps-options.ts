@@ -1,7 +1,7 @@
 /** Options shared by `maps` and `maps diff`. */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { canonicalIp, explainBadIp } from '#base/ip'
 import type { CiliumVersion } from '#objects/model/cilium-version'
 import { addObjectOptions, addSlicesOption, type FromOptions } from '../options'
@@ -36,5 +36,5 @@ export function asDevices(
 /** Requires `--node`. Commander's mandatory options cannot be used, because they would also apply to subcommands. */
 export function nodeNameOfOptions({ node }: MapsInputOptions): string {
   if (node !== undefined) return node
-  throw new Failure('usage.bad-argument', '--node is required, because maps differ between nodes')
+  throw badArgument('--node is required, because maps differ between nodes')
 }

@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { loadMaps } from '#agent/kernel/cilium-maps'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
 import { pluralize } from '#base/text'
@@ -67,7 +67,7 @@ async function runMaps(io: Io, name: string | undefined, options: MapsOptions): 
 
 function checkMapsOptions({ explain, raw, load, output }: MapsOptions): void {
   const clash = (one: string, other: string): never => {
-    throw new Failure('usage.bad-argument', `${one} and ${other} select different outputs; use only one`)
+    throw badArgument(`${one} and ${other} select different outputs; use only one`)
   }
   if (explain === true && raw === true) clash('--explain', '--raw')
   if (output === 'mermaid' && raw === true) clash('--raw', '-o mermaid')

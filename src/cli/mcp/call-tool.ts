@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream'
 import { Errors } from 'typebox/value'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { escapeControlCharacters, pluralize } from '#base/text'
 import { captureOutput } from '../capture'
 import type { Io } from '../io'
@@ -57,10 +57,9 @@ function requireValid({ schema }: Tool, input: unknown): void {
   const names = Object.keys(schema.properties)
   const unknown = Object.keys(input ?? {}).find((name) => !names.includes(name))
   if (unknown !== undefined)
-    throw new Failure('usage.bad-argument', `${unknown} is not an argument of this tool; it takes ${names.join(', ')}`)
+    throw badArgument(`${unknown} is not an argument of this tool; it takes ${names.join(', ')}`)
   const [error] = Errors(schema, input)
-  if (error !== undefined)
-    throw new Failure('usage.bad-argument', `${error.instancePath.slice(1) || 'the call'} ${error.message}`)
+  if (error !== undefined) throw badArgument(`${error.instancePath.slice(1) || 'the call'} ${error.message}`)
 }
 
 /** Cuts lines from the middle, because a result starts with its verdict and ends with what was not checked. */

@@ -1,7 +1,7 @@
 /** `portolan mcp`: serves read-only tools to an AI assistant on standard input and output. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { parseBrokerUrl } from '../broker/broker-address'
 import type { CommandContext } from '../command'
 import { noLogsOption } from '../input/evidence-options'
@@ -19,7 +19,7 @@ export function addMcp(program: Command, { io, end }: CommandContext): void {
     .action(async (flags: ServerFlags) => {
       rejectFilesWithClusterFlags(flags)
       if (flags.from?.includes('-'))
-        throw new Failure('usage.bad-argument', 'standard input carries the protocol; pass the objects as a file')
+        throw badArgument('standard input carries the protocol; pass the objects as a file')
       // Results name the broker, and the parsed URL has no password.
       const inputs = flags.broker === undefined ? flags : { ...flags, broker: parseBrokerUrl(flags.broker) }
       // Import lazily, because help and completion load this file too.

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import Type, { type Static, type TObject, type TProperties } from 'typebox'
-import { Failure } from '#base/failure'
+import { badArgument, type Failure } from '#base/failure'
 import type { BrokerFlags } from '../broker/broker-client'
 import type { ExitCode } from '../command'
 import type { ObjectFlags } from '../input/read-inputs-objects'
@@ -182,7 +182,7 @@ function pageOf(review: string, page: number): string {
   for (const block of blocks)
     if (Buffer.byteLength(pages.at(-1) + block) > maxPageBytes) pages.push(block)
     else pages[pages.length - 1] += block
-  if (page > pages.length) throw new Failure('usage.bad-argument', `page must be at most ${pages.length}`)
+  if (page > pages.length) throw badArgument(`page must be at most ${pages.length}`)
   return (
     verdict +
     pages[page - 1] +
@@ -196,5 +196,5 @@ function requireBroker({ broker, tokenFile }: ServerFlags): BrokerFlags {
 }
 
 function missingFlag(flag: string): Failure {
-  return new Failure('usage.bad-argument', `this tool needs a server that was started as portolan mcp ${flag}`)
+  return badArgument(`this tool needs a server that was started as portolan mcp ${flag}`)
 }

@@ -1,9 +1,10 @@
 /** `portolan path --flow`: replays recorded Hubble packets and compares each computed verdict with the recorded one. */
 
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { printEndpoint } from '#base/ip'
 import { fitToTerminal, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
+import { withoutUndefined } from '#base/without-undefined'
 import type { Context } from '#diagnosis/context/context'
 import { printHubbleRows } from '#flows/print-hubble'
 import type { RecordedEndpoint, RecordedFlow } from '#flows/recorded-flow-hubble'
@@ -21,8 +22,7 @@ type Output = 'text' | 'wide' | 'json' | 'yaml' | 'mermaid' | 'hubble'
 export function runPathFlows(io: Io, context: Context, request: ReplayRequest, output: Output): ExitCode {
   const { result, findings, status } = replayFlows(context, request)
   if (output === 'mermaid' && new Set(result.map(({ walk }) => walk)).size > 1) {
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `${request.flows.name} has several packets, but a diagram shows only one; keep one flow, or use -o text`,
     )
   }
@@ -43,10 +43,7 @@ function jsonOf({ flow, walk, check }: CheckedFlow): unknown {
   const { line, verdict, dropReason, direction, point, isReply } = flow
   const recorded = {
     verdict,
-    ...(dropReason !== undefined && { dropReason }),
-    ...(direction !== undefined && { direction }),
-    ...(point !== undefined && { point }),
-    ...(isReply !== undefined && { isReply }),
+    ...withoutUndefined({ dropReason, direction, point, isReply }),
   }
   const { agrees, computed, findings } = check
   return { line, packet: packetText(flow), recorded, computed, agrees, findings, walk: pathJson(walk) }

@@ -1,6 +1,6 @@
 /** `portolan path --probe`: tries the connection as `explain --probe` does, and compares the source's attempt with the prediction. */
 
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { printEndpoint, printIp } from '#base/ip'
 import { printLabeledField } from '#base/terminal'
@@ -70,7 +70,7 @@ export async function probePath(
   const { http, question } = report
   const { pod } = question.source
   if (pod === undefined || isFromManifest(pod))
-    throw new Failure('usage.bad-argument', '--probe sends from a pod; name a pod or a workload as SOURCE')
+    throw badArgument('--probe sends from a pod; name a pod or a workload as SOURCE')
   const host = hostToProbe(request.to, report)
   const { node = '', pod: server } = question.destination
   if (server === undefined && given.cluster.nodes.get(node)?.meta.assumed.length && !request.to.includes(host))
@@ -169,7 +169,7 @@ export function hostToProbe(
   { question: { destination }, http }: Pick<PathReport, 'question' | 'http'>,
 ): string {
   if (isInternet(splitPort(target).text))
-    throw new Failure('usage.bad-argument', '--probe needs a real destination; give a DNS name, a URL or an address')
+    throw badArgument('--probe needs a real destination; give a DNS name, a URL or an address')
   const host = http?.host.replaceAll(/[[\]]/g, '') ?? hostOfTarget(target)?.host
   if (host !== undefined && (http !== undefined || destination.pod?.meta.name !== host)) return host
   return printIp(destination.ip)

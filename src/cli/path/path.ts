@@ -1,7 +1,7 @@
 /** `portolan path`: follows one packet through the cluster, node by node, and its reply back. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
 import { printLabeledField } from '#base/terminal'
 import { printAnswer } from '#cli/print-answer'
@@ -175,10 +175,9 @@ async function runPath(io: Io, words: Words, options: PathOptions): Promise<Exit
   const [source, target] = words
   if (flow === undefined) requireSourceAndTarget('path', { source, to: target })
   if (flow !== undefined && (source ?? target) !== undefined) {
-    throw new Failure('usage.bad-argument', '--flow cannot be combined with SOURCE and TARGET')
+    throw badArgument('--flow cannot be combined with SOURCE and TARGET')
   }
-  if (options.probe && options.proto !== 'TCP')
-    throw new Failure('usage.bad-argument', '--probe opens a TCP connection; remove --proto')
+  if (options.probe && options.proto !== 'TCP') throw badArgument('--probe opens a TCP connection; remove --proto')
   const objects = await readQueryObjects(io, options, {
     command: 'path',
     targets: words,

@@ -1,7 +1,7 @@
 /** `portolan endpoints`: prints the computed EndpointSlices, those in the input, or the difference. */
 
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { printTable, type TerminalStyle } from '#base/terminal'
 import { compareText } from '#base/text'
 import { withNamespacePrefix } from '#diagnosis/context/targets/service-name'
@@ -82,16 +82,15 @@ function onlyNamespace(keys: readonly string[], request: string | undefined): st
 }
 
 function checkOptions(names: readonly string[], options: EndpointsOptions): void {
-  const usage = (sentence: string): Failure => new Failure('usage.bad-argument', sentence)
   if (options.allNamespaces === true && options.namespace !== undefined) {
-    throw usage('-A cannot be combined with -n')
+    throw badArgument('-A cannot be combined with -n')
   }
   const bare = names.find((name) => !name.replace(/^(?:svc|services?)\//, '').includes('/'))
   if (options.allNamespaces === true && bare !== undefined) {
-    throw usage(`${bare} is ambiguous with -A; use NAMESPACE/NAME, or remove -A`)
+    throw badArgument(`${bare} is ambiguous with -A; use NAMESPACE/NAME, or remove -A`)
   }
   if (options.slices === 'diff' && options.output === 'name') {
-    throw usage('-o name cannot be combined with --slices diff')
+    throw badArgument('-o name cannot be combined with --slices diff')
   }
 }
 

@@ -1,7 +1,7 @@
 /** `portolan trace`: follows a packet through one node's rules. */
 
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { familyOf, type Ip, printEndpoint, printIp } from '#base/ip'
 import { createContext } from '#diagnosis/context/context'
 import type { NodeDump } from '#diagnosis/context/node-dump'
@@ -88,7 +88,7 @@ export function addTrace(program: Command, { io, end }: CommandContext): void {
 function asMark(text: string): number {
   const value = /^(0x[0-9a-fA-F]{1,8}|\d{1,10})$/.test(text) ? Number(text) : Number.NaN
   if (value <= 0xffffffff) return value
-  throw new Failure('usage.bad-argument', `--mark: "${text}" is not a mark; write 0x4000 or a number below 4294967296`)
+  throw badArgument(`--mark: "${text}" is not a mark; write 0x4000 or a number below 4294967296`)
 }
 
 async function runTrace(io: Io, options: TraceOptions, isGiven: IsOptionSet): Promise<ExitCode> {
@@ -124,8 +124,7 @@ async function runTrace(io: Io, options: TraceOptions, isGiven: IsOptionSet): Pr
 
 async function readNodeRules(io: Io, options: TraceOptions): Promise<readonly NodeDump[]> {
   const { node } = options
-  if (node === undefined && options.broker !== undefined)
-    throw new Failure('usage.bad-argument', '--broker requires --node NAME')
+  if (node === undefined && options.broker !== undefined) throw badArgument('--broker requires --node NAME')
   const nodes = node === undefined ? undefined : await readOneNode(io, options, node)
   if (node === undefined || nodes === undefined) return []
   const context = createContext({ nodes })
@@ -147,8 +146,7 @@ async function readInput(io: Io, options: TraceOptions): Promise<LoadedObjects |
 }
 
 function noRules(): Failure {
-  return new Failure(
-    'usage.bad-argument',
+  return badArgument(
     'no rules to trace; pass iptables-save output with --ruleset, or compute the rules with --from or --kubeconfig',
   )
 }

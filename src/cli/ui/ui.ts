@@ -1,7 +1,7 @@
 /** `portolan ui`: serves the web UI on loopback for files or a cluster, with no database. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { isLoopbackAddress } from '#broker/auth/access'
 import { listenWithFallbackPort } from '#broker/http/open-port'
 import { openLog } from '#broker/log'
@@ -28,8 +28,7 @@ export function addUi(program: Command, { io, end }: CommandContext): void {
       const flags = paths.length === 0 ? given : { ...given, from: [...(given.from ?? []), ...paths] }
       const { address, port } = parseListenAddress(flags.listen ?? defaultListen)
       if (!isLoopbackAddress(address)) {
-        throw new Failure(
-          'usage.bad-argument',
+        throw badArgument(
           `--listen ${flags.listen}: portolan ui has no authentication and listens only on loopback; use 127.0.0.1:${port}, or run portolan broker with tokens`,
         )
       }

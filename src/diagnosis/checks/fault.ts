@@ -5,7 +5,7 @@ import type { FindingWithRelated } from '#diagnosis/service/group-by-cause'
 import type { ProxyError } from '#network/routes/controllers'
 import type { Cause } from '#objects/model/cause'
 import type { ExplainFinding } from '#objects/model/explanation'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import type { Connections } from '#objects/model/stage'
 import type { Observation } from '#objects/reports/observation'
 
@@ -64,7 +64,7 @@ export function faultOf({ severity, causeId, ...rest }: Finding & Partial<Findin
 }
 
 export function placeOf(meta: Meta, path?: string): Pick<Finding, 'object' | 'origin' | 'path'> {
-  return { object: refOf(meta), origin: meta.origin, ...(path !== undefined && { path }) }
+  return { ...locationOf(meta), ...(path !== undefined && { path }) }
 }
 
 /** Lowers a certain proof to a likely one if there is a doubt. */

@@ -41,8 +41,6 @@ export type Dependency = {
   /** A host name, which the client resolves, or a Service that an object refers to. */
   readonly target: string | ServiceName
   readonly port?: number | undefined
-  /** Set if the port is not written, and is the default of a URL's scheme. */
-  readonly isDefaultPort?: true
   /** The scheme of the URL, which shows the protocol. */
   readonly scheme?: string | undefined
   readonly protocol?: Protocol | undefined

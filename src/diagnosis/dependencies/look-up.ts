@@ -1,4 +1,5 @@
 /** A client's lookup in the model that `dns` uses: its resolv.conf, the Corefile and the records of the cluster. */
+import { getOrAdd } from '#base/get-or-add'
 
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
@@ -57,23 +58,21 @@ export function lookUp(context: Context, dns: PodDns, name: string): ClusterReso
   const { server, results } = resolverOf(context)
   const { namespace, dnsPolicy, hostNetwork, dnsConfig } = dns
   const key = JSON.stringify([name, namespace, dnsPolicy, hostNetwork, dnsConfig])
-  const known = results.get(key)
-  if (known !== undefined) return known
-  const { domain: clusterDomain } = clusterDomainOf(context)
-  const { conf, source } = resolvConfOf(dns, clusterDomain)
-  const clusterDns = conf.nameservers.filter((address) => privateAddress.test(address))
-  const result = resolveInCluster(server, {
-    name,
-    libc: 'glibc',
-    conf,
-    source,
-    client: { namespace },
-    hosts: [],
-    clusterDns,
-    clusterDomain,
+  return getOrAdd(results, key, () => {
+    const { domain: clusterDomain } = clusterDomainOf(context)
+    const { conf, source } = resolvConfOf(dns, clusterDomain)
+    const clusterDns = conf.nameservers.filter((address) => privateAddress.test(address))
+    return resolveInCluster(server, {
+      name,
+      libc: 'glibc',
+      conf,
+      source,
+      client: { namespace },
+      hosts: [],
+      clusterDns,
+      clusterDomain,
+    })
   })
-  results.set(key, result)
-  return result
 }
 
 /** Any address will do for the cluster's DNS server, because no query is sent. */

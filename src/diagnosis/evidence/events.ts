@@ -2,7 +2,7 @@
 
 import type { Context } from '#diagnosis/context/context'
 import { parseTime, printSpan, timeOfInput } from '#diagnosis/context/time-of-input'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import {
   creationFailureReason,
   type PlatformObjectOf,
@@ -69,8 +69,7 @@ export function eventObservations(context: Context): readonly Observation[] {
           severity: webhook !== undefined ? 'error' : isVague ? 'info' : 'warning',
           title,
           subject: '',
-          object: refOf(service),
-          origin: service.origin,
+          ...locationOf(service),
           message: `${webhook === undefined ? `the controller of ${subject}` : `the API server, calling webhook ${webhook},`} ${clause}`,
           evidence: [text],
           ...(hint !== undefined && { hint }),

@@ -8,7 +8,7 @@ import { endpointsIn } from '#diagnosis/context/names/find-mentions'
 import { subjectsNamed } from '#diagnosis/context/names/name-index'
 import { parseTime, printSpan } from '#diagnosis/context/time-of-input'
 import type { PodSet } from '#diagnosis/dependencies/pod-sets'
-import { keyOf, refOf } from '#objects/model/meta'
+import { keyOf, locationOf, refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { addressIn, type ConnectionError, portOf, printAddress } from '#objects/reports/connection-error'
 import { type ContainerLog, type LoggedError, repetitionOf } from '#objects/reports/container-log'
@@ -204,7 +204,7 @@ export function logObservations(context: Context): readonly Observation[] {
         title: worded.title,
         observation: text,
         severity,
-        ...(meta && { object: refOf(meta), origin: meta.origin }),
+        ...(meta && locationOf(meta)),
         message: `${meta && printRef(refOf(meta))} ${clause}${call ? `; its log shows that it ${call.clause}` : ''}`,
         evidence: [quoteError(context, text, { error, line }), ...(quote ? [quote.text] : [])],
         ...(hint === undefined ? pod && nextStep(pod, own?.located ?? located) : { hint }),

@@ -1,5 +1,6 @@
 /** Checks a node's rules for faults that belong to no single Service. */
 
+import { firstDefined } from '#base/first-defined'
 import { groupBy } from '#base/group-by'
 import { type Ip, parseIp, printEndpoint, printIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
@@ -31,11 +32,9 @@ function trace(network: PodNetwork, { node = '', rulesets, nft, sets, routes }: 
 }
 
 function remotePod(network: PodNetwork, node: string, family: Ip['family']): PodAddress | undefined {
-  for (const peer of network.podsByNode.keys()) {
-    const pod = peer === node ? undefined : firstPod(network, peer, family)
-    if (pod !== undefined) return pod
-  }
-  return undefined
+  return firstDefined(network.podsByNode.keys(), (peer) =>
+    peer === node ? undefined : firstPod(network, peer, family),
+  )
 }
 
 /** A packet that the node must accept, with a description of its destination. */

@@ -1,4 +1,5 @@
 /** Runs every check that needs node state. */
+import { getOrAdd } from '#base/get-or-add'
 
 import { groupBy } from '#base/group-by'
 import { parseJsonOrUndefined } from '#base/json'
@@ -27,11 +28,10 @@ import { type NodeFinding, nodeFinding } from './findings'
 import { nodeStateOf, parseRulesOfNode, unreadNodeHint } from './node-state'
 import { hasProxyRules, ruleTexts, withoutPolicyDenials } from './snapshot-rules'
 
-/** `services` are compared with each node's rules. `onRules` receives the parsed rules of each node that runs kube-proxy. */
+/** `services` are compared with each node's rules.  */
 export function* checkNodes(
   context: Context,
   services: readonly Service[],
-  onRules?: (node: string, dump: NodeDump) => void,
 ): ProgressGenerator<readonly ExplainFinding[]> {
   const { network, withRules, gaps: unread } = nodeStateOf(context)
   const snapshots = context.nodes?.snapshots ?? new Map<string, never>()
@@ -69,7 +69,6 @@ export function* checkNodes(
     if (isWhole) egress.push(checkEgress(context, dump))
     nodesByProxyRules[hasProxyRules(texts) ? 'with' : 'without'].push(node)
     if (!usesProxy || !hasProxyRules(texts)) continue
-    onRules?.(node, dump)
     const stale = isWhole ? deletedServices({ ...context, rules: [dump] }) : []
     findings.push(
       ...checkBridgeNetfilter(network, node),
@@ -83,16 +82,14 @@ export function* checkNodes(
 
 /** The faults in a node's routes, links, sysctls and conntrack entries. */
 export function hostFindings(context: Context, node: string): readonly NodeFinding[] {
-  const known = hostFindingsByNode(context).get(node)
-  if (known !== undefined) return known
-  const { network, parts } = nodeStateOf(context)
-  const { entries } = parseConntrackLines(parts.get(node)?.conntrack ?? '')
-  const findings = [
-    ...checkHost(network, node),
-    ...checkConntrack(udpPortsOf(context), { cluster: context.cluster, node, entries }),
-  ]
-  hostFindingsByNode(context).set(node, findings)
-  return findings
+  return getOrAdd(hostFindingsByNode(context), node, () => {
+    const { network, parts } = nodeStateOf(context)
+    const { entries } = parseConntrackLines(parts.get(node)?.conntrack ?? '')
+    return [
+      ...checkHost(network, node),
+      ...checkConntrack(udpPortsOf(context), { cluster: context.cluster, node, entries }),
+    ]
+  })
 }
 
 /** The findings of each node are cached, because every recorded failure needs those of two nodes. */

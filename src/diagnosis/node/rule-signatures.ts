@@ -2,6 +2,7 @@
  * Splits the text of a node's rules by Service. Most nodes have the same rules in another order, so a Service needs to be
  * traced on only one of them.
  */
+import { addToGroup } from '#base/group-by'
 import { policyChainPattern, type RuleText } from './snapshot-rules'
 
 export type RuleSignatures = {
@@ -41,12 +42,6 @@ export function ruleSignaturesOf(texts: readonly RuleText[], own: readonly strin
   }
 }
 
-function add(map: Map<string, string[]>, key: string, line: string): void {
-  const lines = map.get(key)
-  if (lines === undefined) map.set(key, [line])
-  else lines.push(line)
-}
-
 function splitIptables({ general, services }: Draft, text: string, part: string): void {
   const chains = new Map<string, string[]>()
   const entries: (readonly [string, string])[] = []
@@ -58,7 +53,7 @@ function splitIptables({ general, services }: Draft, text: string, part: string)
       continue
     }
     if (serviceChain.test(chain)) {
-      add(chains, chain, line)
+      addToGroup(chains, chain, line)
       continue
     }
     const service = chain.startsWith('KUBE-') ? /--comment "?([a-z0-9-]+\/[a-z0-9-]+)/.exec(line)?.[1] : undefined
@@ -73,7 +68,7 @@ function splitIptables({ general, services }: Draft, text: string, part: string)
       if (!seen.has(target)) lines.push(...(chains.get(target) ?? []))
       seen.add(target)
     }
-    add(services, service, `${part} ${lines.join('\n')}`)
+    addToGroup(services, service, `${part} ${lines.join('\n')}`)
   }
 }
 
@@ -84,13 +79,14 @@ function splitNftables({ general, services }: Draft, text: string): void {
     const owner = [...header.matchAll(nftService)][0]?.[1]
     if (owner !== undefined) {
       // The elements of an affinity set are its current clients.
-      add(services, owner, block.replace(/\s*elements = \{[^}]*\}/, '').replace(/[\s}]+$/, ''))
+      addToGroup(services, owner, block.replace(/\s*elements = \{[^}]*\}/, '').replace(/[\s}]+$/, ''))
       continue
     }
     for (const line of block.split('\n')) {
       const element = line.replace(/^\s*(elements = \{ )?|(,| \})$/g, '')
       const owners = header.startsWith('\tchain') ? [] : [...line.matchAll(nftService)]
-      for (const [, inChain, inComment] of owners) add(services, inChain ?? inComment ?? '', `${header} ${element}`)
+      for (const [, inChain, inComment] of owners)
+        addToGroup(services, inChain ?? inComment ?? '', `${header} ${element}`)
       if (owners.length === 0) general.push(element)
     }
   }

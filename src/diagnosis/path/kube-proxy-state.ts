@@ -2,7 +2,7 @@
 
 import type { Finding } from '#base/finding'
 import { pluralize } from '#base/text'
-import { QueryError } from '#diagnosis/context/query-error'
+import { badRequest } from '#diagnosis/context/query-error'
 import { kubeProxyPathFinding } from '#network/kube-proxy/path/findings'
 import { type ConntrackEntry, parseConntrackLines } from '#network/netfilter/trace/hooks/conntrack-entry'
 import type { Cluster } from '#objects/model/cluster'
@@ -46,7 +46,7 @@ function nodeOf({ node, file }: StateDumpFile, { nodes }: Cluster): string {
   const [only, second] = nodes.keys()
   if (node !== undefined) return node
   if (only !== undefined && second === undefined) return only
-  throw new QueryError('usage.bad-argument', `--state ${file} does not specify a node; use NODE=FILE`)
+  throw badRequest(`--state ${file} does not specify a node; use NODE=FILE`)
 }
 
 /** A `recent` list is a file under /proc/net/xt_recent, named after the list. */

@@ -3,7 +3,7 @@
 import type { Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { isAddressInAny, parsePrefix } from '#base/prefix'
 import { agentsOf, realNodesOf } from '#diagnosis/context/platform/agents'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { platformFinding } from '#diagnosis/context/platform/findings'
@@ -26,8 +26,7 @@ const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.
 )
 
 function isPrivate({ address }: Peer): boolean {
-  const ip = parseIp(address)
-  return ip !== undefined && privateRanges.some((range) => containsIp(range, ip))
+  return isAddressInAny(address, privateRanges)
 }
 
 export function peerAddressProblems(cluster: Cluster): readonly NodeProblem[] {

@@ -3,7 +3,7 @@
 import type { Severity } from '#base/finding'
 import { observedCause } from '#diagnosis/evidence/word-error'
 import type { Cause } from '#objects/model/cause'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import type { Connections } from '#objects/model/stage'
 import type { Observation } from '#objects/reports/observation'
 import { type AttemptStage, describeCertificate, type Judgement } from './judge-attempt'
@@ -31,8 +31,7 @@ export function failed(
     title,
     subject: '',
     severity,
-    object: refOf(object),
-    origin: object.origin,
+    ...locationOf(object),
     message,
     evidence,
     hint: fix,

@@ -1,7 +1,7 @@
 /** The finding codes of Service analysis, with their meanings. */
 import type { FindingTable, ObjectRef } from '#base/finding'
 import type { ExplainFinding } from '#objects/model/explanation'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const explainFindings = {
   'explain.name-without-answer': {
@@ -358,5 +358,5 @@ export type FindingDetails = {
 export function explainFinding(code: FindingCode, { about, ...told }: FindingDetails): ExplainFinding {
   const { severity } = explainFindings[code]
   if (!('labels' in about)) return { code, severity, object: about, ...told }
-  return { code, severity, object: refOf(about), origin: about.origin, ...told }
+  return { code, severity, ...locationOf(about), ...told }
 }

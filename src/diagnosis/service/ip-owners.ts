@@ -1,4 +1,5 @@
 /** Looks up the pod or node that currently has an address. */
+import { addToGroup } from '#base/group-by'
 import type { Cluster } from '#objects/model/cluster'
 import { nodeIps } from '#objects/model/node'
 import type { Pod } from '#objects/model/pod'
@@ -14,9 +15,7 @@ export function indexIpOwners(cluster: Cluster): IpOwners {
   for (const pod of cluster.pods.values()) {
     if (pod.phase === 'Succeeded' || pod.phase === 'Failed') continue
     for (const ip of pod.podIPs) {
-      const list = pods.get(ip)
-      if (list === undefined) pods.set(ip, [pod])
-      else list.push(pod)
+      addToGroup(pods, ip, pod)
     }
   }
   const nodes = new Map<string, string>()

@@ -1,5 +1,6 @@
 /** Collects the verdicts and the causes along the connections of a question. It does not choose between them. */
 
+import { undefinedOnFailure } from '#base/failure'
 import { isGap } from '#diagnosis/checks/check-cluster'
 import { placeOf } from '#diagnosis/checks/fault'
 import { QueryError } from '#diagnosis/context/query-error'
@@ -122,10 +123,5 @@ function withMasquerade(assessment: Assessment, { packet, url }: Question, verdi
 
 /** Undefined if the input does not show an address or a port to send the packet to. */
 function traceOf({ context }: Assessment, packet: PathRequest): PathReport | undefined {
-  try {
-    return queryPath(context, packet)
-  } catch (error) {
-    if (error instanceof QueryError) return undefined
-    throw error
-  }
+  return undefinedOnFailure(() => queryPath(context, packet), QueryError)
 }

@@ -2,6 +2,7 @@
  * Computes a binding's Installed and Enforcing conditions from its node's entry. The state Applied alone is not enough for
  * either.
  */
+import { firstDefined } from '#base/first-defined'
 import { defaultDenyAll } from '#enforce/bpf/traffic-policy/default-deny-all'
 import type { Direction } from '#enforce/bpf/traffic-policy/entry'
 import type { ConditionWithoutTime } from './condition'
@@ -70,11 +71,7 @@ function whyNotInstalled(facts: BindingNodeState): Answer | undefined {
       reason: 'Pending',
       message: `${node} has not reported on the binding yet; check that portolan agent --node ${node} is running and can write status`,
     }
-  for (const test of tests) {
-    const answer = test({ ...facts, node, entry })
-    if (answer !== undefined) return answer
-  }
-  return undefined
+  return firstDefined(tests, (test) => test({ ...facts, node, entry }))
 }
 
 /** With enforcement disabled, any status entry was left by an earlier agent and is out of date, however recent its heartbeat. */

@@ -1,16 +1,14 @@
 /** Computes the conditions that report whether policy references resolve and policies are valid. */
+
+import { getOrAdd } from '#base/get-or-add'
 import { pluralize } from '#base/text'
+import type { References } from '#enforce/bpf/traffic-policy/lint-traffic-policies'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import type { EdgeService, SpecProblem, TrafficPolicy } from '#objects/model/traffic-policy/traffic-policy'
 import { reservedPolicyName } from '#objects/model/traffic-policy/traffic-policy-schema'
 import type { ConditionWithoutTime } from './condition'
 import { isOwnedByController, type ResolvedPolicyReference, resolveReference } from './resolve-reference'
-
-type References = {
-  readonly ingressPolicyRef?: { readonly name: string }
-  readonly egressPolicyRef?: { readonly name: string }
-}
 
 type Answer = Pick<ConditionWithoutTime, 'status' | 'reason' | 'message'>
 
@@ -24,9 +22,7 @@ export function createPolicyResolver(cluster: Pick<Cluster, 'trafficPolicies'>):
   const known = new Map<string, ResolvedPolicyReference>()
   return (namespace, reference) => {
     const key = `${namespace}/${reference?.name ?? ''}`
-    const resolved = known.get(key) ?? resolveReference(cluster, namespace, reference)
-    known.set(key, resolved)
-    return resolved
+    return getOrAdd(known, key, () => resolveReference(cluster, namespace, reference))
   }
 }
 

@@ -1,4 +1,5 @@
 /** The desired state of a node's workload and edge interfaces. */
+import { getOrAdd } from '#base/get-or-add'
 import { compareText } from '#base/text'
 import type { CompiledTrafficPolicy } from '#enforce/bpf/traffic-policy/compile-policy'
 import { compiledDefaultDenyAll, defaultDenyAll } from '#enforce/bpf/traffic-policy/default-deny-all'
@@ -107,9 +108,7 @@ function resolverOf(objects: TrafficObjects): Resolver {
   const absent: MissingPolicyInfo = { others: new Set([...uids, defaultDenyAll.uid]) }
   return (namespace, reference) => {
     const key = `${namespace}/${reference?.name ?? ''}`
-    const found = known.get(key) ?? wantedOf({ objects, absent }, namespace, reference)
-    known.set(key, found)
-    return found
+    return getOrAdd(known, key, () => wantedOf({ objects, absent }, namespace, reference))
   }
 }
 

@@ -1,4 +1,5 @@
 /** Checks whether a provider's EdgeAttachment may be bound to the policies of a tenant's EdgeService. */
+import { firstDefined } from '#base/first-defined'
 import { keyOf } from '#objects/model/meta'
 import { type EdgeAttachment, type EdgeService, uidOf } from '#objects/model/traffic-policy/traffic-policy'
 
@@ -18,11 +19,7 @@ export function whyNotAdmitted(attachment: EdgeAttachment, service: EdgeService 
   const { namespace, name } = spec.serviceRef
   if (service === undefined)
     return `there is no EdgeService ${namespace}/${name}; create it, or correct the serviceRef of EdgeAttachment ${keyOf(attachment.meta)}`
-  for (const gate of gates) {
-    const closed = gate(attachment, service)
-    if (closed !== undefined) return closed
-  }
-  return undefined
+  return firstDefined(gates, (gate) => gate(attachment, service))
 }
 
 export function isAdmitted(attachment: EdgeAttachment): boolean {

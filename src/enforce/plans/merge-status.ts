@@ -1,4 +1,5 @@
 /** Merges status patches into objects like server-side apply: each field manager replaces only its own part. */
+import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import type { KindWithConditions } from '#objects/model/traffic-policy/condition-schema'
 import type { TrafficPolicyBinding } from '#objects/model/traffic-policy/traffic-policy'
@@ -35,14 +36,7 @@ export function mergeStatuses<T extends TrafficObjects>(objects: T, { nodes, con
 }
 
 function groupByKey<T extends { readonly metadata: Named }>(all: readonly T[]): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>()
-  for (const one of all) {
-    const key = `${one.metadata.namespace}/${one.metadata.name}`
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [one])
-    else group.push(one)
-  }
-  return groups
+  return groupBy(all, ({ metadata }) => `${metadata.namespace}/${metadata.name}`)
 }
 
 function mapValues<T>(map: ReadonlyMap<string, T>, change: (key: string, value: T) => T): ReadonlyMap<string, T> {

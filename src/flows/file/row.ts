@@ -10,13 +10,13 @@ export type JsonRow = { readonly [field: string]: unknown }
 
 export type RowReporter = { readonly report: (code: FlowFindingCode, message: string) => void }
 
-export function objectField(row: JsonRow | undefined, field: string): JsonRow | undefined {
+export function objectField(row: JsonRow | null | undefined, field: string): JsonRow | undefined {
   const value = row?.[field]
   return isRecord(value) ? value : undefined
 }
 
 /** A blank string is treated as absent. */
-export function stringField(row: JsonRow | undefined, field: string): string | null {
+export function stringField(row: JsonRow | null | undefined, field: string): string | null {
   const value = row?.[field]
   return typeof value === 'string' && value.trim() !== '' ? value : null
 }

@@ -8,7 +8,7 @@ import type { CompiledPolicy, OrderedTier } from '#network/policy/rules/policy-r
 import { type CalicoPolicy, calicoGroups, calicoLabels } from '#objects/model/calico'
 import { selectorKeys } from '#objects/model/calico-selector'
 import type { Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type { TierPolicy, TierPolicyKind, TierRule } from '#objects/model/tier-policy'
 import { subjectSelector } from './combine-selectors'
 import { compileRule } from './compile-rule'
@@ -118,7 +118,7 @@ function compilePolicy(
     const rules = policy[direction].flatMap((rule) =>
       compileRule(rule, { ...scope, namespace: meta.namespace, direction }),
     )
-    const source = { object: refOf(meta), origin: meta.origin, path: 'spec' }
+    const source = { ...locationOf(meta), path: 'spec' }
     const compiled = inTier(
       { source, priority: policy.order ?? last, direction, subject, rules },
       stage === 'filter' ? tier : { ...tier, stage, defaultAction: 'pass' },
@@ -162,8 +162,7 @@ function notEnforced({ kind, meta }: TierPolicy, minor: number | undefined): Fin
   const [from, to] = releases[kind]
   return policyFinding('policy.not-read', {
     message: `Calico 3.${minor} does not read ${kind}, so the policy is not enforced`,
-    object: refOf(meta),
-    origin: meta.origin,
+    ...locationOf(meta),
     hint: `write a GlobalNetworkPolicy, or use Calico 3.${from} ${to === last ? 'or later' : `to 3.${to}`}`,
   })
 }
@@ -171,7 +170,7 @@ function notEnforced({ kind, meta }: TierPolicy, minor: number | undefined): Fin
 function missingTier({ meta }: CalicoPolicy, { name, defaultAction }: OrderedTier): readonly Finding[] {
   if (defaultAction !== 'unknown') return []
   const message = `Tier ${name} is not in the input, so its order and default action are unknown`
-  const place = { object: refOf(meta), origin: meta.origin, path: 'spec.tier' }
+  const place = { ...locationOf(meta), path: 'spec.tier' }
   return [policyFinding('policy.tier-missing', { message, ...place, hint: 'add the Tier to the input' })]
 }
 
@@ -181,8 +180,7 @@ function ignoredRules({ meta, directions, ...rules }: CalicoPolicy): readonly Fi
     .map((direction) =>
       policyFinding('policy.ignored-rules', {
         message: `types does not include ${direction}, so the ${direction} rules have no effect`,
-        object: refOf(meta),
-        origin: meta.origin,
+        ...locationOf(meta),
         path: `spec.${direction}`,
         hint: 'add the direction to types, or delete the rules',
       }),

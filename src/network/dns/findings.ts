@@ -1,5 +1,5 @@
 /** Finding codes of the DNS model. */
-import type { Finding, FindingTable, ObjectRef, Origin } from '#base/finding'
+import { type Finding, type FindingDetails, type FindingTable, findingFactory } from '#base/finding'
 
 export const dnsFindings = {
   'dns.no-corefile': {
@@ -124,18 +124,8 @@ export const dnsFindings = {
 
 export type DnsFindingCode = keyof typeof dnsFindings
 
-type Reported = {
-  readonly message: string
-  readonly origin?: Origin
-  readonly object?: ObjectRef
-  readonly path?: string
-  readonly hint?: string
-}
+export const dnsFinding = findingFactory(dnsFindings)
 
-export function dnsFinding(code: DnsFindingCode, details: Reported): Finding {
-  return { code, severity: dnsFindings[code].severity, ...details }
-}
-
-export function corefileFinding(code: DnsFindingCode, details: Reported): Finding {
+export function corefileFinding(code: DnsFindingCode, details: FindingDetails): Finding {
   return dnsFinding(code, { object: { kind: 'ConfigMap', namespace: 'kube-system', name: 'coredns' }, ...details })
 }

@@ -1,5 +1,5 @@
 /** The finding codes for reading objects, with their severity and meaning. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const manifestFindings = {
   'manifest.broken-document': {
@@ -265,6 +265,4 @@ export const manifestFindings = {
 
 export type ManifestFindingCode = keyof typeof manifestFindings
 
-export function manifestFinding(code: ManifestFindingCode, rest: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: manifestFindings[code].severity, ...rest }
-}
+export const manifestFinding = findingFactory(manifestFindings)

@@ -43,6 +43,23 @@ export type KindRow = {
   readonly add: (root: Fields, meta: Meta, draft: ClusterDraft) => void
 }
 
+const addNetworkPolicy = adding(placed(parseNetworkPolicy), (draft) => draft.networkPolicies)
+const addCiliumPolicy = adding(placed(parseCiliumPolicy), (draft) => draft.ciliumPolicies)
+const addLocalRedirectPolicy = adding(placed(parseLocalRedirectPolicy), (draft) => draft.localRedirectPolicies)
+const addReferenceGrant = adding(parseReferenceGrant, (draft) => draft.referenceGrants)
+const addEndpointSlice = adding(parseEndpointSlice, (draft) => draft.slices)
+const addEndpoints = adding(parseEndpoints, (draft) => draft.endpoints)
+const addNamespace = adding(
+  (_root, meta) => parseNamespace(meta),
+  (draft) => draft.namespaces,
+)
+const addConfigMap = adding(parseConfigMap, (draft) => draft.configMaps)
+const addCidrGroup = adding(parseCidrGroup, (draft) => draft.cidrGroups)
+const addCiliumIdentity = adding(parseCiliumIdentity, (draft) => draft.ciliumIdentities)
+const addCiliumNode = adding(parseCiliumNode, (draft) => draft.ciliumNodes)
+const addEgressGatewayPolicy = adding(parseEgressGatewayPolicy, (draft) => draft.egressGatewayPolicies)
+const addEnvoyConfig = adding(parseEnvoyConfig, (draft) => draft.envoyConfigs)
+
 export const kindTable: ReadonlyMap<string, KindRow> = new Map<string, KindRow>([
   ['Service', { groups: [''], isNamespaced: true, add: addService }],
   ['Pod', { groups: [''], isNamespaced: true, add: addPod }],
@@ -90,10 +107,6 @@ function routeRow(parse: (root: Fields, meta: Meta) => Route, groups: readonly s
   return { groups, isNamespaced: true, add }
 }
 
-function addReferenceGrant(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.referenceGrants, parseReferenceGrant(root, meta))
-}
-
 function workloadRow(kind: WorkloadKind, groups: readonly string[]): KindRow {
   const add = (root: Fields, meta: Meta, draft: ClusterDraft): void =>
     addWorkload(draft, parseWorkload(root, meta, kind))
@@ -109,24 +122,31 @@ function tierRow(kind: TierPolicyKind): KindRow {
 }
 
 function trafficRow<T extends { readonly meta: Meta }>(
-  parse: (root: Fields, meta: Meta) => T,
+  parse: Parser<T>,
   mapOf: (draft: ClusterDraft) => Map<string, T>,
 ): KindRow {
-  const add = (root: Fields, meta: Meta, draft: ClusterDraft): void => {
-    addToDraft(draft, mapOf(draft), parse(root, meta))
-  }
-  return { groups: [trafficGroup, trafficGroupAlias], isNamespaced: true, add }
+  return { groups: [trafficGroup, trafficGroupAlias], isNamespaced: true, add: adding(parse, mapOf) }
 }
 
-function addNetworkPolicy(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const policy = parseNetworkPolicy(root, placedMeta(root, meta))
-  if (policy !== undefined) addToDraft(draft, draft.networkPolicies, policy)
+/** Returns undefined for an object that is skipped. */
+type Parser<T> = (root: Fields, meta: Meta) => T | undefined
+
+function adding<T extends { readonly meta: Meta }>(
+  parse: Parser<T>,
+  mapOf: (draft: ClusterDraft) => Map<string, T>,
+): KindRow['add'] {
+  return (root, meta, draft) => {
+    const object = parse(root, meta)
+    if (object !== undefined) addToDraft(draft, mapOf(draft), object)
+  }
 }
 
 /** Marks a missing namespace as assumed, because a policy applies only in its namespace. */
-function placedMeta(root: Fields, meta: Meta): Meta {
-  if (meta.namespace === '' || hasField(mapAt(root, 'metadata'), 'namespace')) return meta
-  return { ...meta, assumed: [...meta.assumed, 'metadata.namespace'] }
+function placed<T>(parse: Parser<T>): Parser<T> {
+  return (root, meta) => {
+    const isPlaced = meta.namespace === '' || hasField(mapAt(root, 'metadata'), 'namespace')
+    return parse(root, isPlaced ? meta : { ...meta, assumed: [...meta.assumed, 'metadata.namespace'] })
+  }
 }
 
 function addService(root: Fields, meta: Meta, draft: ClusterDraft): void {
@@ -150,15 +170,6 @@ function addPod(root: Fields, meta: Meta, draft: ClusterDraft): void {
   else draft.openPods.delete(key)
 }
 
-function addEndpointSlice(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const slice = parseEndpointSlice(root, meta)
-  if (slice !== undefined) addToDraft(draft, draft.slices, slice)
-}
-
-function addEndpoints(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.endpoints, parseEndpoints(root, meta))
-}
-
 function addNode(root: Fields, meta: Meta, draft: ClusterDraft): void {
   const node = parseNode(root, meta)
   if (!hasStatus(root)) {
@@ -170,38 +181,11 @@ function addNode(root: Fields, meta: Meta, draft: ClusterDraft): void {
   draft.nodeRules.set(meta.name, parseNodeRules(root))
 }
 
-function addNamespace(_root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.namespaces, parseNamespace(meta))
-}
-
-function addConfigMap(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.configMaps, parseConfigMap(root, meta))
-}
-
-function addCiliumPolicy(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const policy = parseCiliumPolicy(root, placedMeta(root, meta))
-  if (policy !== undefined) addToDraft(draft, draft.ciliumPolicies, policy)
-}
-
-function addCidrGroup(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const group = parseCidrGroup(root, meta)
-  if (group !== undefined) addToDraft(draft, draft.cidrGroups, group)
-}
-
-function addCiliumIdentity(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const identity = parseCiliumIdentity(root, meta)
-  if (identity !== undefined) addToDraft(draft, draft.ciliumIdentities, identity)
-}
-
 function addCiliumEndpoint(root: Fields, meta: Meta, draft: ClusterDraft): void {
   if (draft.ciliumEndpoints.get(`${meta.namespace}/${meta.name}`)?.meta.kind === 'CiliumEndpointSlice') {
     draft.ciliumEndpoints.delete(`${meta.namespace}/${meta.name}`)
   }
   addToDraft(draft, draft.ciliumEndpoints, parseCiliumEndpoint(root, meta))
-}
-
-function addCiliumNode(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.ciliumNodes, parseCiliumNode(root, meta))
 }
 
 /** A CiliumEndpoint has more detail than its entry in a slice, so it takes precedence. */
@@ -210,20 +194,6 @@ function addCiliumEndpointSlice(root: Fields, meta: Meta, draft: ClusterDraft): 
     const key = `${endpoint.meta.namespace}/${endpoint.meta.name}`
     if (!draft.ciliumEndpoints.has(key)) draft.ciliumEndpoints.set(key, endpoint)
   }
-}
-
-function addEgressGatewayPolicy(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const policy = parseEgressGatewayPolicy(root, meta)
-  if (policy !== undefined) addToDraft(draft, draft.egressGatewayPolicies, policy)
-}
-
-function addLocalRedirectPolicy(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  const policy = parseLocalRedirectPolicy(root, placedMeta(root, meta))
-  if (policy !== undefined) addToDraft(draft, draft.localRedirectPolicies, policy)
-}
-
-function addEnvoyConfig(root: Fields, meta: Meta, draft: ClusterDraft): void {
-  addToDraft(draft, draft.envoyConfigs, parseEnvoyConfig(root, meta))
 }
 
 function addServiceCidr(root: Fields, meta: Meta, draft: ClusterDraft): void {

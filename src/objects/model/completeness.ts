@@ -1,4 +1,5 @@
 /** How much of a cluster the input shows, per kind and namespace. */
+import { memoize } from '#base/memoize'
 import type { Cluster } from './cluster'
 import { gapMayHideKinds } from './gap'
 import type { Meta } from './meta'
@@ -34,12 +35,8 @@ export function isOfSomeNamespaces(cluster: Cluster): boolean {
 
 type Exported = ReadonlyMap<string, ReadonlySet<string>>
 
-const cache = new WeakMap<Cluster, Exported>()
-
 /** The namespaces that were exported from a cluster. Their objects have UIDs, which only an API server assigns. */
-function exportedNamespaces(cluster: Cluster): Exported {
-  const known = cache.get(cluster)
-  if (known !== undefined) return known
+const exportedNamespaces = memoize((cluster: Cluster): Exported => {
   const { skippedKinds: _kinds, gaps: _gaps, podCreators: _creators, ...maps } = cluster
   const exported = new Map<string, Set<string>>()
   const add = ({ kind, namespace, uid, assumed }: Meta): void => {
@@ -47,6 +44,5 @@ function exportedNamespaces(cluster: Cluster): Exported {
       exported.set(kind, (exported.get(kind) ?? new Set()).add(namespace))
   }
   for (const map of Object.values(maps)) for (const { meta } of map.values()) add(meta)
-  cache.set(cluster, exported)
   return exported
-}
+})

@@ -34,6 +34,11 @@ export type Meta = {
   readonly latestWrite?: LatestWrite
 }
 
+/** The fields of a finding that name the object and its source. */
+export function locationOf(meta: Meta): { readonly object: ObjectRef; readonly origin: Origin } {
+  return { object: refOf(meta), origin: meta.origin }
+}
+
 export function refOf(meta: Meta): ObjectRef {
   return meta.namespace === ''
     ? { kind: meta.kind, name: meta.name }

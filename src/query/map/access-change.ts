@@ -3,7 +3,7 @@ import { parseIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
 import { type Context, createContext } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
-import { QueryError } from '#diagnosis/context/query-error'
+import { badRequest, QueryError } from '#diagnosis/context/query-error'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { decisionAt, type PortTable } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
@@ -36,7 +36,7 @@ export function accessChanges(context: Context, workload: string, yaml: string):
     draft.networkPolicies.size + draft.ciliumPolicies.size === 0 ||
     findings.some(({ severity }) => severity === 'error')
   )
-    throw new QueryError('usage.bad-argument', 'Fix the policy to see who gains or loses access.')
+    throw badRequest('Fix the policy to see who gains or loses access.')
   const cluster = { ...context.cluster, networkPolicies: draft.networkPolicies, ciliumPolicies: draft.ciliumPolicies }
   const before = preparedPoliciesOf(context).policyIndex
   const after = preparedPoliciesOf(

@@ -1,5 +1,7 @@
 /** Placeholders for policy peers that match no known pod, such as the pods that an operator creates. */
+
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { pluralize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
@@ -15,16 +17,14 @@ export function mapOfAbsentPeers(context: Context, isWanted: (node: MapNode) => 
   const classes = [...new Set(workloads.flatMap((node) => endpointClassesOf(context, base, node)))]
   const known = new Map<PolicyRule, readonly MapNode[]>()
   const absentIn = (rule: PolicyRule): readonly MapNode[] => {
-    const found =
-      known.get(rule) ??
+    return getOrAdd(known, rule, () =>
       (rule.action !== 'allow' || rule.peers === 'any' ? [] : rule.peers)
         .filter((peer) => peer.kind === 'pods' && classes.every((of) => matchPeer(base, peer, of) === 'no'))
         .map((peer) => ({
           ...externalNode('unattributed', describePeer(peer, true), 'Not in the input'),
           id: `absent:${describePeer(peer)}`,
-        }))
-    known.set(rule, found)
-    return found
+        })),
+    )
   }
   const nodes = new Map<string, MapNode>()
   const edges = new Map<string, MapEdge>()

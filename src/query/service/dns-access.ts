@@ -1,5 +1,6 @@
 /** Whether a pod's nameservers exist, and whether network policy lets it reach them. */
 
+import { undefinedOnFailure } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
@@ -47,12 +48,7 @@ export function dnsAccess(
       isNodeLocalDns(context, to) ||
       [...context.cluster.services.values()].some(({ clusterIPs }) => clusterIPs.includes(to))
     if (!isKnown && lookup.clusterDns.includes(to)) return []
-    try {
-      return [queryEvaluate(context, { source: pod, to, port: 53, protocol })]
-    } catch (error) {
-      if (error instanceof QueryError) return []
-      throw error
-    }
+    return undefinedOnFailure(() => [queryEvaluate(context, { source: pod, to, port: 53, protocol })], QueryError) ?? []
   }
   const isAllowed = ({ result }: EvaluateReport): boolean => result.allowed === true
   const reports = nameservers.flatMap(evaluate)

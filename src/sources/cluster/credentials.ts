@@ -5,7 +5,7 @@ import type { OutgoingHttpHeaders } from 'node:http'
 import { isAbsolute, join } from 'node:path'
 import { createSecureContext } from 'node:tls'
 import { errorCodeOf, Failure } from '#base/failure'
-import { isRecord } from '#base/json'
+import { isRecord, parseJsonOrUndefined } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import type { Credential } from './exec-plugin'
 import { type ChosenCluster, type ConfigEntry, flagAt, textAt } from './kubeconfig'
@@ -145,12 +145,8 @@ function outdatedOf({ certificate }: Certificates, token: string, now: number): 
 
 /** Returns a JWT's expiry time, from its `exp` claim in seconds (RFC 7519, section 4.1.4). Other tokens never expire. */
 export function endOfToken(token: string): number {
-  try {
-    const claims: unknown = JSON.parse(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString('utf8'))
-    return isRecord(claims) && typeof claims.exp === 'number' ? claims.exp * 1000 : Number.POSITIVE_INFINITY
-  } catch {
-    return Number.POSITIVE_INFINITY
-  }
+  const claims = parseJsonOrUndefined(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString('utf8'))
+  return isRecord(claims) && typeof claims.exp === 'number' ? claims.exp * 1000 : Number.POSITIVE_INFINITY
 }
 
 type Certificates = { readonly authority: string; readonly certificate: string; readonly key: string }

@@ -1,7 +1,7 @@
 /** Runs a kubeconfig's credential plugin and reads the token or certificate that it prints. */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { isAbsolute, join } from 'node:path'
-import { errorCodeOf, Failure } from '#base/failure'
+import { errorCodeOf, Failure, undefinedOnError } from '#base/failure'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
@@ -216,11 +216,7 @@ function readCredential(plugin: ExecPlugin, output: string): Credential {
 
 /** Accepts JSON or YAML, as client-go does. Parser errors are discarded because they could quote the token. */
 function parseOutput(text: string): unknown {
-  try {
-    return parseAsKubectl(text)
-  } catch {
-    return undefined
-  }
+  return undefinedOnError(() => parseAsKubectl(text))
 }
 
 function refused({ command, user }: ExecPlugin, fact: string, remedy: string, cause?: unknown): Failure {

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { CORE_SCHEMA, loadAll, mergeTag } from 'js-yaml'
 import { didYouMean } from '#base/closest-name'
-import { errorCodeOf, Failure } from '#base/failure'
+import { badArgument, errorCodeOf, Failure } from '#base/failure'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
@@ -77,7 +77,7 @@ export async function chooseCluster(
 /** The flags override the same settings of the kubeconfig's user, as in kubectl. */
 function impersonating(chosen: ChosenCluster, { as, asGroup }: ClusterOptions): ChosenCluster {
   const fields: RawRecord = { ...chosen.user.fields, ...(as && { as }), ...(asGroup && { 'as-groups': asGroup }) }
-  if (asGroup !== undefined && !fields.as) throw new Failure('usage.bad-argument', '--as-group needs a user; add --as')
+  if (asGroup !== undefined && !fields.as) throw badArgument('--as-group needs a user; add --as')
   return { ...chosen, user: { ...chosen.user, fields } }
 }
 
@@ -93,7 +93,7 @@ export async function listContexts(
 function refuseEmpty({ kubeconfig, context }: ClusterOptions): void {
   if (kubeconfig !== '' && context !== '') return
   const flag = kubeconfig === '' ? '--kubeconfig' : '--context'
-  throw new Failure('usage.bad-argument', `${flag} is empty; specify a value, or omit ${flag}`)
+  throw badArgument(`${flag} is empty; specify a value, or omit ${flag}`)
 }
 
 function filesOf(
@@ -203,10 +203,7 @@ function chooseContext(merged: Merged, request: string | undefined): ChosenClust
       ? 'it has none'
       : `there are ${joinWithLimit([...contexts.keys()].map(escapeControlCharacters).sort())}`
   if (name === '') {
-    throw new Failure(
-      'usage.bad-argument',
-      `${merged.place} has no current context: ${known}; select one with --context`,
-    )
+    throw badArgument(`${merged.place} has no current context: ${known}; select one with --context`)
   }
   const context = contexts.get(name)
   if (context === undefined) {

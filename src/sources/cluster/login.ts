@@ -1,13 +1,15 @@
 /** The connection to a cluster: its URL, certificates and authentication headers. */
+
 import { setMaxListeners } from 'node:events'
-import { readdirSync, readFileSync } from 'node:fs'
+import { readdirSync } from 'node:fs'
 import { Agent as HttpAgent, type OutgoingHttpHeaders, validateHeaderValue } from 'node:http'
 import { type AgentOptions, Agent as HttpsAgent } from 'node:https'
 import { isIP } from 'node:net'
 import { join } from 'node:path'
 import { checkServerIdentity, createSecureContext, type PeerCertificate } from 'node:tls'
-import { Failure } from '#base/failure'
+import { Failure, undefinedOnError } from '#base/failure'
 import { escapeControlCharacters } from '#base/text'
+import { tryReadFile } from '../optional-files'
 import { readProviderToken } from './auth-provider'
 import {
   type ClientIdentity,
@@ -292,19 +294,13 @@ function systemCaCertificates(environment: EnvironmentVariables): string {
 }
 
 function listQuietly(directory: string): readonly string[] {
-  try {
-    return directory === '' ? [] : readdirSync(directory).map((name) => join(directory, name))
-  } catch {
-    return []
-  }
+  return (
+    undefinedOnError(() => (directory === '' ? [] : readdirSync(directory).map((name) => join(directory, name)))) ?? []
+  )
 }
 
 /** Ignores files that are unreadable or have no certificate. */
 function readQuietly(path: string): string {
-  try {
-    const text = readFileSync(path, 'utf8')
-    return text.includes('-----BEGIN CERTIFICATE-----') ? text : ''
-  } catch {
-    return ''
-  }
+  const text = tryReadFile(path) ?? ''
+  return text.includes('-----BEGIN CERTIFICATE-----') ? text : ''
 }

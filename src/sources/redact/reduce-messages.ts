@@ -1,4 +1,5 @@
 /** Replaces the free text that programs and controllers put into an object with its facts. */
+import { getOrAdd } from '#base/get-or-add'
 
 import { isRecord } from '#base/json'
 import { reduceProbeMessage } from '#objects/manifests/kinds/reason'
@@ -10,9 +11,7 @@ const reduced = new WeakMap<RawRecord, RawRecord>()
 
 /** For archives and the broker's API. Returns the same object if it has no message. */
 export function reduceMessages(object: RawRecord, kind: string): RawRecord {
-  const known = reduced.get(object) ?? reduceObject(object, kind)
-  reduced.set(object, known)
-  return known
+  return getOrAdd(reduced, object, () => reduceObject(object, kind))
 }
 
 function reduceObject(object: RawRecord, kind: string): RawRecord {

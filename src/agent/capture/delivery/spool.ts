@@ -1,8 +1,10 @@
 /** A bounded queue of reports, one file each. It falls back to memory when there is no directory or the disk is full. */
-import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+
+import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gunzipSync, gzipSync } from 'node:zlib'
 import { errorMessageOf, Failure } from '#base/failure'
+import { tryRemoveFile } from '#sources/optional-files'
 import type { CaptureHealth } from '../capture-health'
 
 export type Spool = {
@@ -47,7 +49,7 @@ export function openSpool(
     } catch (error) {
       const cause = (error as NodeJS.ErrnoException).code ?? errorMessageOf(error)
       health.setProblem('spool', `cannot write to the spool ${directory} (${cause}); reports wait in memory`)
-      removeFile(path)
+      tryRemoveFile(path)
       return false
     }
     health.setProblem('spool', undefined)
@@ -60,7 +62,7 @@ export function openSpool(
     const entry = entries.shift()
     if (entry === undefined) return
     used[typeof entry.content === 'string' ? 'disk' : 'memory'] -= entry.bytes
-    if (typeof entry.content === 'string') removeFile(entry.content)
+    if (typeof entry.content === 'string') tryRemoveFile(entry.content)
   }
 
   return {
@@ -115,12 +117,4 @@ function listFiles(directory: string): readonly (Entry & { readonly position: nu
 
 function onDisk(bytes: number): number {
   return Math.ceil(bytes / blockBytes) * blockBytes
-}
-
-function removeFile(path: string): void {
-  try {
-    rmSync(path, { force: true })
-  } catch {
-    // Ignore the error: a read-only file system is already reported by the failed write.
-  }
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { LRUCache } from 'lru-cache'
 import { errorMessageOf } from '#base/failure'
 import { canonicalIp } from '#base/ip'
-import { isRecord } from '#base/json'
+import { isRecord, parseJsonOrUndefined } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import { worldAddress } from '#flows/address'
 import { directionOf, observedFlowsOf, whyNoConnection } from '#flows/file/hubble-row'
@@ -39,7 +39,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
   let committed: string | undefined
 
   function takeLine(line: string, batch: FlowBatch): void {
-    const entry = parseJson(line)
+    const entry = parseJsonOrUndefined(line.trim())
     if (!isRecord(entry) || !isHubbleRow(entry)) {
       lost.hubble_unreadable += 1
       return
@@ -159,17 +159,9 @@ function denyingPolicy({ deniedBy }: HubbleEvent): string | undefined {
 
 function readPosition(file: string | undefined): FilePosition | undefined {
   try {
-    const saved = file === undefined ? undefined : parseJson(readFileSync(file, 'utf8'))
+    const saved = file === undefined ? undefined : parseJsonOrUndefined(readFileSync(file, 'utf8').trim())
     if (!isRecord(saved) || typeof saved.inode !== 'number' || typeof saved.offset !== 'number') return undefined
     return { inode: saved.inode, offset: saved.offset }
-  } catch {
-    return undefined
-  }
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text.trim())
   } catch {
     return undefined
   }

@@ -52,8 +52,6 @@ function explainLog(program: BpfProgram, log: Buffer): string {
 export type ProgramInfo = {
   readonly id: number
   readonly name: string
-  readonly verifiedInstructions: number
-  readonly jitedBytes: number
 }
 
 export function readProgramInfo(bpf: Bpf, fd: number): ProgramInfo {
@@ -61,8 +59,6 @@ export function readProgramInfo(bpf: Bpf, fd: number): ProgramInfo {
   return {
     id: info.readUInt32LE(4),
     name: info.toString('latin1', 64, 80).replace(/\0.*$/s, ''),
-    verifiedInstructions: info.readUInt32LE(216),
-    jitedBytes: info.readUInt32LE(16),
   }
 }
 

@@ -1,7 +1,7 @@
 /** Keeps descriptors of links and programs open, so that they survive the loss of the bpffs and can be pinned again. */
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
-import { Failure } from '#base/failure'
+import { undefinedOnFailure } from '#base/failure'
 import type { Bpf } from '../bpf/bpf-sys'
 import { listPins, openPin, pinObject } from '../bpf/bpffs'
 import { readLink } from '../bpf/links'
@@ -71,12 +71,7 @@ function holdKind({ bpf, directories }: Tools, known: Map<string, Attachment>, {
 
 /** If a pin cannot be opened, as on a read-only bpffs, the existing descriptor is kept. */
 function openAny(bpf: Bpf, path: string): number | undefined {
-  try {
-    return openPin(bpf, path)
-  } catch (error) {
-    if (error instanceof Failure) return undefined
-    throw error
-  }
+  return undefinedOnFailure(() => openPin(bpf, path))
 }
 
 /** Returns the number of pins created. */

@@ -2,11 +2,13 @@
  * Publishes a policy: allocates counters, pins a snapshot, swaps it in, then frees the old one. A failure at any step
  * leaves the old state intact.
  */
+
 import { closeSync } from 'node:fs'
 import { join } from 'node:path'
+import type { CompiledTrafficPolicy } from '#enforce/bpf/traffic-policy/compile-policy'
 import { numberMapIndexes } from '#enforce/bpf/traffic-policy/datapath-maps'
 import { ruleNameHash } from '#enforce/bpf/traffic-policy/encode-snapshot'
-import type { Action, Direction, PolicyMatchEntry } from '#enforce/bpf/traffic-policy/entry'
+import type { Action, Direction } from '#enforce/bpf/traffic-policy/entry'
 import type { PolicySnapshot } from '#enforce/bpf/traffic-policy/snapshot'
 import type { AttachPoint } from '#enforce/plans/plan-node'
 import { listPins, openPin, pinObject, unpin } from '../bpf/bpffs'
@@ -27,17 +29,9 @@ import {
 } from './snapshots'
 import { readNumberMapEntry, writeNumberMapEntry } from './tables'
 
-export type PolicyContent = {
-  readonly uid: string
-  readonly generation: number
-  readonly stateful: boolean
-  readonly rules: readonly { readonly name: string; readonly action: Action }[]
-  readonly entries: readonly PolicyMatchEntry[]
-}
-
 export type PublishRequest = AttachPoint & {
   readonly token: bigint
-  readonly policy: PolicyContent
+  readonly policy: CompiledTrafficPolicy
   /** Allocates new counters for all rules, because counts from another compiler version are not comparable. */
   readonly startsAtZero?: boolean
 }

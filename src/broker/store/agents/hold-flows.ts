@@ -2,6 +2,7 @@
  * Holds a flow until the peer's node has reported past the flow's time. Reports of different nodes arrive in any
  * order, so without this wait a reused IP address would be attributed to its previous owner.
  */
+import { groupBy } from '#base/group-by'
 import { classifyAddress } from '#flows/address'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { ReportedFlow } from '#wire/agent-report'
@@ -134,7 +135,5 @@ async function readSources(
       where g.pending_addresses <> '{}' and pending.address = any(${arrayWithoutSizeHint('$1', 'text')})`,
     values: [arrayLiteral(addresses)],
   })
-  const sources = new Map<string, AddressSource[]>()
-  for (const row of rows) sources.set(row.address, [...(sources.get(row.address) ?? []), row])
-  return sources
+  return groupBy(rows, (row) => row.address)
 }

@@ -1,6 +1,8 @@
 /** The store interface for audit mode: objects, queued flows, verdicts and counters. */
+
 import type { StoredFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
+import type { StoredVerdict } from '#wire/verdict-record'
 
 /** `namespace` is empty for a cluster-scoped kind. */
 export type AuditKey = { readonly kind: string; readonly namespace: string; readonly name: string }
@@ -23,21 +25,6 @@ export type AuditObjects = { readonly generation: number; readonly objects: read
 
 /** A flow in the audit queue. Policies older than generation `scope` have already evaluated it, and 0 means that none has. */
 export type PendingFlow = { readonly queueId: number; readonly scope: number; readonly flow: StoredFlow | undefined }
-
-/** The verdict that an audited policy would have given a flow. */
-export type StoredVerdict = {
-  readonly id: number
-  readonly policyUid: string
-  readonly policyNamespace: string
-  readonly policyName: string
-  readonly direction: 'Ingress' | 'Egress'
-  readonly source: { readonly namespace: string | null; readonly pod: string | null }
-  readonly destination: { readonly namespace: string | null; readonly pod: string | null; readonly port: number }
-  readonly protocol: string
-  readonly reason: string | null
-  readonly observedAt: Instant
-  readonly verdict: 'Allow' | 'WouldDeny'
-}
 
 export type NewVerdict = Omit<StoredVerdict, 'id'>
 

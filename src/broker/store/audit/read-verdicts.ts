@@ -1,8 +1,9 @@
 /** Reads the verdicts of audited policies, newest first. */
 
+import type { StoredVerdict } from '#wire/verdict-record'
 import type { Session } from '../engines/engine'
 import { SqlConditions } from '../reads/conditions'
-import type { StoredVerdict, VerdictQuery } from '../store'
+import type { VerdictQuery } from '../store'
 
 type VerdictRow = {
   readonly id: number

@@ -1,7 +1,7 @@
 /** Start-up checks of a PostgreSQL URL and of the server behind it. */
 
 import { Client } from 'pg'
-import { errorMessageOf, Failure } from '#base/failure'
+import { badArgument, errorMessageOf, Failure } from '#base/failure'
 import { requireKnownSchema } from '../schema/migrate'
 import { migrations } from '../schema/migrations'
 import type { Engine, Session } from './engine'
@@ -14,8 +14,7 @@ export function checkUrl(url: string): void {
   } catch (error) {
     reason = errorMessageOf(error)
   }
-  throw new Failure(
-    'usage.bad-argument',
+  throw badArgument(
     `cannot use the database URL: ${reason}; write postgres://user@host:5432/name, with one host that leads to the primary`,
   )
 }

@@ -1,11 +1,12 @@
 /** Stores a batch of flows. Invalid rows are reported, and the rest are stored exactly once, even under concurrency. */
 
 import { randomUUID } from 'node:crypto'
-import { errorMessageOf, Failure } from '#base/failure'
+import { badArgument, errorMessageOf } from '#base/failure'
 import { canonicalAddress, classifyAddress } from '#flows/address'
 import type { BadRow, IncomingFlow } from '#flows/flow'
 import { type Instant, printDay } from '#flows/instant'
 import { validateIncomingFlow } from '#flows/validate-incoming-flow'
+import { blankAsNull } from '#wire/traffic-row'
 import { isSharded } from '../engines/distribute'
 import { arrayLiteral, type Engine, type Session, type Statement } from '../engines/engine'
 import { hashUuid, jsonOrNull } from '../name-sets'
@@ -126,8 +127,7 @@ async function storeAll(
 /** Rejects a different batch that reuses a key, because replaying the first response would lose its rows. */
 function replayed({ digest, ...answer }: NonNullable<Counts['replay']>, settings: Settings): Written {
   if (digest === undefined || digest === settings.digest) return { ...answer, isReplay: true, keys: [] }
-  throw new Failure(
-    'usage.bad-argument',
+  throw badArgument(
     `the Idempotency-Key ${settings.key} was used for another batch, and nothing was stored; use a unique key for each batch`,
   )
 }
@@ -201,9 +201,9 @@ function statementFor(placed: readonly Placed[], settings: Settings, bad: readon
       list((flow) => (flow.id !== undefined && isUuid(flow.id) ? flow.id : randomUUID())),
       list((flow) => flow.time),
       list((flow) => flow.hits ?? 1),
-      list((flow) => blankToNull(flow.pod.namespace)),
+      list((flow) => blankAsNull(flow.pod.namespace)),
       list((flow) => flow.pod.name),
-      list((flow) => blankToNull(flow.pod.uid ?? null)),
+      list((flow) => blankAsNull(flow.pod.uid ?? null)),
       list((flow) => addressOrNull(flow.pod.address)),
       list((flow) => flow.direction),
       list((flow) => flow.protocol.toUpperCase()),
@@ -245,8 +245,4 @@ function isUuid(text: string): boolean {
 
 function addressOrNull(text: string | null): string | null {
   return text === null || text.trim() === '' ? null : canonicalAddress(text)
-}
-
-function blankToNull(text: string | null): string | null {
-  return text === null || text.trim() === '' ? null : text
 }

@@ -2,7 +2,7 @@
 
 import type { Instant } from '#flows/instant'
 import type { Labels, TerminationReason } from '#flows/ip-owner'
-import type { StoredPod } from '../store'
+import type { StoredPod } from '#flows/stored-owner'
 
 export type PodRow = {
   readonly pod_id: number

@@ -2,9 +2,10 @@
 
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
+import type { StoredPod } from '#flows/stored-owner'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { hashUuid, internEdgeEndpoint, internLabels, jsonOrNull, jsonText } from '../name-sets'
-import type { PodUpsert, StoredPod } from '../store'
+import type { PodUpsert } from '../store'
 import { queueOwnerChange } from './apply-owner-changes'
 import { instantSql, type PodRow, podColumns, podFromRow } from './pod-rows'
 

@@ -1,10 +1,12 @@
 /** Reads pods by page, name, UID, or address and time. */
+
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
+import type { StoredPod } from '#flows/stored-owner'
 import { arrayLiteral, type Session } from '../engines/engine'
 import { SqlConditions } from '../reads/conditions'
 import { limitOf, pageOf, readCursor } from '../reads/paging'
-import type { ClusterNodesAndFamilies, Page, PageRequest, PodQuery, StoredPod } from '../store'
+import type { ClusterNodesAndFamilies, Page, PageRequest, PodQuery } from '../store'
 import { instantSql, type PodRow, podColumns, podFromRow } from './pod-rows'
 
 export async function readPods(session: Session, query: PodQuery, page: PageRequest): Promise<Page<StoredPod>> {

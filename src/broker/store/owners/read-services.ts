@@ -1,9 +1,11 @@
 /** Reads Services by page, name or address. */
+
 import { canonicalAddress } from '#flows/address'
+import type { StoredService } from '#flows/stored-owner'
 import type { Session } from '../engines/engine'
 import { SqlConditions } from '../reads/conditions'
 import { limitOf, pageOf, readCursor } from '../reads/paging'
-import type { Page, PageRequest, ServiceQuery, StoredService } from '../store'
+import type { Page, PageRequest, ServiceQuery } from '../store'
 import { type ServiceRow, serviceColumns, serviceFromRow } from './service-rows'
 
 export async function readServices(

@@ -1,7 +1,8 @@
 /** Keeps apart the periods in which two Services owned one ClusterIP or NodePort. */
+
 import { type Instant, microsPerSecond } from '#flows/instant'
+import type { NodePort } from '#flows/stored-owner'
 import { arrayLiteral, type Session } from '../engines/engine'
-import type { NodePort } from '../store'
 import { instantSql } from './pod-rows'
 
 export type AddressClaim = {

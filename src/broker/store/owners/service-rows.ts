@@ -2,7 +2,7 @@
 
 import type { Instant } from '#flows/instant'
 import type { Labels, ServiceAddressKind } from '#flows/ip-owner'
-import type { NodePort, StoredService } from '../store'
+import type { NodePort, StoredService } from '#flows/stored-owner'
 
 export type ServiceRow = {
   readonly service_id: number

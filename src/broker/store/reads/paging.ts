@@ -1,5 +1,7 @@
 /** Keyset pagination. A cursor holds the last row's position, so every page costs the same. */
-import { Failure } from '#base/failure'
+
+import { badArgument } from '#base/failure'
+import { parseJsonOrUndefined } from '#base/json'
 import { isInstant } from '#flows/instant'
 import type { Cursor, Page, PageRequest } from '../store'
 
@@ -30,7 +32,7 @@ export function readCursor(cursor: Cursor | undefined, kinds: readonly CursorPar
   if (cursor === undefined) return undefined
   const place = parse(cursor)
   if (place?.length !== kinds.length || !kinds.every((kind, part) => partChecks[kind](place[part]))) {
-    throw new Failure('usage.bad-argument', 'invalid cursor; use the value of next from the previous page')
+    throw badArgument('invalid cursor; use the value of next from the previous page')
   }
   return place
 }
@@ -64,10 +66,6 @@ export async function* streamPages<Row>(
 }
 
 function parse(cursor: string): CursorPosition | undefined {
-  try {
-    const place: unknown = JSON.parse(Buffer.from(cursor, 'base64url').toString())
-    return Array.isArray(place) ? place : undefined
-  } catch {
-    return undefined
-  }
+  const place = parseJsonOrUndefined(Buffer.from(cursor, 'base64url').toString())
+  return Array.isArray(place) ? place : undefined
 }

@@ -1,5 +1,5 @@
 /** Reads the activity rollup: totals per series for a range and the period before it, and five-minute buckets. */
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { signalsFromValues } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { Activity, ActivitySeries } from '#query/map/top-connections'
@@ -75,8 +75,7 @@ export const activityJsonSql = `select (
 
 export async function readActivity(session: Session, filter: TrafficFilter, now: Instant): Promise<Activity> {
   if (!isWorkloadFilter(filter))
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       'This query supports only the namespace, workload, port, protocol, verdict and direction filters.',
     )
   const range = alignRange(filter, now)

@@ -1,5 +1,5 @@
 /** Finding codes for the URLs, connections and recorded traffic that a change closes. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const changeFindings = {
   'change.connection-closed': {
@@ -31,6 +31,4 @@ export const changeFindings = {
   },
 } as const satisfies FindingTable
 
-export function changeFinding(code: keyof typeof changeFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: changeFindings[code].severity, ...rest }
-}
+export const changeFinding = findingFactory(changeFindings)

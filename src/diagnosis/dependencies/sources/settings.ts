@@ -40,7 +40,6 @@ export function settingDependencies(cluster: Cluster): readonly Dependency[] {
         ...(isOfSeveral(address, workload) && { isOfSeveral: true }),
         ...(laterVariable && { laterVariable }),
         ...(proxyVariable && { proxyVariable }),
-        ...(address.scheme !== undefined && { isDefaultPort: true }),
       }
     })
     if (serviceName === undefined) return declared

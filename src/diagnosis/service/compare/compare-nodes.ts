@@ -1,4 +1,6 @@
 /** Finds nodes that should handle a Service identically but do not. */
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import { compareText, joinWithLimit } from '#base/text'
 import type { ExplainFinding } from '#objects/model/explanation'
 import type { NodeServiceResults } from '../evaluate-nodes'
@@ -18,9 +20,7 @@ export function compareNodes(view: ServiceView, nodes: readonly NodeServiceResul
       const wanted = expected.find((one) => one.destination === actual.destination && one.from === actual.from)
       if (wanted === undefined || !isRepresentative(actual)) continue
       const place = placeOf(actual)
-      const list = byPlace.get(place) ?? []
-      list.push({ label, is: answerText(actual), should: answerText(wanted) })
-      byPlace.set(place, list)
+      addToGroup(byPlace, place, { label, is: answerText(actual), should: answerText(wanted) })
     }
   }
   const disagreeing = [...byPlace].flatMap(([place, reported]) =>
@@ -55,8 +55,7 @@ function answerText(answer: NodeTraceResult): string {
 function disagreement(reported: readonly Described[]): readonly (readonly string[])[] {
   const byShould = new Map<string, Map<string, string[]>>()
   for (const { label, is, should } of reported) {
-    const groups = byShould.get(should) ?? new Map<string, string[]>()
-    byShould.set(should, groups)
+    const groups = getOrAdd(byShould, should, () => new Map<string, string[]>())
     groups.set(is, [...(groups.get(is) ?? []), label])
   }
   return [...byShould.values()]

@@ -1,4 +1,5 @@
 /** Turns differences in a node's rules into findings with evidence and a fix for that node. */
+import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { printShare } from '#network/netfilter/trace/print/print-trace'
 import type { ExplainFinding } from '#objects/model/explanation'
@@ -15,8 +16,7 @@ export function reportDrift(
   answers: NodeServiceResults,
   drifts: readonly RuleDrift[],
 ): readonly ExplainFinding[] {
-  const byCode = new Map<FindingCode, RuleDrift[]>()
-  for (const drift of drifts) byCode.set(drift.code, [...(byCode.get(drift.code) ?? []), drift])
+  const byCode = groupBy(drifts, (drift) => drift.code)
   return [...byCode].map(([code, members]) => {
     const unique = (texts: readonly string[]): readonly string[] => [...new Set(texts)]
     const subjects = unique(members.map(({ subject }) => subject))

@@ -139,13 +139,7 @@ const order: readonly BackendReachability[] = ['none', 'some', 'unknown', 'all']
 /** Clients with the same verdict and reason share a row. */
 function tableOf(ports: readonly PortAnswers[]): LayerTable {
   const rows = ports.flatMap(({ route, answers }) => {
-    const groups = new Map<string, ClientReachability[]>()
-    for (const answer of answers) {
-      const key = `${answer.reach} ${whyOf(answer)}`
-      const group = groups.get(key) ?? []
-      groups.set(key, group)
-      group.push(answer)
-    }
+    const groups = groupBy(answers, (answer) => `${answer.reach} ${whyOf(answer)}`)
     return [...groups.values()]
       .sort(([a], [b]) => order.indexOf(a?.reach ?? 'all') - order.indexOf(b?.reach ?? 'all'))
       .flatMap((group): readonly string[][] => {

@@ -1,7 +1,9 @@
 /** Compiles a policy into entries. Each rule expands to one entry per combination of its lists, in a fixed order. */
+
 import type { Family } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { type Prefix, parsePrefix } from '#base/prefix'
+import { withoutUndefined } from '#base/without-undefined'
 import { validateAgainstSchema } from '#objects/manifests/kinds/validate-against-schema'
 import { type SpecProblem, type TrafficPolicy, uidOf } from '#objects/model/traffic-policy/traffic-policy'
 import {
@@ -81,9 +83,7 @@ function compileRule({ action, match = {} }: TrafficRule, rule: number): readonl
       if (new Set(known).size > 1) return []
       return transportsOf(match).map((transport) => ({
         ...(known[0] !== undefined && { family: known[0] }),
-        ...(protocol !== undefined && { protocol }),
-        ...(source !== undefined && { source }),
-        ...(destination !== undefined && { destination }),
+        ...withoutUndefined({ protocol, source, destination }),
         ...transport,
         ...(match.paths !== undefined && match.paths.length > 0 && { paths: pathsOf(match.paths) }),
         action: actionOf(action),

@@ -1,6 +1,6 @@
 /** Finding codes of the TrafficPolicy lint. */
 import type { Finding, FindingTable } from '#base/finding'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const trafficPolicyFindings = {
   'traffic-policy.uncompilable': {
@@ -68,5 +68,5 @@ export type TrafficFindingCode = keyof typeof trafficPolicyFindings
 export type TrafficFindingDetails = { readonly path: string; readonly message: string; readonly hint: string }
 
 export function trafficFinding(code: TrafficFindingCode, meta: Meta, note: TrafficFindingDetails): Finding {
-  return { code, severity: trafficPolicyFindings[code].severity, object: refOf(meta), origin: meta.origin, ...note }
+  return { code, severity: trafficPolicyFindings[code].severity, ...locationOf(meta), ...note }
 }

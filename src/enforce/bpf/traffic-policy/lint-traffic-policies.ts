@@ -38,7 +38,7 @@ export function lintTrafficPolicies(cluster: Cluster): readonly Finding[] {
 /** A reference to a policy from one direction of a binding or EdgeService. */
 type Use = { readonly key: string; readonly direction: Direction; readonly other: string | undefined }
 
-type References = {
+export type References = {
   readonly ingressPolicyRef?: { readonly name: string }
   readonly egressPolicyRef?: { readonly name: string }
 }

@@ -1,5 +1,7 @@
 /** Checks conntrack and NAT entries for deleted pods, collisions and port exhaustion. */
+import { undefinedOnError } from '#base/failure'
 import type { Finding, Origin } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { type Ip, printEndpoint, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { joinWithLimit, pluralize } from '#base/text'
@@ -32,11 +34,7 @@ function firstRaw(file: string, body: string): readonly RawRow[] {
   if (body.startsWith('key:')) return parseRawText(file, `${body.slice(0, 4000)}\nkey:`)?.rows.slice(0, 1) ?? []
   const end = body.indexOf('}')
   const text = `${body.slice(0, end + 1)}]`
-  try {
-    return parseRawJson(file, JSON.parse(text)) ?? []
-  } catch {
-    return []
-  }
+  return undefinedOnError(() => parseRawJson(file, JSON.parse(text)) ?? []) ?? []
 }
 
 export function diffState(maps: NodeMaps, file: DumpFile, numbers: DumpedIds): readonly Finding[] {
@@ -222,16 +220,6 @@ function scarce(forward: readonly NatRow[], origin: Origin): readonly Finding[] 
     say: (_, list) =>
       `more than half of the ${portCount} SNAT ports for one destination are in use, and drops (reason 167) start before they run out: ${list}`,
   })
-}
-
-function groupBy<T>(rows: readonly T[], keyOf: (row: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>()
-  for (const row of rows) {
-    const group = groups.get(keyOf(row))
-    if (group === undefined) groups.set(keyOf(row), [row])
-    else group.push(row)
-  }
-  return groups
 }
 
 function endText(ip: Ip, port: number): string {

@@ -1,5 +1,5 @@
 /** Finding codes for differences between a node's maps and the expected ones. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const mapsDiffFindings = {
   'maps-diff.row-missing': {
@@ -131,6 +131,4 @@ export const mapsDiffFindings = {
 
 export type MapsDiffCode = keyof typeof mapsDiffFindings
 
-export function diffFinding(code: MapsDiffCode, details: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: mapsDiffFindings[code].severity, ...details }
-}
+export const diffFinding = findingFactory(mapsDiffFindings)

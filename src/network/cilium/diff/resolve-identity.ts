@@ -1,4 +1,5 @@
 /** Maps the identity column of a dump, which holds a number or labels, to the identities of the model. */
+import { getOrAdd } from '#base/get-or-add'
 import { containsPrefix, type Prefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
 import { printLabel } from '#network/cilium/identities/label'
 import { reservedIdentityNumbers } from '#network/cilium/identities/numbers'
@@ -32,9 +33,7 @@ export function createIdentityResolver(context: NodeContext): IdentityResolver {
   }
   const cache = new Map<string, readonly number[]>()
   return (text) => {
-    const found = cache.get(text) ?? resolve(text)
-    cache.set(text, found)
-    return found
+    return getOrAdd(cache, text, () => resolve(text))
   }
 }
 

@@ -3,6 +3,7 @@
  * pattern matches, unless an include pattern matches more of it than the shortest exclusion. Configuring any include
  * pattern excludes all labels that match none.
  */
+import { getOrAdd } from '#base/get-or-add'
 import { compileGoRegexp, type GoRegexp } from '#base/go-regexp'
 import { type CiliumVersion, ciliumSupports, defaultCiliumVersion } from '#objects/model/cilium-version'
 import type { Label } from './label'
@@ -64,9 +65,7 @@ export function parseLabelFilter(configured = '', version: CiliumVersion = defau
 
 export function isIdentityLabel({ source, key }: Label, filter: LabelFilter): boolean {
   const text = `${source}:${key}`
-  const found = filter.known.get(text) ?? hasPatterns(source, key, filter)
-  filter.known.set(text, found)
-  return found
+  return getOrAdd(filter.known, text, () => hasPatterns(source, key, filter))
 }
 
 function hasPatterns(source: string, key: string, { patterns, keepsOthers }: LabelFilter): boolean {

@@ -1,4 +1,5 @@
 /** Cilium's labels: a source, a key and a value, and sets of them. Mirrors pkg/labels, Cilium 1.18. */
+import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 
 export type Label = { readonly source: string; readonly key: string; readonly value: string }
@@ -49,12 +50,7 @@ export function labelSet(labels: readonly Label[]): LabelSet {
     .map((label) => ({ label, text: printLabel(label) }))
     .sort((a, b) => compareText(a.text, b.text))
   const sorted = printed.map(({ label }) => label)
-  const byKey = new Map<string, Label[]>()
-  for (const label of sorted) {
-    const same = byKey.get(label.key)
-    if (same === undefined) byKey.set(label.key, [label])
-    else same.push(label)
-  }
+  const byKey = groupBy(sorted, (label) => label.key)
   return { labels: sorted, byKey, text: printed.map(({ text }) => text).join(';') }
 }
 

@@ -8,7 +8,7 @@ import { findInvalidSettings, parseBooleanSetting } from '#network/cilium/policy
 import { type CiliumOptions, type CiliumSettings, ciliumSettingsOf } from '#network/cilium/policy/options'
 import { ciliumSupports } from '#objects/model/cilium-version'
 import type { Cluster, ConfigMap } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { nodeIps } from '#objects/model/node'
 import { mapsFinding } from './findings'
 import { defaultMaglevSeed, maglevSizes, parseMaglevSeed } from './maglev'
@@ -101,7 +101,7 @@ export function datapathSettings(cluster: Cluster, options: CiliumOptions = {}):
 /** The `tunnel` option was removed (cilium/cilium#29053), and the agent ignores unknown options. */
 function configValueFindings(config: ConfigMap | undefined): readonly Finding[] {
   if (config === undefined) return []
-  const about = { object: refOf(config.meta), origin: config.meta.origin }
+  const about = locationOf(config.meta)
   const bad = findInvalidSettings(config.data).map(({ key, message }) =>
     mapsFinding('maps.bad-config', {
       message: `${message}; the agent does not start, and Portolan assumes the default`,
@@ -153,7 +153,7 @@ function maglevOf(
       mapsFinding('maps.bad-config', {
         message: `${message}; the agent does not start, and Portolan assumes the default`,
         path: `data["${key}"]`,
-        ...(config !== undefined && { object: refOf(config.meta), origin: config.meta.origin }),
+        ...(config !== undefined && locationOf(config.meta)),
       }),
     )
   }

@@ -3,7 +3,7 @@ import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumEgressGatewayPolicy, EgressGateway } from '#objects/model/cilium-network'
 import { ciliumCapabilities, ciliumSupports } from '#objects/model/cilium-version'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { matchesSelector } from '#objects/model/selector'
 import { mapsFinding } from './findings'
 import type { NodeContext } from './node-context'
@@ -42,8 +42,7 @@ function listed(context: NodeContext, { gateways, meta }: CiliumEgressGatewayPol
   context.findings.push(
     mapsFinding('maps.egress-invalid', {
       message: `Cilium ${context.settings.policy.version} does not support egressGateways, which requires ${ciliumCapabilities.multipleEgressGateways}`,
-      object: refOf(meta),
-      origin: meta.origin,
+      ...locationOf(meta),
       path: 'spec.egressGateways',
     }),
   )
@@ -92,8 +91,7 @@ function reportNone(
   findings.push(
     mapsFinding('maps.egress-no-gateway', {
       message: `${why}, so the selected traffic is dropped with reason 194`,
-      object: refOf(meta),
-      origin: meta.origin,
+      ...locationOf(meta),
       path: `${gateway.path}.nodeSelector`,
       hint:
         node === undefined
@@ -119,7 +117,7 @@ function egressIpOf(
   const { interface: device, egressIp, path } = gateway
   const report = (message: string, at: string, hint?: string): void => {
     const { meta } = policy
-    const details = { message, object: refOf(meta), origin: meta.origin, path: `${path}.${at}` }
+    const details = { message, ...locationOf(meta), path: `${path}.${at}` }
     context.findings.push(mapsFinding('maps.egress-address', hint === undefined ? details : { ...details, hint }))
   }
   if (egressIp !== undefined) {

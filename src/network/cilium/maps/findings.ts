@@ -1,5 +1,5 @@
 /** Finding codes for a node's computed maps. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const mapsFindings = {
   'maps.no-config': {
@@ -104,8 +104,4 @@ export const mapsFindings = {
   },
 } as const satisfies FindingTable
 
-export type MapsFindingCode = keyof typeof mapsFindings
-
-export function mapsFinding(code: MapsFindingCode, details: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: mapsFindings[code].severity, ...details }
-}
+export const mapsFinding = findingFactory(mapsFindings)

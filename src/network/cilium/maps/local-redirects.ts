@@ -3,7 +3,7 @@
 import { type Ip, parseIp } from '#base/ip'
 import { compareText } from '#base/text'
 import type { CiliumLocalRedirectPolicy, RedirectPort } from '#objects/model/cilium-network'
-import { keyOf, refOf } from '#objects/model/meta'
+import { keyOf, locationOf } from '#objects/model/meta'
 import { namedPorts, type Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
 import type { Protocol, Service } from '#objects/model/service'
@@ -29,8 +29,7 @@ export function localRedirects(context: NodeContext): readonly LocalRedirect[] {
       context.findings.push(
         mapsFinding('maps.feature-off', {
           message: 'enable-local-redirect-policy is not set, so the policy has no effect',
-          object: refOf(meta),
-          origin: meta.origin,
+          ...locationOf(meta),
         }),
       )
     }
@@ -76,8 +75,7 @@ function frontendsOf(context: NodeContext, { frontend, meta }: CiliumLocalRedire
     context.findings.push(
       mapsFinding('maps.redirect-without-service', {
         message: `the input has no Service ${frontend.namespace}/${frontend.name}, so nothing is redirected`,
-        object: refOf(meta),
-        origin: meta.origin,
+        ...locationOf(meta),
         path: 'spec.redirectFrontend.serviceMatcher',
       }),
     )

@@ -11,7 +11,7 @@ import type { CiliumOptions } from '#network/cilium/policy/options'
 import { type CiliumIdentities, ciliumIdentities, labelsOfPod } from '#network/cilium/policy/peer-identities'
 import type { Cluster } from '#objects/model/cluster'
 import type { EndpointSlice } from '#objects/model/endpoint-slice'
-import { keyOf, type Meta, refOf } from '#objects/model/meta'
+import { keyOf, locationOf, type Meta } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { type DatapathSettings, datapathSettings } from './datapath-settings'
 import { mapsFinding } from './findings'
@@ -155,8 +155,7 @@ function unmanaged({ meta }: Pod, hasObject: boolean): Finding {
   const what = hasObject ? 'its CiliumEndpoint has no identity' : 'other pods have a CiliumEndpoint and it has none'
   return mapsFinding('maps.pod-without-identity', {
     message: `${what}: Cilium does not manage it, so it is missing from the maps and has the world identity`,
-    object: refOf(meta),
-    origin: meta.origin,
+    ...locationOf(meta),
     hint: 'check the pod’s events and the agent on its node; restart the pod if it started before Cilium',
   })
 }

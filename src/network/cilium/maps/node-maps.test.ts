@@ -79,17 +79,13 @@ test('every computed entry has the key and value size of its map, in each Cilium
     service('business/server', { type: 'NodePort', ports: [{ port: 80, targetPort: 8080, nodePort: 30080 }] }),
   ]
   for (const version of ['1.16', '1.17', '1.18', '1.19'] as const) {
-    for (const { layout, rows, unknownBytes: unknown } of askMaps(objects, { version, config }).dumped) {
+    for (const { layout, rows } of askMaps(objects, { version, config }).dumped) {
       const sizes = rows.map(({ keyBytes, valueBytes }) => [keyBytes.length, valueBytes.length])
       expect(
         sizes.every(([key, value]) => key === layout.keySize && value === layout.valueSize),
         layout.name,
       ).toBe(true)
       expect(new Set(rows.map(({ keyBytes }) => keyBytes.join())).size, layout.name).toBe(rows.length)
-      expect(
-        unknown.every(({ to }) => to <= layout.valueSize),
-        layout.name,
-      ).toBe(true)
     }
   }
 })

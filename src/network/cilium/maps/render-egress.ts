@@ -10,7 +10,7 @@ import type { LabelSet } from '#network/cilium/identities/label'
 import { networkPolicyPeer } from '#network/cilium/policy/compile/selectors'
 import type { CiliumEgressGatewayPolicy, EgressSelector } from '#objects/model/cilium-network'
 import { ciliumCapabilities, ciliumSupports } from '#objects/model/cilium-version'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { matchesSelector } from '#objects/model/selector'
 import { type ChosenGateway, chooseEgressGateways } from './egress-gateways'
 import { mapsFinding } from './findings'
@@ -42,7 +42,7 @@ export function renderEgress(context: NodeContext): readonly EgressRow[] {
   if (policies.length > 0 && !settings.hasEgressGateway) {
     for (const { meta } of policies) {
       const message = 'enable-egress-gateway is not set, so the policy has no effect'
-      findings.push(mapsFinding('maps.feature-off', { message, object: refOf(meta), origin: meta.origin }))
+      findings.push(mapsFinding('maps.feature-off', { message, ...locationOf(meta) }))
     }
     return []
   }
@@ -67,8 +67,7 @@ function reportTwice(
   findings.push(
     mapsFinding('maps.egress-twice', {
       message: `${source.object?.name} selects ${printIp(sourceIp)} to ${printPrefix(destination)} too; which policy applies is undefined`,
-      object: refOf(meta),
-      origin: meta.origin,
+      ...locationOf(meta),
     }),
   )
 }
@@ -115,8 +114,7 @@ function isInvalid({ findings, settings }: NodeContext, policy: CiliumEgressGate
   findings.push(
     mapsFinding('maps.egress-invalid', {
       message: `${message}: the agent rejects the policy`,
-      object: refOf(meta),
-      origin: meta.origin,
+      ...locationOf(meta),
       path,
     }),
   )
@@ -150,8 +148,7 @@ function entriesWithNodeSelector(
     findings.push(
       mapsFinding('maps.egress-invalid', {
         message: `Cilium ${version} does not support nodeSelector in selectors, which requires ${ciliumCapabilities.egressNodeSelector}`,
-        object: refOf(meta),
-        origin: meta.origin,
+        ...locationOf(meta),
         path: `${path}.nodeSelector`,
       }),
     )

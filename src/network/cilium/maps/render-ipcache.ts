@@ -2,12 +2,13 @@
  * Renders cilium_ipcache, which maps prefixes to identities and nodes. Mirrors pkg/ipcache and pkg/node/manager, Cilium
  * 1.16 to 1.19.
  */
+import { getOrAdd } from '#base/get-or-add'
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { containsPrefix, hostPrefix, type Prefix, parsePrefix, printPrefix } from '#base/prefix'
 import { compareText } from '#base/text'
 import { reservedIdentityNumbers } from '#network/cilium/identities/numbers'
 import { ciliumSupports } from '#objects/model/cilium-version'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import { mapsFinding } from './findings'
 import { type EntrySource, entrySourceOf } from './map-source'
 import type { NodeContext } from './node-context'
@@ -184,11 +185,7 @@ function podRows(context: NodeContext): readonly Facts[] {
   const { cluster } = context
   const nodes = new Map<string, { tunnel: Ip | undefined; key: number }>()
   const reached = (name: string): { tunnel: Ip | undefined; key: number } => {
-    const known = nodes.get(name)
-    if (known !== undefined) return known
-    const found = { tunnel: tunnelAddress(context, name), key: encryptionKey(context, name) }
-    nodes.set(name, found)
-    return found
+    return getOrAdd(nodes, name, () => ({ tunnel: tunnelAddress(context, name), key: encryptionKey(context, name) }))
   }
   return context.pods.flatMap(({ pod, ips, identity }) => {
     const { nodeName } = pod
@@ -208,9 +205,7 @@ function podRows(context: NodeContext): readonly Facts[] {
 
 function reportLost({ findings }: NodeContext, meta: Meta, nodeName: string): void {
   const message = `its node ${nodeName} is not in the input or has no address, so its ipcache entry has no tunnel endpoint`
-  findings.push(
-    mapsFinding('maps.node-unknown', { message, object: refOf(meta), origin: meta.origin, path: 'spec.nodeName' }),
-  )
+  findings.push(mapsFinding('maps.node-unknown', { message, ...locationOf(meta), path: 'spec.nodeName' }))
 }
 
 /** The node's IPv4 InternalIP, or else its IPv6 one, which the maps can hold only since 1.18. */

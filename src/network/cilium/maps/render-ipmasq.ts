@@ -2,7 +2,7 @@
 import { load } from 'js-yaml'
 import { type Prefix, parsePrefix, printPrefix } from '#base/prefix'
 import type { Cluster, ConfigMap } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { mapsFinding } from './findings'
 import { type EntrySource, entrySourceOf } from './map-source'
 import type { NodeContext } from './node-context'
@@ -70,8 +70,7 @@ function readConfig({ findings }: Pick<NodeContext, 'findings'>, config: ConfigM
     findings.push(
       mapsFinding('maps.bad-config', {
         message: 'the ip-masq-agent configuration is not a YAML mapping; assuming the defaults',
-        object: refOf(config.meta),
-        origin: config.meta.origin,
+        ...locationOf(config.meta),
         path: 'data.config',
       }),
     )

@@ -6,7 +6,7 @@ import { type Ip, printIp } from '#base/ip'
 import { type Prefix, prefixesOverlap, printPrefix } from '#base/prefix'
 import { compareText } from '#base/text'
 import { ciliumSupports } from '#objects/model/cilium-version'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { mapsFinding } from './findings'
 import { type EntrySource, entrySourceOf } from './map-source'
 import type { NodeContext } from './node-context'
@@ -83,8 +83,7 @@ export function reportPodCidrOverlaps(context: NodeContext): void {
     context.findings.push(
       mapsFinding('maps.pod-ranges-overlap', {
         message: `its pod CIDR ${printPrefix(one.prefix)} overlaps ${printPrefix(other.prefix)} of ${other.name}; pods with their own ipcache entry are still reachable`,
-        object: refOf(one.meta),
-        origin: one.meta.origin,
+        ...locationOf(one.meta),
         path: one.path,
       }),
     )

@@ -8,7 +8,7 @@ import type { PolicyEntry } from '#network/cilium/policy/map/policy-entry'
 import type { PolicyMap } from '#network/cilium/policy/map/policy-map'
 import { unmodeledPolicyFeature } from '#network/cilium/policy/options'
 import { ciliumSupports } from '#objects/model/cilium-version'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { namedPorts } from '#objects/model/pod'
 import { mapsFinding } from './findings'
 import type { LocalEndpoint, NodeContext } from './node-context'
@@ -131,7 +131,7 @@ function reportFull({ settings, findings }: NodeContext, { meta, title }: LocalE
   findings.push(
     mapsFinding('maps.policy-map-full', {
       message: `the policies of ${title} need ${count} entries, but its map holds ${settings.policyMapMax}: the agent reports an error and cannot enforce the excess entries`,
-      ...(meta !== undefined && { object: refOf(meta), origin: meta.origin }),
+      ...(meta !== undefined && locationOf(meta)),
       hint: 'select fewer identities or wider port ranges, or raise bpf-policy-map-max',
     }),
   )

@@ -9,7 +9,7 @@ import { planServices, proxyNodeOf } from '#network/services/plan/plan-services'
 import type { ServicePlan, ServicePortPlan } from '#network/services/plan/service-plan'
 import { ciliumSupports } from '#objects/model/cilium-version'
 import type { EndpointSlice } from '#objects/model/endpoint-slice'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { mapsFinding } from './findings'
 import { type FrontendAddress, frontendsOf, nodePortIps } from './frontends'
 import { hostPortFrontends } from './host-ports'
@@ -188,8 +188,7 @@ function reportEmpty(
   findings.push(
     mapsFinding('maps.no-backends', {
       message: `port ${servicePort.port}/${servicePort.protocol} has no backends: packets are rejected or dropped with reason 158`,
-      object: refOf(service.meta),
-      origin: service.meta.origin,
+      ...locationOf(service.meta),
       path: `spec.ports[${service.ports.indexOf(servicePort)}]`,
     }),
   )

@@ -1,5 +1,8 @@
 /** The Cilium nodes of a cluster. Each node's maps are computed when a packet first reaches it. */
+
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import { type Family, type Ip, parseIp, printIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import { compareText, joinWithLimit } from '#base/text'
@@ -59,18 +62,16 @@ export function buildCiliumNetwork(
   const known = new Map<string, NodeTables>()
   const node = (name: string): NodeTables | undefined => {
     if (!nodeNames.includes(name)) return undefined
-    const there = known.get(name)
-    if (there !== undefined) return there
-    const own = devices.get(name)
-    const maps = computeNodeMaps(routers.cluster, {
-      node: name,
-      slices,
-      ...(cilium !== undefined && { cilium }),
-      ...(own !== undefined && { devices: own }),
+    return getOrAdd(known, name, () => {
+      const own = devices.get(name)
+      const maps = computeNodeMaps(routers.cluster, {
+        node: name,
+        slices,
+        ...(cilium !== undefined && { cilium }),
+        ...(own !== undefined && { devices: own }),
+      })
+      return indexNodeMaps(maps)
     })
-    const tables = indexNodeMaps(maps)
-    known.set(name, tables)
-    return tables
   }
   const addressesOf = (name: string) => nodeAddresses(routers, name)
   const ofType = (name: string, type: string, family: Family): Ip | undefined =>
@@ -180,9 +181,7 @@ function identityNames(known: ReadonlyMap<string, NodeTables>): CiliumNetwork['i
 function addNames(names: Map<number, string>, { maps: { context } }: NodeTables): void {
   const pods = new Map<number, string[]>()
   for (const { identity, pod } of context.pods) {
-    const there = pods.get(identity)
-    if (there === undefined) pods.set(identity, [keyOf(pod.meta)])
-    else there.push(keyOf(pod.meta))
+    addToGroup(pods, identity, keyOf(pod.meta))
   }
   for (const [number, [first = '', ...others]] of pods) {
     names.set(number, others.length === 0 ? first : `${first} and ${others.length} more`)

@@ -1,5 +1,5 @@
 /** Finding codes for Cilium paths. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const pathFindings = {
   'path.native-range': {
@@ -30,8 +30,4 @@ export const pathFindings = {
   },
 } as const satisfies FindingTable
 
-export type PathFindingCode = keyof typeof pathFindings
-
-export function pathFinding(code: PathFindingCode, details: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: pathFindings[code].severity, ...details }
-}
+export const pathFinding = findingFactory(pathFindings)

@@ -1,6 +1,7 @@
 /** Exact and longest-prefix lookups in one node's maps, with the printed form of each entry. */
+import { addToGroup, groupBy } from '#base/group-by'
 import { type Ip, printEndpoint, printIp } from '#base/ip'
-import { containsIp, type Prefix, printPrefix } from '#base/prefix'
+import { containsIp, longestMatch, type Prefix, prefixOf, printPrefix } from '#base/prefix'
 import { ipcacheText, lxcText } from '#network/cilium/maps/dump/dump-addresses'
 import { gatewayText } from '#network/cilium/maps/dump/dump-egress'
 import { backendText, serviceMasterText, serviceText } from '#network/cilium/maps/dump/dump-services'
@@ -104,7 +105,7 @@ export function indexNodeMaps(maps: NodeMaps): NodeTables {
     sourceRange: (service, ip) => {
       const own = maps.lb.sourceRanges.filter(({ revNat }) => revNat === service.revNat)
       const { name } = lbLayout('sourceRange', ip.family, settings)
-      return found(name, `${printIp(ip)} (${service.revNat})`, longestOf(own, ip), (one) => printPrefix(one.prefix))
+      return found(name, `${printIp(ip)} (${service.revNat})`, longestMatch(own, ip), (one) => printPrefix(one.prefix))
     },
     egress: egressLookup(maps),
     ipMasq: (ip) =>
@@ -149,26 +150,10 @@ function prefixIndex<Row extends { readonly prefix: Prefix }>(rows: readonly Row
 function longest<Row>({ lengths, rows }: PrefixIndex<Row>, ip: Ip): Row | undefined {
   for (const length of lengths) {
     if (length > 32 && ip.family === 'ipv4') continue
-    const row = rows.get(printPrefix(masked(ip, length)))
+    const row = rows.get(printPrefix(prefixOf(ip, length)))
     if (row !== undefined) return row
   }
   return undefined
-}
-
-function masked(ip: Ip, length: number): Prefix {
-  const words = ip.words.map((word, index) => {
-    const bits = Math.min(32, Math.max(0, length - 32 * index))
-    return bits === 0 ? 0 : (word & (0xffffffff << (32 - bits))) >>> 0
-  })
-  return { ip: { family: ip.family, words }, length }
-}
-
-function longestOf<Row extends { readonly prefix: Prefix }>(rows: readonly Row[], ip: Ip): Row | undefined {
-  let best: Row | undefined
-  for (const row of rows) {
-    if (containsIp(row.prefix, ip) && row.prefix.length > (best?.prefix.length ?? -1)) best = row
-  }
-  return best
 }
 
 function serviceKeyText({ ip, port, protocol, scope }: ServiceKey): string {
@@ -184,13 +169,7 @@ function stateText({ state }: BackendRow): string {
 }
 
 function egressLookup(maps: NodeMaps): NodeTables['egress'] {
-  const bySource = new Map<string, EgressRow[]>()
-  for (const row of maps.egress) {
-    const key = printIp(row.sourceIp)
-    const there = bySource.get(key)
-    if (there === undefined) bySource.set(key, [row])
-    else there.push(row)
-  }
+  const bySource = groupBy(maps.egress, (row) => printIp(row.sourceIp))
   return (source, destination) => {
     let best: EgressRow | undefined
     for (const row of bySource.get(printIp(source)) ?? []) {
@@ -224,9 +203,7 @@ function policyTable(of: EndpointPolicy, { settings }: NodeMaps): PolicyTable {
   const rows = new Map(of.rows.map((row) => [row.entry, row]))
   const byIdentity = new Map<number, PolicyEntry[]>()
   for (const { entry } of of.rows) {
-    const there = byIdentity.get(entry.key.identity)
-    if (there === undefined) byIdentity.set(entry.key.identity, [entry])
-    else there.push(entry)
+    addToGroup(byIdentity, entry.key.identity, entry)
   }
   return { of, rows, map: { version: settings.policy.version, entries: [...rows.keys()], byIdentity } }
 }

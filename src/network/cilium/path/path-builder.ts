@@ -3,7 +3,7 @@ import type { ObjectRef, Origin } from '#base/finding'
 import type { EntrySource } from '#network/cilium/maps/map-source'
 import type { LocalEndpoint } from '#network/cilium/maps/node-context'
 import { type DropReasonCode, dropReason } from '#network/cilium/policy/drop-reasons'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type { HeaderChange, MapLookup, OneWayPath, PathLocation, PathQuery, PathStep } from '#objects/model/path'
 import type { Reason, TraceTarget, Verdict } from '#objects/model/trace'
 import type { CiliumNetwork } from './cilium-network'
@@ -146,7 +146,7 @@ export function endpointName({ kind, title }: LocalEndpoint): string {
 }
 
 export function endpointObjectRef({ meta }: LocalEndpoint): Pick<DropCause, 'object' | 'origin'> {
-  return meta === undefined ? {} : { object: refOf(meta), origin: meta.origin }
+  return meta === undefined ? {} : locationOf(meta)
 }
 
 export function podInterfaceLocation(node: string, { title, kind }: LocalEndpoint, program: string): PathLocation {

@@ -2,6 +2,7 @@
  * Each node's conntrack, NAT, affinity and reverse socket maps, which a path reads and updates. Mirrors
  * bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19.
  */
+import { getOrAdd } from '#base/get-or-add'
 import { type Family, type Ip, printEndpoint, printIp } from '#base/ip'
 import { compareText } from '#base/text'
 import { printHex } from '#network/cilium/maps/struct-bytes'
@@ -40,17 +41,17 @@ export function createCiliumState(version: CiliumVersion, nodes = new Map<string
   return {
     version,
     of: (node) => {
-      const there = nodes.get(node)
-      if (there !== undefined) return there
-      const empty: CiliumNodeState = {
-        ct: new Map(),
-        nat: new Map(),
-        affinity: new Map(),
-        sockets: new Map(),
-        kernel: new Map(),
-      }
-      nodes.set(node, empty)
-      return empty
+      return getOrAdd(
+        nodes,
+        node,
+        (): CiliumNodeState => ({
+          ct: new Map(),
+          nat: new Map(),
+          affinity: new Map(),
+          sockets: new Map(),
+          kernel: new Map(),
+        }),
+      )
     },
     copy: () => createCiliumState(version, new Map([...nodes].map(([name, own]) => [name, copyNode(own)]))),
     rows: () =>

@@ -1,5 +1,5 @@
 /** The finding codes for differences between a recorded flow and its computed path. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const flowCheckFindings = {
   'flow-check.let-through': {
@@ -36,6 +36,4 @@ export const flowCheckFindings = {
 
 export type FlowCheckCode = keyof typeof flowCheckFindings
 
-export function flowCheckFinding(code: FlowCheckCode, details: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: flowCheckFindings[code].severity, ...details }
-}
+export const flowCheckFinding = findingFactory(flowCheckFindings)

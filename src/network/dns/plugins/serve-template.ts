@@ -1,5 +1,6 @@
 /** The template plugin, which builds records from patterns in the Corefile (plugin/template, CoreDNS 1.14). */
 
+import { firstDefined } from '#base/first-defined'
 import { compileGoRegexp, type GoMatch, type GoRegexp } from '#base/go-regexp'
 import type { Directive } from '../corefile/corefile'
 import { canonicalName, fqdn, matchZone, zonesOfOrigin } from '../domain-name'
@@ -74,11 +75,7 @@ export function serveTemplates(templates: readonly Template[], lookUp: DnsHandle
 type Filling = { readonly zone: string; readonly match: GoMatch; readonly lookUp: DnsHandler }
 
 function firstMatch(patterns: readonly GoRegexp[], name: string): GoMatch | undefined {
-  for (const pattern of patterns) {
-    const match = pattern.exec(name)
-    if (match !== undefined) return match
-  }
-  return undefined
+  return firstDefined(patterns, (pattern) => pattern.exec(name))
 }
 
 function fillReply(question: DnsQuestion, template: Template, { zone, match, lookUp }: Filling): DnsReply {

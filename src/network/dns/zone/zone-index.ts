@@ -1,4 +1,5 @@
 /** Indexes the objects that the kubernetes plugin answers from, like its informers. */
+import { addToGroup } from '#base/group-by'
 import type { Cluster } from '#objects/model/cluster'
 import { type Endpoint, type EndpointSlice, serviceNameLabel } from '#objects/model/endpoint-slice'
 import type { Pod } from '#objects/model/pod'
@@ -74,7 +75,7 @@ function groupSlices(slices: readonly EndpointSlice[], isSelected: IsSelected): 
   const groups = new Map<string, EndpointSlice[]>()
   for (const slice of slices) {
     const name = slice.meta.labels[serviceNameLabel]
-    if (name !== undefined && isSelected(slice.meta)) append(groups, `${slice.meta.namespace}/${name}`, slice)
+    if (name !== undefined && isSelected(slice.meta)) addToGroup(groups, `${slice.meta.namespace}/${name}`, slice)
   }
   return groups
 }
@@ -90,7 +91,8 @@ function groupServices({ services }: Cluster, isSelected: IsSelected): ReadonlyM
 
 function groupByNamespace({ services }: Cluster, isSelected: IsSelected): ReadonlyMap<string, Service[]> {
   const groups = new Map<string, Service[]>()
-  for (const service of services.values()) if (isSelected(service.meta)) append(groups, service.meta.namespace, service)
+  for (const service of services.values())
+    if (isSelected(service.meta)) addToGroup(groups, service.meta.namespace, service)
   return groups
 }
 
@@ -103,7 +105,7 @@ function groupEndpoints(
     if (slice.meta.labels[serviceNameLabel] === undefined || !isSelected(slice.meta)) continue
     for (const endpoint of slice.endpoints) {
       if (!isServed(endpoint)) continue
-      for (const address of endpoint.addresses) append(groups, address, { slice, endpoint, address })
+      for (const address of endpoint.addresses) addToGroup(groups, address, { slice, endpoint, address })
     }
   }
   return groups
@@ -116,13 +118,7 @@ function groupPods({ pods }: Cluster, isSelected: IsSelected): ReadonlyMap<strin
     const [address] = pod.podIPs
     const isLive = pod.phase === 'Running' || pod.phase === 'Pending'
     if (address === undefined || !isLive || pod.meta.deletionTimestamp !== undefined || !isSelected(pod.meta)) continue
-    append(groups, address, pod)
+    addToGroup(groups, address, pod)
   }
   return groups
-}
-
-function append<T>(groups: Map<string, T[]>, key: string, value: T): void {
-  const group = groups.get(key)
-  if (group === undefined) groups.set(key, [value])
-  else group.push(value)
 }

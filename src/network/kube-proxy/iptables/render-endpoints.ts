@@ -1,4 +1,5 @@
 /** Renders the load balancing chains of a Service port and the chain of each endpoint. */
+import { getOrAdd } from '#base/get-or-add'
 
 import { printShare } from '#network/netfilter/iptables/probability'
 import type { Action, Clause } from '#network/netfilter/iptables/rule'
@@ -79,11 +80,9 @@ function remember(list: string): Clause {
 }
 
 function oneOf(n: number, { shares }: RenderContext): Clause {
-  const known = shares.get(n)
-  if (known !== undefined) return known
-  const share = match('statistic', option('--mode', 'random'), option('--probability', printShare(n)))
-  shares.set(n, share)
-  return share
+  return getOrAdd(shares, n, () =>
+    match('statistic', option('--mode', 'random'), option('--probability', printShare(n))),
+  )
 }
 
 const markMasquerade: Action = jump('KUBE-MARK-MASQ')

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { metaOf } from '../../../../test/golden/objects'
-import { affinitySetName, endpointChain, isServiceChain, portText, serviceChains } from './chain-names'
+import { affinitySetName, endpointChain, portText, serviceChains } from './chain-names'
 
 function portOf(path: string, protocol: string, name = ''): string {
   return portText({ service: { meta: metaOf('Service', path) }, servicePort: { name }, protocol })
@@ -69,9 +69,4 @@ describe('endpoints', () => {
     expect(base.startsWith('4OOVRNZV-nnn')).toBe(true)
     expect(base.endsWith('0.1111.2222.3333.4444.5555....')).toBe(true)
   })
-})
-
-test('a Service chain is distinguished from a fixed chain such as nodeport-endpoints-check', () => {
-  expect(isServiceChain(serviceChains(web).cluster)).toBe(true)
-  expect(isServiceChain('nodeport-endpoints-check')).toBe(false)
 })

@@ -56,8 +56,3 @@ function withHash(text: string): string {
   const name = `${sha256Base32(text, hashLength)}-${text}`
   return name.length > longest ? name.slice(0, longest - cutMark.length) + cutMark : name
 }
-
-/** True for the chains of Service ports and endpoints: no other chain of kube-proxy has a slash in its name. */
-export function isServiceChain(chain: string): boolean {
-  return chain.includes('/')
-}

@@ -1,6 +1,5 @@
 import { describe, expect, test } from 'vitest'
 import { printElement } from '#network/netfilter/nftables/print/print-expression'
-import { printList } from '#network/netfilter/nftables/print/print-list'
 import { printScript } from '#network/netfilter/nftables/print/print-script'
 import { elementTypes, printSetLines } from '#network/netfilter/nftables/print/print-set'
 import { printRule } from '#network/netfilter/nftables/print/print-statement'
@@ -358,11 +357,4 @@ describe('traffic from outside', () => {
       expect.stringContaining('shop/zoo/tcp/'),
     ])
   })
-})
-
-test('a listing shows handles only with the hasHandles option', () => {
-  const { table } = render({})
-  const numbered = rulesetOf([{ ...table, handle: 7 }])
-  expect(printList(numbered)).toMatch(/^table ip kube-proxy \{\n/)
-  expect(printList(numbered, { hasHandles: true })).toMatch(/^table ip kube-proxy \{ # handle 7\n/)
 })

@@ -1,4 +1,5 @@
 /** Merges the outcomes of all backends into one result, with the full steps of one outcome per verdict. */
+import { groupBy } from '#base/group-by'
 
 import { roundShare } from '#network/netfilter/trace/outcomes/flatten-hops'
 import type { OneWayPath, PathStep } from '#objects/model/path'
@@ -17,9 +18,10 @@ const worst: readonly VerdictKind[] = ['unknown', 'dropped', 'denied', 'rejected
 /** `backend` selects the outcome to follow when there are several. */
 export function mergeOutcomes(outcomes: readonly PathOutcome[], backend: string | undefined): MergedOutcome {
   const groups = groupBy(outcomes, ({ verdict }) => `${verdict.kind} ${verdict.because[0].code}`)
-  const chosen = groups
-    .map((group) => ({ outcome: group.find((one) => isFor(one, backend)) ?? group[0], share: sumOf(group) }))
-    .flatMap(({ outcome, share }) => (outcome === undefined ? [] : [{ outcome, share }]))
+  const chosen = [...groups.values()].map((group) => ({
+    outcome: group.find((one) => isFor(one, backend)) ?? group[0],
+    share: sumOf(group),
+  }))
   const wanted = chosen.find(({ outcome }) => isFor(outcome, backend))?.outcome
   const followed =
     wanted ?? chosen.find(({ outcome }) => outcome.verdict.kind === 'allowed')?.outcome ?? chosen[0]?.outcome
@@ -32,19 +34,6 @@ export function mergeOutcomes(outcomes: readonly PathOutcome[], backend: string 
 
 function isFor({ target, steps }: PathOutcome, backend: string | undefined): boolean {
   return backend !== undefined && (target ?? steps.at(-1)?.packet.destination) === backend
-}
-
-function groupBy(
-  outcomes: readonly PathOutcome[],
-  keyOf: (outcome: PathOutcome) => string,
-): readonly (readonly PathOutcome[])[] {
-  const groups = new Map<string, PathOutcome[]>()
-  for (const outcome of outcomes) {
-    const group = groups.get(keyOf(outcome))
-    if (group === undefined) groups.set(keyOf(outcome), [outcome])
-    else group.push(outcome)
-  }
-  return [...groups.values()]
 }
 
 function sumOf(outcomes: readonly PathOutcome[]): number {

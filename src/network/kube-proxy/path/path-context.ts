@@ -1,6 +1,8 @@
 /** The cluster state that all paths share: each node's rules, the policies and the IP owners. */
+
 import type { Finding } from '#base/finding'
-import { addToGroup } from '#base/group-by'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup, groupBy } from '#base/group-by'
 import { type Family, type Ip, printIp } from '#base/ip'
 import type { Prefix } from '#base/prefix'
 import { compareText } from '#base/text'
@@ -102,9 +104,7 @@ export function createPathContext(setting: PathSettings): PathContext {
       const { family } = to.destination
       const { text, ...focused } = focus(to)
       const key = `${family} ${node} ${setting.rulesets?.has(node) === true ? '' : text}`
-      const rules = known.get(key) ?? loadedRules({ ...setting, ...focused }, places, node, family)
-      known.set(key, rules)
-      return rules
+      return getOrAdd(known, key, () => loadedRules({ ...setting, ...focused }, places, node, family))
     },
   }
 }
@@ -122,9 +122,7 @@ function focusOf({ cluster, slices }: PathSettings, places: AddressOwners): (to:
   const shared = [...cluster.services.values()].filter((service) =>
     addressesOf(service).some((ip) => ['pod', 'node'].includes(places.holders.get(ip)?.kind ?? '')),
   )
-  const slicesOf = new Map<string, EndpointSlice[]>()
-  for (const slice of slices)
-    addToGroup(slicesOf, `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel]}`, slice)
+  const slicesOf = groupBy(slices, (slice) => `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel]}`)
   return ({ destination, port }) => {
     const ip = printIp(destination)
     const isNode = places.holders.get(ip)?.kind === 'node' || ip === '::1' || ip.startsWith('127.')

@@ -1,4 +1,5 @@
 /** Detects clauses that parse but that iptables would reject, such as a non-numeric port or an unknown option. */
+import { firstDefined } from '#base/first-defined'
 import { parseIp } from '#base/ip'
 import { parsePortRange } from '#base/port-range'
 import { parsePrefix } from '#base/prefix'
@@ -47,11 +48,9 @@ const protocols = new Set(
 
 /** Returns the problem of the first invalid clause. */
 export function clauseProblem(clauses: readonly Clause[]): ClauseProblem | undefined {
-  for (const clause of clauses) {
-    const doubt = clause.kind === 'match' ? doubtOfMatch(clause.name, clause.options) : doubtOfHeader(clause)
-    if (doubt !== undefined) return doubt
-  }
-  return undefined
+  return firstDefined(clauses, (clause) =>
+    clause.kind === 'match' ? doubtOfMatch(clause.name, clause.options) : doubtOfHeader(clause),
+  )
 }
 
 function doubtOfHeader({ kind, value }: Exclude<Clause, { readonly kind: 'match' }>): ClauseProblem | undefined {

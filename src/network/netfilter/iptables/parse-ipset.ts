@@ -1,5 +1,7 @@
 /** Parses the output of `ipset save`. The member format of `ipset list` is not supported. */
+
 import type { Finding } from '#base/finding'
+import { addToGroup } from '#base/group-by'
 import { type Ip, parseIp } from '#base/ip'
 import { type PortRange, parsePortRange } from '#base/port-range'
 import { containsIp, type Prefix, parsePrefixOrIp } from '#base/prefix'
@@ -134,9 +136,7 @@ function addMember(set: Draft, member: SetMember): void {
   const first = member.parts[0]
   if (first?.kind !== 'prefix' || first.prefix.length !== (first.prefix.ip.family === 'ipv4' ? 32 : 128)) return
   const key = first.prefix.ip.words.join('.')
-  const list = set.byAddress.get(key)
-  if (list === undefined) set.byAddress.set(key, [member])
-  else list.push(member)
+  addToGroup(set.byAddress, key, member)
 }
 
 export function memberPartContainsIp(part: IpSetMemberPart, ip: Ip): boolean {

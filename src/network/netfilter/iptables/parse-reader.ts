@@ -1,6 +1,7 @@
 /** The state of the iptables parser, and the functions that add a line to it. */
 
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { Family } from '#base/ip'
 import { truncateLine } from '#base/text'
 import { type FindingCode, rulesetFinding } from './findings'
@@ -64,12 +65,7 @@ export function openTableSection(reader: SaveParserState, table: string | undefi
 
 export function getOrCreateChain(reader: SaveParserState, name: string, line: number): DraftChain {
   const group = reader.group ?? openTableSection(reader, undefined, line)
-  let chain = group.chains.get(name)
-  if (chain === undefined) {
-    chain = { name, line, rules: [], jumps: [] }
-    group.chains.set(name, chain)
-  }
-  return chain
+  return getOrAdd(group.chains, name, () => ({ name, line, rules: [], jumps: [] }))
 }
 
 const hint = 'save the dump again; a verdict that depends on this rule is unknown'

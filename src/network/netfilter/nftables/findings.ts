@@ -1,6 +1,6 @@
 /** Finding codes of the nftables parsers and renderer. */
 import type { Finding, FindingTable } from '#base/finding'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const nftablesFindings = {
   'nftables.address-shared': {
@@ -97,7 +97,7 @@ export const nftablesFindings = {
 export type FindingCode = keyof typeof nftablesFindings
 
 export function nftFindingOnObject(meta: Meta, code: FindingCode, message: string): Finding {
-  return { code, severity: nftablesFindings[code].severity, message, object: refOf(meta), origin: meta.origin }
+  return { code, severity: nftablesFindings[code].severity, message, ...locationOf(meta) }
 }
 
 /** A finding about a line of a listing, or about one entry of its JSON. */

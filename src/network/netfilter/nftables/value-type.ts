@@ -1,4 +1,5 @@
 /** nftables data types, with the formatting that nft 1.0.6 uses for each. */
+import { getOrAdd } from '#base/get-or-add'
 import { nullPrototypeTable } from '#base/lookup-table'
 import type { Expression, Selector } from './expression'
 import type { DataType } from './ruleset'
@@ -65,11 +66,7 @@ const byName = new Map(knownTypes.map((type) => [type.name, type]))
 
 /** Values of an unknown type are printed unchanged. */
 export function valueTypeOf(name: string): ValueType {
-  const known = byName.get(name)
-  if (known !== undefined) return known
-  const created = valueType(name)
-  byName.set(name, created)
-  return created
+  return getOrAdd(byName, name, () => valueType(name))
 }
 
 const address: Fields = { saddr: 'ipv4_addr', daddr: 'ipv4_addr' }

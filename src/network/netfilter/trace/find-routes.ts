@@ -1,13 +1,10 @@
 /** Infers routes from rules, such as Docker's `-s 172.17.0.0/16 ! -o docker0 -j MASQUERADE`. */
+import { memoize } from '#base/memoize'
 import type { Rule, Ruleset } from '#network/netfilter/iptables/rule'
 import { parseMaskedAddress } from './hooks/masked-address'
 import type { Route } from './node-facts'
 
-const found = new WeakMap<Ruleset, readonly Route[]>()
-
-export function findRoutes(ruleset: Ruleset): readonly Route[] {
-  const known = found.get(ruleset)
-  if (known !== undefined) return known
+export const findRoutes = memoize((ruleset: Ruleset): readonly Route[] => {
   const routes: Route[] = []
   for (const [table, chain] of [
     ['nat', 'POSTROUTING'],
@@ -18,9 +15,8 @@ export function findRoutes(ruleset: Ruleset): readonly Route[] {
       if (route !== undefined) routes.push(route)
     }
   }
-  found.set(ruleset, routes)
   return routes
-}
+})
 
 /**
  * Infers a route from a MASQUERADE rule: a CIDR that is masqueraded on every interface but one is reachable through that

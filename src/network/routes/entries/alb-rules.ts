@@ -1,4 +1,5 @@
 /** The listeners and rules of an AWS load balancer, which come from the annotations of its Ingresses. */
+import { getOrAdd } from '#base/get-or-add'
 import { parseJsonOrUndefined, recordOf, recordsIn } from '#base/json'
 import type { Condition, GatewayListener, Route, RouteRule } from '#objects/model/route'
 import { albPrefix } from '../controllers'
@@ -15,9 +16,14 @@ export function albRules(
     const name = `${protocol}:${port}`
     const redirect = upgrade !== undefined &&
       protocol === 'HTTP' && { redirect: 301, redirectPort: Number(upgrade) || undefined }
-    const own = known.get(name) ?? { name, protocol, port, hostnames: [], isSameNamespaceOnly: false, ...redirect }
-    known.set(name, own)
-    return own
+    return getOrAdd(known, name, () => ({
+      name,
+      protocol,
+      port,
+      hostnames: [],
+      isSameNamespaceOnly: false,
+      ...redirect,
+    }))
   }
   const ports = routes.map((route) => ({ route, own: portsOf(route, hasParameters) }))
   const candidates = ports.flatMap(({ route, own }) => {

@@ -1,4 +1,5 @@
 /** Maps the assumed fields of a Service, its pods and their nodes to field paths in its slices. */
+import { addToGroup } from '#base/group-by'
 import type { Endpoint } from '#objects/model/endpoint-slice'
 import type { ClusterNode } from '#objects/model/node'
 import type { Pod } from '#objects/model/pod'
@@ -43,9 +44,7 @@ export function assumedFieldsOf(
   if (assumptions.size > 0) {
     for (const [at, endpoint] of endpoints.entries()) {
       for (const path of new Set(assumptions.get(endpoint.addresses[0] ?? ''))) {
-        const places = found.get(path)
-        if (places === undefined) found.set(path, [at])
-        else places.push(at)
+        addToGroup(found, path, at)
       }
     }
   }

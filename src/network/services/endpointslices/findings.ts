@@ -1,6 +1,6 @@
 /** Finding codes of the EndpointSlice model. */
 import type { Finding, FindingTable } from '#base/finding'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const endpointSliceFindings = {
   'endpointslices.no-pods': {
@@ -77,5 +77,5 @@ export function endpointSliceFinding(
   code: FindingCode,
   details: { readonly message: string; readonly path?: string; readonly hint?: string },
 ): Finding {
-  return { code, severity: endpointSliceFindings[code].severity, object: refOf(meta), origin: meta.origin, ...details }
+  return { code, severity: endpointSliceFindings[code].severity, ...locationOf(meta), ...details }
 }

@@ -1,5 +1,8 @@
 /** Converts a Service's pods to endpoints, grouped by IP family and port set. */
+
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import type { Family } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
@@ -60,11 +63,7 @@ export function groupPods(
 
 function openGroup(groups: Map<string, OpenGroup>, numbers: PortNumbers, families: readonly Family[]): OpenGroup {
   const key = numbers.join()
-  const open = groups.get(key)
-  if (open !== undefined) return open
-  const group = { numbers, endpoints: new Map(families.map((family) => [family, []])) }
-  groups.set(key, group)
-  return group
+  return getOrAdd(groups, key, () => ({ numbers, endpoints: new Map(families.map((family) => [family, []])) }))
 }
 
 type ProblemLog = {
@@ -101,9 +100,7 @@ function notePorts(
   for (const [at, port] of service.ports.entries()) {
     if (numbers[at] !== undefined) continue
     const sentence = `port ${port.port}/${port.protocol}: ${explainMissingPort(pod, port)}`
-    const pods = problems.withoutPort.get(sentence)
-    if (pods === undefined) problems.withoutPort.set(sentence, [pod])
-    else pods.push(pod)
+    addToGroup(problems.withoutPort, sentence, pod)
   }
 }
 

@@ -1,4 +1,7 @@
 /** Pods by namespace and label, so that a selector only looks at the pods of its rarest label. */
+
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import { compareText } from '#base/text'
 import { type Labels, labelsMatchSelector } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
@@ -13,8 +16,7 @@ export function indexPods(pods: Iterable<Pod>, services: Iterable<Service>): Pod
   const index = new Map<string, NamespacePods>()
   for (const { meta, selector } of services) {
     for (const key in selector) {
-      const entry = index.get(meta.namespace) ?? { byLabel: new Map() }
-      index.set(meta.namespace, entry)
+      const entry = getOrAdd(index, meta.namespace, () => ({ byLabel: new Map() }))
       if (!entry.byLabel.has(key)) entry.byLabel.set(key, new Map())
     }
   }
@@ -52,9 +54,7 @@ function mayBeEndpoint(pod: Pod): boolean {
 
 function addPod(byValue: Map<string, Pod[]>, value: string | undefined, pod: Pod): void {
   if (value === undefined) return
-  const pods = byValue.get(value)
-  if (pods === undefined) byValue.set(value, [pod])
-  else pods.push(pod)
+  addToGroup(byValue, value, pod)
 }
 
 /** The controller's order is random. Sorting makes the result deterministic. */

@@ -1,5 +1,7 @@
 /** Prints a slice as a discovery.k8s.io/v1 object. */
+
 import type { ObjectRef } from '#base/finding'
+import { withoutUndefined } from '#base/without-undefined'
 import type { Endpoint, EndpointPort, EndpointSlice } from '#objects/model/endpoint-slice'
 import type { Labels, Meta, OwnerReference } from '#objects/model/meta'
 
@@ -23,9 +25,7 @@ function printMeta(meta: Meta): JsonObject {
     name: meta.name,
     ...(generateName !== undefined && { generateName }),
     namespace: meta.namespace,
-    ...(uid !== undefined && { uid }),
-    ...(creationTimestamp !== undefined && { creationTimestamp }),
-    ...(deletionTimestamp !== undefined && { deletionTimestamp }),
+    ...withoutUndefined({ uid, creationTimestamp, deletionTimestamp }),
     ...(hasKeys(labels) && { labels }),
     ...(hasKeys(annotations) && { annotations }),
     ...(ownerReferences.length > 0 && { ownerReferences: ownerReferences.map(printOwner) }),
@@ -54,9 +54,7 @@ function printEndpoint(endpoint: Endpoint): JsonObject {
   return {
     addresses,
     conditions: {
-      ...(ready !== undefined && { ready }),
-      ...(serving !== undefined && { serving }),
-      ...(terminating !== undefined && { terminating }),
+      ...withoutUndefined({ ready, serving, terminating }),
     },
     ...(hostname !== undefined && { hostname }),
     ...(nodeName !== undefined && { nodeName }),

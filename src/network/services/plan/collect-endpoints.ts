@@ -1,5 +1,7 @@
 /** Collects a Service port's endpoints from its slices, as kube-proxy does. */
+
 import type { Finding } from '#base/finding'
+import { addToGroup } from '#base/group-by'
 import { type Family, familyOf, printEndpoint } from '#base/ip'
 import { compareText } from '#base/text'
 import {
@@ -25,9 +27,7 @@ export function indexSlices(
     const name = slice.meta.labels[serviceNameLabel]
     if (name === undefined || slice.addressType !== addressType) continue
     const key = `${slice.meta.namespace}/${name}`
-    const list = index.get(key)
-    if (list === undefined) index.set(key, [slice])
-    else list.push(slice)
+    addToGroup(index, key, slice)
     notePorts(slice, findings)
   }
   return index

@@ -1,6 +1,6 @@
 /** Finding codes of the Service plan. */
 import type { Finding, FindingTable } from '#base/finding'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const servicePlanFindings = {
   'services.other-proxy': {
@@ -109,5 +109,5 @@ export function servicePlanFinding(
   code: FindingCode,
   details: { readonly message: string; readonly path?: string; readonly hint?: string },
 ): Finding {
-  return { code, severity: servicePlanFindings[code].severity, object: refOf(meta), origin: meta.origin, ...details }
+  return { code, severity: servicePlanFindings[code].severity, ...locationOf(meta), ...details }
 }

@@ -1,7 +1,8 @@
 /** Derives the Service plan of one node and IP family from Services and slices, as kube-proxy does. */
+
 import type { Finding, Parsed } from '#base/finding'
-import { type Family, familyOf, parseIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { type Family, familyOf } from '#base/ip'
+import { isAddressInCidrs } from '#base/prefix'
 import { sortServices } from '#network/services/endpointslices/build-endpoint-slices'
 import type { Cluster } from '#objects/model/cluster'
 import { type EndpointSlice, proxyNameLabel } from '#objects/model/endpoint-slice'
@@ -124,7 +125,7 @@ function planService(service: Service, clusterIP: string, planner: Planner): rea
       ip !== undefined && ipMode === 'VIP' && isFamily(ip) ? [ip] : [],
     ),
     loadBalancerSourceRanges,
-    allowsNode: holdsNode(loadBalancerSourceRanges, node.ips.find(isFamily)),
+    allowsNode: isAddressInCidrs(node.ips.find(isFamily) ?? '', loadBalancerSourceRanges),
     healthCheckNodePort: hasHealthCheck(service) ? service.healthCheckNodePort : 0,
     isInternalLocal: service.internalTrafficPolicy === 'Local',
     isExternalLocal: isExternalLocal(service),
@@ -213,15 +214,6 @@ function isExternalLocal({ externalTrafficPolicy, type, externalIPs }: Service):
 
 function hasHealthCheck({ type, externalTrafficPolicy }: Service): boolean {
   return type === 'LoadBalancer' && externalTrafficPolicy === 'Local'
-}
-
-function holdsNode(ranges: readonly string[], nodeIp: string | undefined): boolean {
-  const ip = nodeIp === undefined ? undefined : parseIp(nodeIp)
-  if (ip === undefined) return false
-  return ranges.some((text) => {
-    const prefix = parsePrefix(text)?.prefix
-    return prefix !== undefined && containsIp(prefix, ip)
-  })
 }
 
 function noteHints(service: Service, port: ServicePort, { node, findings }: Planner): void {

@@ -1,5 +1,7 @@
 /** Assumes nodes when the input has none, and addresses for nodes without a status. */
+
 import type { Origin } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { Family } from '#base/ip'
 import { compareText, joinWithLimit } from '#base/text'
 import { type ClusterDraft, markAssumed } from '#objects/manifests/draft'
@@ -71,9 +73,7 @@ function gatherMentions(draft: ClusterDraft): Map<string, Mention> {
   const mentions = new Map<string, Mention>()
   const mention = (name: string | undefined, origin: Origin): Mention | undefined => {
     if (name === undefined) return undefined
-    const known = mentions.get(name) ?? { hostIPs: [], origin }
-    mentions.set(name, known)
-    return known
+    return getOrAdd(mentions, name, () => ({ hostIPs: [], origin }))
   }
   for (const pod of draft.pods.values()) {
     const node = mention(pod.nodeName, pod.meta.origin)

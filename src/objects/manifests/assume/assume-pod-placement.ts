@@ -1,4 +1,5 @@
 /** Assigns a node and an address to each pod that has no status. */
+import { getOrAdd } from '#base/get-or-add'
 import { type Family, familyOf, parseIp } from '#base/ip'
 import { containsIp, type Prefix, printPrefix } from '#base/prefix'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
@@ -6,7 +7,7 @@ import { type ClusterDraft, markAssumed, type UnplacedPod } from '#objects/manif
 import { type ManifestFindingCode, manifestFinding } from '#objects/manifests/findings'
 import type { Fields } from '#objects/manifests/kinds/fields'
 import type { Writable } from '#objects/manifests/kinds/writable'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { type ClusterNode, nodeIps } from '#objects/model/node'
 import type { Pod } from '#objects/model/pod'
 import { allocatePodCidr, createPodCidrAllocator, type PodCidrAllocator, podCidrOfNode } from './pod-ranges'
@@ -90,15 +91,13 @@ function chooseNode(open: UnplacedPod, placing: Placing): Writable<ClusterNode> 
 }
 
 function candidatesFor({ placement }: UnplacedPod, placing: Placing): readonly Writable<ClusterNode>[] {
-  const known = placing.candidates.get(placement)
-  if (known !== undefined) return known
-  const rules = parsePlacement(placement)
-  const { nodes, plain, draft } = placing
-  const fits = (node: ClusterNode): boolean =>
-    node.meta.assumed[0] === '*' || canScheduleOnNode(rules, node, draft.nodeRules.get(node.meta.name))
-  const candidates = hasNoConstraints(rules) ? plain : nodes.filter(fits)
-  placing.candidates.set(placement, candidates)
-  return candidates
+  return getOrAdd(placing.candidates, placement, () => {
+    const rules = parsePlacement(placement)
+    const { nodes, plain, draft } = placing
+    const fits = (node: ClusterNode): boolean =>
+      node.meta.assumed[0] === '*' || canScheduleOnNode(rules, node, draft.nodeRules.get(node.meta.name))
+    return hasNoConstraints(rules) ? plain : nodes.filter(fits)
+  })
 }
 
 function nodeByAddress(pod: Pod, nodes: readonly Writable<ClusterNode>[]): Writable<ClusterNode> | undefined {
@@ -161,5 +160,5 @@ function cursorAt(range: Prefix | undefined): Cursor | undefined {
 type Reported = { readonly code: ManifestFindingCode; readonly message: string }
 
 function report({ draft }: Placing, { meta }: Pod, { code, message }: Reported): void {
-  draft.findings.push(manifestFinding(code, { message, object: refOf(meta), origin: meta.origin }))
+  draft.findings.push(manifestFinding(code, { message, ...locationOf(meta) }))
 }

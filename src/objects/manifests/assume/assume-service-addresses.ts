@@ -6,7 +6,7 @@ import { type ClusterDraft, markAssumed } from '#objects/manifests/draft'
 import { manifestFinding } from '#objects/manifests/findings'
 import { hashText } from '#objects/manifests/hash-text'
 import type { ParsedService } from '#objects/manifests/kinds/service'
-import { refOf } from '#objects/model/meta'
+import { locationOf, refOf } from '#objects/model/meta'
 import { otherFamily } from './families'
 import { assumeNodePorts, collectUsedNodePorts } from './node-ports'
 import { addressAtOffset, addressCountOf, parseTrustedPrefix } from './range'
@@ -102,7 +102,7 @@ function gatherClusterIps(draft: ClusterDraft): Map<string, string> {
 }
 
 export function reportRangeExhausted(draft: ClusterDraft, { meta }: ParsedService['service'], message: string): void {
-  draft.findings.push(manifestFinding('service.range-full', { message, object: refOf(meta), origin: meta.origin }))
+  draft.findings.push(manifestFinding('service.range-full', { message, ...locationOf(meta) }))
 }
 
 function reportAssumed({ draft, ranges, assumedIps }: Filling, assumedPorts: readonly string[]): void {

@@ -1,4 +1,5 @@
 /** Finds the workloads whose pods are in the input, by owner reference or else by name and labels. */
+import { addToGroup } from '#base/group-by'
 
 import type { ClusterDraft } from '#objects/manifests/draft'
 import type { Workload } from '#objects/manifests/kinds/workload'
@@ -68,9 +69,7 @@ function indexByLabel(pods: readonly Pod[]): ReadonlyMap<string, readonly Pod[]>
   for (const pod of pods) {
     for (const [label, value] of Object.entries(pod.meta.labels)) {
       const key = `${pod.meta.namespace}\n${label}=${value}`
-      const known = index.get(key)
-      if (known === undefined) index.set(key, [pod])
-      else known.push(pod)
+      addToGroup(index, key, pod)
     }
   }
   return index

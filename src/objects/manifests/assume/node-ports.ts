@@ -4,7 +4,7 @@ import { type ClusterDraft, markAssumed } from '#objects/manifests/draft'
 import { manifestFinding } from '#objects/manifests/findings'
 import { hashText } from '#objects/manifests/hash-text'
 import type { ParsedService } from '#objects/manifests/kinds/service'
-import { keyOf, refOf } from '#objects/model/meta'
+import { keyOf, locationOf, refOf } from '#objects/model/meta'
 import type { ServicePort } from '#objects/model/service'
 
 /** Owning Services keyed by `port/protocol`. A health check port is TCP. */
@@ -100,5 +100,5 @@ function hold(
 
 function reportFull(draft: ClusterDraft, meta: ParsedService['service']['meta']): void {
   const message = `no node port is left in ${range.first}-${range.first + range.size - 1}`
-  draft.findings.push(manifestFinding('service.range-full', { message, object: refOf(meta), origin: meta.origin }))
+  draft.findings.push(manifestFinding('service.range-full', { message, ...locationOf(meta) }))
 }

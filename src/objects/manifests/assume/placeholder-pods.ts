@@ -4,7 +4,7 @@ import type { ClusterDraft } from '#objects/manifests/draft'
 import { manifestFinding } from '#objects/manifests/findings'
 import type { Workload } from '#objects/manifests/kinds/workload'
 import type { Writable } from '#objects/manifests/kinds/writable'
-import { keyOf, refOf } from '#objects/model/meta'
+import { keyOf, locationOf } from '#objects/model/meta'
 import type { ClusterNode } from '#objects/model/node'
 import type { Pod } from '#objects/model/pod'
 import { findWorkloadsWithPods } from './find-owned'
@@ -59,7 +59,7 @@ function isBetweenRuns({ kind, readyCount }: Workload): boolean {
 type PodRequest = { readonly wanted: number; readonly total: number }
 
 function canImply(draft: ClusterDraft, { kind, meta }: Workload, { wanted, total }: PodRequest): boolean {
-  const place = { object: refOf(meta), origin: meta.origin }
+  const place = locationOf(meta)
   if (total > maxPods) {
     const message = `the workload requests ${wanted} pods, which exceeds the cluster limit of ${maxPods}; no pods are assumed`
     draft.findings.push(

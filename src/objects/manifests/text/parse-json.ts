@@ -62,7 +62,7 @@ function refuse(text: string, problem: JsonProblem): JsonError {
   return { place: `line ${line}, column ${column}`, reason: problem.reason, isCut: problem.isCut }
 }
 
-export function countLines(text: string, from: number, to: number): number {
+export function countLines(text: string, from = 0, to = text.length): number {
   let count = 0
   for (let at = text.indexOf('\n', from); at >= 0 && at < to; at = text.indexOf('\n', at + 1)) count++
   return count

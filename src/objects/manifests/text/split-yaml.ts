@@ -1,4 +1,5 @@
 /** Splits YAML at `---` lines, so that each document keeps its line number and an invalid one does not affect the others. */
+import { countLines } from './parse-json'
 
 /** `line` is the first line of `text` in the file. `contentLine` is the first line that is not blank or a comment. */
 export type YamlDocument = { readonly text: string; readonly line: number; readonly contentLine: number }
@@ -12,7 +13,7 @@ export function splitYaml(text: string): readonly YamlDocument[] {
     for (const part of splitAppendedLists(text.slice(start, end))) {
       const skipped = linesBeforeContent(part)
       if (skipped !== undefined) documents.push({ text: part, line, contentLine: line + skipped })
-      line += countLineEnds(part)
+      line += countLines(part)
     }
     start = end
   }
@@ -47,10 +48,4 @@ function linesBeforeContent(text: string): number | undefined {
     start = end + 1
   }
   return undefined
-}
-
-function countLineEnds(text: string): number {
-  let count = 0
-  for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) count++
-  return count
 }

@@ -11,17 +11,11 @@ import { type IpcacheRow, ipcacheFlags } from '../render-ipcache'
 import { hostEndpointFlag, type LxcRow } from '../render-lxc'
 import type { NodeIdRow, TunnelRow } from '../render-nodes'
 import { putIp, putU16, putU32 } from '../struct-bytes'
-import { type DumpedMap, keyValueDumpFormat, type UnknownByteRange } from './dumped-map'
+import { type DumpedMap, keyValueDumpFormat } from './dumped-map'
 
 export function familyByte({ family }: Ip): number {
   return family === 'ipv4' ? 1 : 2
 }
-
-const lxcUnknownBytes: readonly UnknownByteRange[] = [
-  { from: 0, to: 4, what: 'ifindex' },
-  { from: 16, to: 32, what: 'mac and nodemac' },
-  { from: 36, to: 40, what: 'parent_ifindex' },
-]
 
 export function dumpLxc({ lxc, settings }: NodeMaps): DumpedMap {
   const { version } = settings.policy
@@ -35,7 +29,6 @@ export function dumpLxc({ lxc, settings }: NodeMaps): DumpedMap {
   return {
     layout: lxcLayout(),
     rows,
-    unknownBytes: lxcUnknownBytes,
     table: keyValueDumpFormat('IP ADDRESS', 'LOCAL ENDPOINT INFO'),
   }
 }
@@ -83,7 +76,6 @@ export function dumpIpcache({ ipcache, settings }: NodeMaps): DumpedMap {
   return {
     layout: ipcacheLayout(version),
     rows,
-    unknownBytes: [],
     table: keyValueDumpFormat('IP PREFIX/ADDRESS', 'IDENTITY'),
   }
 }
@@ -131,7 +123,7 @@ export function dumpTunnels({ tunnels }: NodeMaps): DumpedMap {
     valueBytes: addressKey(row.nodeIp),
     source: row.source,
   }))
-  return { layout: tunnelLayout(), rows, unknownBytes: [], table: keyValueDumpFormat('TUNNEL', 'VALUE') }
+  return { layout: tunnelLayout(), rows, table: keyValueDumpFormat('TUNNEL', 'VALUE') }
 }
 
 export function dumpNodeIds({ nodeIds }: NodeMaps): DumpedMap {
@@ -146,7 +138,6 @@ export function dumpNodeIds({ nodeIds }: NodeMaps): DumpedMap {
   return {
     layout: nodeMapLayout(),
     rows,
-    unknownBytes: [{ from: 0, to: 2, what: 'remote node IDs' }],
     table: { kind: 'columns', header: ['NODE ID', 'IP ADDRESSES', 'SPI'], lines, empty: 'No entries found.' },
     json: () => nodeIds.map(({ ip, nodeId, spi }) => ({ ID: nodeId, Address: printIp(ip), SPI: spi })),
   }

@@ -38,7 +38,6 @@ function dumpFamily({ egress, settings }: NodeMaps, family: Family): DumpedMap {
   return {
     layout,
     rows,
-    unknownBytes: size > 8 ? [{ from: size - 8, to: size - 4, what: 'egress_ifindex' }] : [],
     table: {
       kind: 'columns',
       header: ['Source IP', 'Destination CIDR', 'Egress IP', 'Gateway IP'],
@@ -91,7 +90,6 @@ export function dumpIpMasq({ settings, ipMasq }: NodeMaps): readonly DumpedMap[]
     return {
       layout: ipMasqLayout(family),
       rows,
-      unknownBytes: [],
       table: keyValueDumpFormat('IP PREFIX/ADDRESS', ''),
       json,
     }

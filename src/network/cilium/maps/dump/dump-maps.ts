@@ -27,7 +27,6 @@ export function dumpMaps(maps: NodeMaps): readonly DumpedMap[] {
     ...stateMapLayouts(settings).map((layout) => ({
       layout,
       rows: [],
-      unknownBytes: [],
       table: keyValueDumpFormat('KEY', 'VALUE'),
     })),
   ]
@@ -49,11 +48,9 @@ function dumpCalls({ context }: NodeMaps, direction: 'ingress' | 'egress'): Dump
         source: entrySourceOf('endpoints', meta),
       }
     })
-  const unknown = [{ from: 0, to: 4, what: 'program' }]
   return {
     layout: tailCallMapLayout(direction),
     rows,
-    unknownBytes: unknown,
     table: keyValueDumpFormat('ENDPOINT', 'PROGRAM'),
   }
 }

@@ -19,7 +19,7 @@ import type { NodeContext } from '../node-context'
 import { type NodeMaps, protocolName } from '../node-maps'
 import type { EndpointPolicy, PolicyMapRow } from '../render-policy-maps'
 import { putBe16, putU32 } from '../struct-bytes'
-import type { DumpedMap, DumpedRow, UnknownByteRange } from './dumped-map'
+import type { DumpedMap, DumpedRow } from './dumped-map'
 
 export function dumpPolicyMaps(maps: NodeMaps): readonly DumpedMap[] {
   const labels = labelsByIdentity(maps.context)
@@ -59,7 +59,6 @@ function dumpPolicyMap(
       holds: `ingress and egress policy of ${endpoint.title}`,
     },
     rows: dumped,
-    unknownBytes: unknownBytes(version),
     table: {
       kind: 'columns',
       header: hasCookie ? [...header, 'COOKIE'] : header,
@@ -68,12 +67,6 @@ function dumpPolicyMap(
     },
     json: () => rows.map((row) => jsonOf(row, version)),
   }
-}
-
-function unknownBytes(version: CiliumVersion): readonly UnknownByteRange[] {
-  const port = { from: 0, to: 2, what: 'proxy port' }
-  if (ciliumSupports(version, 'policyCookie')) return [port, { from: 8, to: 12, what: 'cookie' }]
-  return ciliumSupports(version, 'policyStatsMap') ? [port] : [port, { from: 8, to: 24, what: 'packets and bytes' }]
 }
 
 export function labelsByIdentity({ identities }: NodeContext): ReadonlyMap<number, readonly Label[]> {

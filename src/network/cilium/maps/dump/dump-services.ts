@@ -22,19 +22,16 @@ export function dumpServices(maps: NodeMaps): readonly DumpedMap[] {
       {
         layout: layout('services'),
         rows: services.flatMap((service) => serviceRows(maps, service)),
-        unknownBytes: [],
         table: keyValueDumpFormat('SERVICE ADDRESS', 'BACKEND ADDRESS (REVNAT_ID) (SLOT)'),
       },
       {
         layout: layout('backends'),
         rows: backends.map((one) => backendRow(maps, one)),
-        unknownBytes: [],
         table: keyValueDumpFormat('ID', 'BACKEND ADDRESS (REVNAT_ID) (SLOT)'),
       },
       {
         layout: layout('reverseNat'),
         rows: reverse.map(reverseRow),
-        unknownBytes: [],
         table: keyValueDumpFormat('ID', 'BACKEND ADDRESS (REVNAT_ID) (SLOT)'),
       },
       ...(settings.checksSourceRanges
@@ -42,7 +39,6 @@ export function dumpServices(maps: NodeMaps): readonly DumpedMap[] {
             {
               layout: layout('sourceRange'),
               rows: ranges.map(rangeRow),
-              unknownBytes: [],
               table: keyValueDumpFormat('SOURCE RANGE (REVNAT_ID)', ''),
             },
           ]
@@ -188,11 +184,9 @@ function dumpMaglev({ settings, maglev }: NodeMaps, family: Family): DumpedMap {
       inner.set(row, table)
       return row
     })
-  const unknown = [{ from: 0, to: 4, what: 'inner map ID' }]
   return {
     layout: lbLayout('maglev', family, settings),
     rows,
-    unknownBytes: unknown,
     table: keyValueDumpFormat('SVC ID', 'LOOKUP TABLE'),
     inner,
   }
@@ -212,7 +206,6 @@ function dumpAffinity({ settings, lb }: NodeMaps): DumpedMap {
   return {
     layout: affinityMatchLayout(settings),
     rows,
-    unknownBytes: [],
     table: keyValueDumpFormat('BACKEND ID REVNAT ID', ''),
   }
 }

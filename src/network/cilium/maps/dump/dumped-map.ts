@@ -7,17 +7,14 @@ export type DumpedRow = {
   readonly key: string
   readonly value: string
   readonly keyBytes: Uint8Array
+  /** Bytes that no object determines, such as interface indexes, MAC addresses and counters, are zero. */
   readonly valueBytes: Uint8Array
   readonly source: EntrySource
 }
 
-/** Bytes that no object determines, such as interface indexes. They are zero and are never compared. */
-export type UnknownByteRange = { readonly from: number; readonly to: number; readonly what: string }
-
 export type DumpedMap = {
   readonly layout: MapLayout
   readonly rows: readonly DumpedRow[]
-  readonly unknownBytes: readonly UnknownByteRange[]
   /** The map's text table. Most have a key column and a value column. */
   readonly table: DumpedTable
   /** The output of `-o json`. By default, values are grouped by key. */

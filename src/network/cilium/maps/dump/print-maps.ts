@@ -1,4 +1,5 @@
 /** A dumped map as text, JSON and raw bytes: as `cilium-dbg bpf … list` and `bpftool map dump` print it. */
+import { addToGroup } from '#base/group-by'
 import { compareText, pluralize } from '#base/text'
 import { printHex } from '../struct-bytes'
 import type { DumpedMap, DumpedRow } from './dumped-map'
@@ -31,9 +32,7 @@ export function printMapText({ rows, table }: DumpedMap): string {
 function groupByKey(rows: readonly DumpedRow[]): ReadonlyMap<string, readonly string[]> {
   const groups = new Map<string, string[]>()
   for (const { key, value } of rows) {
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [value])
-    else group.push(value)
+    addToGroup(groups, key, value)
   }
   return new Map([...groups].sort(([a], [b]) => compareText(a, b)))
 }

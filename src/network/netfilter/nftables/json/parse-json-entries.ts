@@ -1,4 +1,5 @@
 /** Splits `nft -j` output into entries, so that truncated output can still be read, and provides accessors. */
+import { undefinedOnError } from '#base/failure'
 import type { Json, JsonObject } from './json-text'
 
 export type JsonEntry = { readonly index: number; readonly json: Json | undefined }
@@ -51,11 +52,7 @@ function endOfString(text: string, start: number): number {
 function parseJson(text: string): Json | undefined {
   const isLong = /\d{16}/.test(text)
   const exact = isLong ? text.replaceAll(/"(?:[^"\\]|\\.)*"|\d{16,}/g, quoteNumber) : text
-  try {
-    return JSON.parse(exact) as Json
-  } catch {
-    return undefined
-  }
+  return undefinedOnError(() => JSON.parse(exact) as Json)
 }
 
 function quoteNumber(token: string): string {

@@ -1,5 +1,6 @@
 /** Parses statements from nft's JSON. Each function returns undefined for invalid input. */
 
+import { withoutUndefined } from '#base/without-undefined'
 import { constant, type Element, type Expression, type StatefulStatement } from '../expression'
 import { buildLog, buildReject, sortSynproxyFlags } from '../parse/parse-action'
 import { datatypesOf } from '../parse/parse-datatype'
@@ -160,11 +161,7 @@ function parseLog(json: Json): Statement {
   const level = jsonStringOf(jsonFieldOf(json, 'level'))
   const log = {
     kind: 'log' as const,
-    ...(prefix !== undefined && { prefix }),
-    ...(group !== undefined && { group }),
-    ...(snaplen !== undefined && { snaplen }),
-    ...(queueThreshold !== undefined && { queueThreshold }),
-    ...(level !== undefined && { level }),
+    ...withoutUndefined({ prefix, group, snaplen, queueThreshold, level }),
     flags: [],
   }
   return buildLog(log, new Set(jsonStringsOf(jsonFieldOf(json, 'flags'))))

@@ -1,4 +1,5 @@
 /** Checks a parsed ruleset for missing chains, missing sets and jump loops. */
+import { getOrAdd } from '#base/get-or-add'
 import { detectTerseListing } from './find-terse'
 import { addParseFinding, type DraftTable, type NftReference, type ParseState } from './parse-draft'
 
@@ -55,11 +56,8 @@ type Node = { readonly lead: NftReference; readonly next: Node[]; state: 'new' |
 function noteLoops(notes: ParseState, jumps: readonly NftReference[], lookups: readonly NftReference[]): void {
   const nodes = new Map<DraftTable, Map<string, Node>>()
   const nodeOf = (lead: NftReference, name: string): Node => {
-    const ofTable = nodes.get(lead.table) ?? new Map<string, Node>()
-    nodes.set(lead.table, ofTable)
-    const node: Node = ofTable.get(name) ?? { lead, next: [], state: 'new' }
-    ofTable.set(name, node)
-    return node
+    const ofTable = getOrAdd(nodes, lead.table, () => new Map<string, Node>())
+    return getOrAdd(ofTable, name, (): Node => ({ lead, next: [], state: 'new' }))
   }
   for (const lead of jumps) nodeOf(lead, lead.chain).next.push(nodeOf(lead, lead.to))
   for (const lead of lookups) nodeOf(lead, lead.chain).next.push(nodeOf(lead, `@${lead.to}`))

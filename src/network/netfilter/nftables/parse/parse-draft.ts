@@ -1,5 +1,7 @@
 /** The state of a partly parsed nftables ruleset. */
+
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { Element } from '../expression'
 import { type FindingCode, nftFinding } from '../findings'
 import {
@@ -94,21 +96,11 @@ export function createTable(family: TableFamily, name: string): DraftTable {
 
 export function getOrCreateTable(notes: ParseState, family: TableFamily, name: string): DraftTable {
   const key = tableKey({ family, name })
-  let table = notes.tables.get(key)
-  if (table === undefined) {
-    table = createTable(family, name)
-    notes.tables.set(key, table)
-  }
-  return table
+  return getOrAdd(notes.tables, key, () => createTable(family, name))
 }
 
 export function getOrCreateChain(table: DraftTable, name: string): DraftChain {
-  let chain = table.chains.get(name)
-  if (chain === undefined) {
-    chain = { name, rules: [] }
-    table.chains.set(name, chain)
-  }
-  return chain
+  return getOrAdd(table.chains, name, () => ({ name, rules: [] }))
 }
 
 export function addParseFinding(

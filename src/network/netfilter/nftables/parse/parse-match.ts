@@ -1,9 +1,11 @@
 /** Parses and normalizes matches and assignments: `tcp dport 80`, `meta mark set 1`, `ct state vmap {…}`. */
+
 import type { Expression } from '../expression'
 import type { NamedSet } from '../ruleset'
-import type { Match, ObjectKind, Statement } from '../statement'
+import type { Match, Statement } from '../statement'
 import { datatypesOf } from './parse-datatype'
 import { parseLeftOperand, parseMapData, parseRightOperand, parseValue } from './parse-expression'
+import { ctKinds } from './parse-object'
 import { flagTypes } from './parse-symbols'
 import { toFlagList } from './parse-value'
 import type { NftCursor } from './tokenize-nft'
@@ -24,13 +26,6 @@ const operatorWords: ReadonlyMap<string, Operator> = new Map<string, Operator>([
   ['>=', '>='],
   ['ge', '>='],
   ['!', '!'],
-])
-
-/** The object kinds that statements such as `ct helper set "ftp"` refer to. */
-const objectKeys: ReadonlyMap<string, ObjectKind> = new Map<string, ObjectKind>([
-  ['helper', 'ct helper'],
-  ['timeout', 'ct timeout'],
-  ['expectation', 'ct expectation'],
 ])
 
 /** Parses a statement that starts with a selector. */
@@ -65,7 +60,7 @@ function parseObjectSet(cursor: NftCursor): Statement | undefined {
   if (!cursor.is('ct')) return undefined
   const start = cursor.place()
   cursor.advance()
-  const object = objectKeys.get(cursor.word)
+  const object = ctKinds.get(cursor.word)
   cursor.advance()
   if (object !== undefined && cursor.take('set'))
     return { kind: 'object', object, name: parseValue(cursor, ['string']) }

@@ -7,7 +7,7 @@ import { parseDevices, parsePriority } from './parse-base-chain'
 import { parseCounter, parseLimit, parseQuota, takeDuration } from './parse-state'
 import type { NftCursor } from './tokenize-nft'
 
-const ctKinds: ReadonlyMap<string, ObjectKind> = new Map([
+export const ctKinds: ReadonlyMap<string, ObjectKind> = new Map([
   ['helper', 'ct helper'],
   ['timeout', 'ct timeout'],
   ['expectation', 'ct expectation'],

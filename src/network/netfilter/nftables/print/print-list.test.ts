@@ -61,12 +61,10 @@ test('prints one device of a base chain in quotes, and several without', () => {
   )
 })
 
-test('prints table, chain and rule handles when the hasHandles option is set', () => {
+test('prints handles in JSON, and not in a listing', () => {
   const rules = [{ statements: [{ kind: 'drop' } as const], comment: 'no', handle: 4 }]
   const ruleset = rulesetOf([{ ...empty, handle: 1, chains: new Map([['c', { name: 'c', handle: 3, rules }]]) }])
-  expect(printList(ruleset, { hasHandles: true })).toBe(
-    'table inet t { # handle 1\n\tchain c { # handle 3\n\t\tdrop comment "no" # handle 4\n\t}\n}\n',
-  )
+  expect(printList(ruleset)).toBe('table inet t {\n\tchain c {\n\t\tdrop comment "no"\n\t}\n}\n')
   expect(printJson(ruleset)).toContain(
     '{"rule": {"family": "inet", "table": "t", "chain": "c", "handle": 4, "comment": "no"',
   )

@@ -8,14 +8,12 @@ import { printBytes, printQuota, printRate } from './print-state'
 import { printRule, type StatementContext } from './print-statement'
 
 export type TableOptions = {
-  /** Print known handles, like `nft -a`. */
-  readonly hasHandles?: boolean
   /** Use the syntax of `nft -f`, which differs from listings for a few statements. */
   readonly isScript?: boolean
 }
 
 export function printTable(table: Table, options: TableOptions): string {
-  const out: string[] = [`table ${table.family} ${table.name} {${handleOf(table, options)}\n`]
+  const out: string[] = [`table ${table.family} ${table.name} {\n`]
   if (table.flags.length > 0) out.push(`\tflags ${table.flags.join(',')}\n`)
   if (table.comment !== undefined) out.push(`\tcomment "${table.comment}"\n`)
   let hasBlock = table.flags.length > 0
@@ -23,32 +21,28 @@ export function printTable(table: Table, options: TableOptions): string {
     out.push(hasBlock ? `\n${text}` : text)
     hasBlock = true
   }
-  for (const object of table.objects) block(printObject(object, options))
-  for (const set of table.sets.values()) block(printSet(set, options))
-  for (const flowtable of table.flowtables.values()) block(printFlowtable(flowtable, table.family, options))
+  for (const object of table.objects) block(printObject(object))
+  for (const set of table.sets.values()) block(printSet(set))
+  for (const flowtable of table.flowtables.values()) block(printFlowtable(flowtable, table.family))
   for (const chain of table.chains.values()) block(printChain(chain, table.family, options))
   out.push('}\n')
   return out.join('')
 }
 
-function handleOf({ handle }: { readonly handle?: number }, { hasHandles = false }: TableOptions): string {
-  return hasHandles && handle !== undefined ? ` # handle ${handle}` : ''
+function braces(head: string, lines: readonly string[]): string {
+  return `\t${head} {\n${lines.map((line) => `\t\t${line}\n`).join('')}\t}\n`
 }
 
-function braces(head: string, lines: readonly string[], handle: string): string {
-  return `\t${head} {${handle}\n${lines.map((line) => `\t\t${line}\n`).join('')}\t}\n`
+function printObject(object: NamedObject): string {
+  return braces(`${object.kind} ${object.name}`, objectLines(object))
 }
 
-function printObject(object: NamedObject, options: TableOptions): string {
-  return braces(`${object.kind} ${object.name}`, objectLines(object), handleOf(object, options))
+function printSet(set: NamedSet): string {
+  return braces(`${set.data === undefined ? 'set' : 'map'} ${set.name}`, printSetLines(set))
 }
 
-function printSet(set: NamedSet, options: TableOptions): string {
-  return braces(`${set.data === undefined ? 'set' : 'map'} ${set.name}`, printSetLines(set), handleOf(set, options))
-}
-
-function printFlowtable(flowtable: Flowtable, family: TableFamily, options: TableOptions): string {
-  return braces(`flowtable ${flowtable.name}`, flowtableLines(flowtable, family), handleOf(flowtable, options))
+function printFlowtable(flowtable: Flowtable, family: TableFamily): string {
+  return braces(`flowtable ${flowtable.name}`, flowtableLines(flowtable, family))
 }
 
 export function flowtableLines(flowtable: Flowtable, family: TableFamily): string[] {
@@ -60,11 +54,11 @@ export function flowtableLines(flowtable: Flowtable, family: TableFamily): strin
 }
 
 function printChain(chain: Chain, family: TableFamily, options: TableOptions): string {
-  const out: string[] = [`\tchain ${chain.name} {${handleOf(chain, options)}\n`]
+  const out: string[] = [`\tchain ${chain.name} {\n`]
   if (chain.comment !== undefined) out.push(`\t\tcomment "${chain.comment}"\n`)
   if (chain.base !== undefined) out.push(`\t\t${baseChainLine(chain.base, family)}\n`)
   const place: StatementContext = { family, indent: '\t\t', isScript: options.isScript ?? false }
-  for (const rule of chain.rules) out.push(`\t\t${printRule(rule, place)}${handleOf(rule, options)}\n`)
+  for (const rule of chain.rules) out.push(`\t\t${printRule(rule, place)}\n`)
   out.push('\t}\n')
   return out.join('')
 }

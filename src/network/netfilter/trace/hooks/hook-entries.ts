@@ -1,4 +1,5 @@
 /** Orders the iptables built-in chains and nftables base chains at each hook, as the kernel does. */
+import { getOrAdd } from '#base/get-or-add'
 import type { Family } from '#base/ip'
 import type { Ruleset as IptablesRuleset } from '#network/netfilter/iptables/rule'
 import type { BaseChain, Chain, Ruleset as NftRuleset, Table } from '#network/netfilter/nftables/ruleset'
@@ -43,9 +44,7 @@ function natPriority(hook: Hook): number {
 
 export function iptablesHookedChains(rulesets: readonly IptablesRuleset[]): readonly HookedChain[] {
   return rulesets.flatMap((ruleset) => {
-    const known = hung.get(ruleset) ?? hangRuleset(ruleset)
-    hung.set(ruleset, known)
-    return known
+    return getOrAdd(hung, ruleset, () => hangRuleset(ruleset))
   })
 }
 

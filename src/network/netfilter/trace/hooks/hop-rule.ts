@@ -1,4 +1,5 @@
 /** A common view of iptables and nftables rules for hops and verdicts. */
+import { getOrAdd } from '#base/get-or-add'
 import { commentOf as commentOfIptables, type Rule as IptablesRule } from '#network/netfilter/iptables/rule'
 import { printRule } from '#network/netfilter/nftables/print/print-statement'
 import type { TableFamily } from '#network/netfilter/nftables/ruleset'
@@ -27,9 +28,7 @@ const families: readonly TableFamily[] = ['ip', 'ip6', 'inet', 'arp', 'bridge', 
 /** Describes an iptables rule's matches in prose, and quotes an nftables rule. */
 export function describeRule(rule: HopRule, table?: string): string {
   if (isIptablesRule(rule)) {
-    const known = described.get(rule) ?? describeIptables(rule)
-    described.set(rule, known)
-    return known
+    return getOrAdd(described, rule, () => describeIptables(rule))
   }
   return `the rule is ${textOfRule(rule, table)?.trim()}`
 }

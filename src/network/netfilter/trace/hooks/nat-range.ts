@@ -1,5 +1,7 @@
 /** The address and port ranges of DNAT, SNAT, REDIRECT and MASQUERADE, as iptables writes them. */
+
 import { compareIp, type Ip, ipFromBigint, ipToBigint, parseIp, printEndpoint, printIp } from '#base/ip'
+import type { PacketFields } from '../trace-branch'
 
 /** `from` is absent when only ports are given; `ports` is text such as `80` or `8000-8010`. */
 export type NatRange = { readonly from?: Ip; readonly to?: Ip; readonly ports?: string }
@@ -64,4 +66,10 @@ export function choosePortInRange(
 /** Prints a NAT target as an address with an optional port or port range. */
 export function printTarget(ip: Ip, ports: number | string | undefined): string {
   return ports === undefined ? printIp(ip) : printEndpoint(printIp(ip), ports)
+}
+
+export function destinationText(fields: PacketFields): string {
+  return fields.redirectedTo === undefined
+    ? printTarget(fields.destination, fields.destinationPort)
+    : (fields.proxy ?? 'this node')
 }

@@ -1,6 +1,6 @@
 /** Traces a packet through the netfilter hooks, tables and routing decisions in kernel order. */
 import { type Ip, isSameIp, printIp } from '#base/ip'
-import { containsIp } from '#base/prefix'
+import { longestMatch } from '#base/prefix'
 import type { Condition } from '../condition'
 import { destinationIsLocal } from '../matches/address'
 import { isBroadcast, isLocal, isMulticast, type NodeTraceFacts } from '../node-facts'
@@ -256,11 +256,7 @@ function setOut(trace: HookTrace, path: TraceBranch, isLoop: boolean): TraceBran
 
 /** The interface of the longest matching route. */
 export function outInterfaceFor(facts: NodeTraceFacts, ip: Ip): string | undefined {
-  let best: NodeTraceFacts['routes'][number] | undefined
-  for (const entry of facts.routes) {
-    if (containsIp(entry.prefix, ip) && entry.prefix.length > (best?.prefix.length ?? -1)) best = entry
-  }
-  return best?.interface
+  return longestMatch(facts.routes, ip)?.interface
 }
 
 /** Mirrors ip_route_input_slow and fib_validate_source in net/ipv4/route.c. IPv6 accepts packets from the node's own addresses. */

@@ -2,7 +2,7 @@
 import { compareIp, type Ip, printEndpoint, printIp } from '#base/ip'
 import { maskWords, parsePrefixOrIp } from '#base/prefix'
 import type { Rule } from '#network/netfilter/iptables/rule'
-import { addressesInNatRange, choosePortInRange, parseNatRange, printTarget } from '../hooks/nat-range'
+import { addressesInNatRange, choosePortInRange, destinationText, parseNatRange, printTarget } from '../hooks/nat-range'
 import { redirectTo } from '../hooks/redirect'
 import {
   createHop,
@@ -46,12 +46,6 @@ function translated(
   step: { readonly did: string; readonly after: PacketFields },
 ): HopEvent {
   return { ...createHop(place, step.did), before: destinationText(before), after: destinationText(step.after) }
-}
-
-function destinationText(fields: PacketFields): string {
-  return fields.redirectedTo === undefined
-    ? printTarget(fields.destination, fields.destinationPort)
-    : (fields.proxy ?? 'this node')
 }
 
 export function applyRedirect(place: TargetContext, path: TraceBranch): TargetEffect {

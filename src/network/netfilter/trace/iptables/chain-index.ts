@@ -2,6 +2,7 @@
 
 import { addToGroup } from '#base/group-by'
 import type { Ip } from '#base/ip'
+import { memoize } from '#base/memoize'
 import type { Chain, Rule } from '#network/netfilter/iptables/rule'
 import { parseMaskedAddress } from '../hooks/masked-address'
 import type { PacketFields } from '../trace-branch'
@@ -14,8 +15,6 @@ type ChainIndex = {
 
 /** Shorter chains are scanned without an index. */
 const shortChain = 32
-
-const indexes = new WeakMap<Chain, ChainIndex>()
 
 /** The indexes of the rules that might match, in ascending order. */
 export function candidateRules(chain: Chain, fields: PacketFields): Iterable<number> {
@@ -36,9 +35,7 @@ export function rulesForAddress(chain: Chain, ip: Ip): readonly Rule[] {
   return numbers.flatMap((number) => chain.rules[number] ?? [])
 }
 
-function indexOf(chain: Chain): ChainIndex {
-  const known = indexes.get(chain)
-  if (known !== undefined) return known
+const indexOf = memoize((chain: Chain): ChainIndex => {
   const byAddress = new Map<string, number[]>()
   const byPort = new Map<string, number[]>()
   const others: number[] = []
@@ -49,10 +46,8 @@ function indexOf(chain: Chain): ChainIndex {
     else if (port !== undefined) addToGroup(byPort, port, number)
     else others.push(number)
   }
-  const index = { byAddress, byPort, others }
-  indexes.set(chain, index)
-  return index
-}
+  return { byAddress, byPort, others }
+})
 
 function exactAddress(rule: Rule): string | undefined {
   for (const clause of rule.clauses) {

@@ -1,4 +1,5 @@
 /** Compiles an iptables rule's clauses into tests. Each supported match has one entry here. */
+import { memoize } from '#base/memoize'
 import type { Clause, Option, Rule } from '#network/netfilter/iptables/rule'
 import { knownMatch, undecidableMatch } from '../condition'
 import type { RuleTest } from '../hooks/match-context'
@@ -82,17 +83,8 @@ const matches: ReadonlyMap<string, CompileMatch> = new Map<string, CompileMatch>
   ['ttl', open('ttl')],
 ])
 
-const compiled = new WeakMap<Rule, readonly RuleTest[]>()
-
 /** Compiles on first use. The tests are in the order of the clauses. */
-export function compiledRuleTests(rule: Rule): readonly RuleTest[] {
-  let tests = compiled.get(rule)
-  if (tests === undefined) {
-    tests = rule.clauses.map(compileClause)
-    compiled.set(rule, tests)
-  }
-  return tests
-}
+export const compiledRuleTests = memoize((rule: Rule): readonly RuleTest[] => rule.clauses.map(compileClause))
 
 function compileClause(clause: Clause): RuleTest {
   if (clause.kind !== 'match') return compileHeader(clause)

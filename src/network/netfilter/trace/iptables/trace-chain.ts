@@ -1,6 +1,9 @@
 /** Traces a packet through an iptables chain and the chains it jumps to, splitting at undecided matches. */
+
+import { memoize } from '#base/memoize'
 import type { Chain, Rule, Table } from '#network/netfilter/iptables/rule'
 import { isKnownTarget } from '#network/netfilter/iptables/targets'
+import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult } from '../chain-frame'
 import type { AssumedCondition, MatchResult } from '../condition'
 import type { Hook } from '../hooks/match-context'
 import { createHop, endUnknown, type TargetContext } from '../hooks/rule-site'
@@ -21,17 +24,7 @@ export type TableTraceContext = {
   readonly mayMerge: boolean
 }
 
-/** One level of the chain call stack. */
-type Frame = {
-  readonly chain: Chain
-  readonly caller: Rule | undefined
-  readonly conditions: readonly AssumedCondition[]
-  readonly hasMarkGate: boolean
-  /** The frame that jumped here; absent for a built-in chain. */
-  readonly above: Frame | undefined
-}
-
-type ChainTraceResult = { readonly live: TraceBranch[]; readonly done: TraceBranch[] }
+type Frame = ChainFrame<Chain, Rule>
 
 /** A packet that reaches the end of the chain gets its policy. Every returned branch has an `end`. */
 export function traceBaseChain(trace: TableTraceContext, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
@@ -81,25 +74,12 @@ function traceChain(trace: TableTraceContext, frame: Frame, start: TraceBranch):
   return { live, done }
 }
 
-const markTests = new WeakMap<Rule, boolean>()
-
-function testsMark(rule: Rule): boolean {
-  let tests = markTests.get(rule)
-  if (tests === undefined) {
-    tests = rule.clauses.some((clause) => clause.kind === 'match' && clause.name === 'mark')
-    markTests.set(rule, tests)
-  }
-  return tests
-}
+const testsMark = memoize((rule: Rule): boolean =>
+  rule.clauses.some((clause) => clause.kind === 'match' && clause.name === 'mark'),
+)
 
 type Step = { readonly rule: Rule; readonly path: TraceBranch }
-type StepResult = {
-  readonly next: readonly TraceBranch[]
-  readonly live: readonly TraceBranch[]
-  readonly done: readonly TraceBranch[]
-}
 
-/** `next` branches continue with the next rule, `live` ones return from the chain, and `done` ones leave the table. */
 function takeRule(trace: TableTraceContext, frame: Frame, { rule, path }: Step): StepResult {
   const { matched, unmatched } = matchRule(rule, path, trace)
   if (matched.length === 0 && unmatched.length === 1 && unmatched[0] === path)
@@ -188,12 +168,6 @@ function enter(trace: TableTraceContext, frame: Frame, { place, path, conditions
   )
   if (action.kind === 'goto') return { next: [], live: inner.live, done: inner.done }
   return { next: inner.live, live: [], done: inner.done }
-}
-
-/** Detects a jump loop. The kernel rejects loops, so only a hand-written ruleset can have one. */
-function isOpen(frame: Frame, chain: Chain): boolean {
-  for (let one: Frame | undefined = frame; one !== undefined; one = one.above) if (one.chain === chain) return true
-  return false
 }
 
 function whenOf(conditions: readonly AssumedCondition[]): { readonly when?: readonly AssumedCondition[] } {

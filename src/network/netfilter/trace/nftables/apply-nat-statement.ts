@@ -3,7 +3,7 @@ import { compareIp, type Ip, ipFromBigint, ipToBigint, printEndpoint } from '#ba
 import { addressBitsOf, maskWords, type Prefix } from '#base/prefix'
 import type { Expression } from '#network/netfilter/nftables/expression'
 import type { Nat, Statement } from '#network/netfilter/nftables/statement'
-import { choosePortInRange, printTarget } from '../hooks/nat-range'
+import { choosePortInRange, destinationText, printTarget } from '../hooks/nat-range'
 import { redirectTo } from '../hooks/redirect'
 import { createHop } from '../hooks/rule-site'
 import { emptyBranch, type PacketFields, type TraceBranch, withHop } from '../trace-branch'
@@ -85,18 +85,12 @@ function translateDestination(
     const hop = {
       ...createHop(place, `sent to ${proxy ?? printTarget(ip, number)}`),
       action: 'dnat' as const,
-      before: text(fields),
-      after: text(sent),
+      before: destinationText(fields),
+      after: destinationText(sent),
     }
     const one = { ...path, share: path.share / targets.length, fields: { ...sent, proxy } }
     return { ...withHop(one, hop), end: { kind: 'accept', rule: place.rule, place: hop } }
   })
-}
-
-function text(fields: PacketFields): string {
-  return fields.redirectedTo === undefined
-    ? printTarget(fields.destination, fields.destinationPort)
-    : (fields.proxy ?? 'this node')
 }
 
 /** Conntrack does not count a translation to the same destination as DNAT. */
@@ -135,7 +129,11 @@ function redirect(part: ConditionedBranch, place: NftRuleContext, port: Pattern 
   const number = port === undefined ? fields.destinationPort : singleNumber(port)
   const ports = number === undefined && port !== undefined ? printPattern(port) : undefined
   const { sent, shown } = redirectTo(place.facts, fields, { port: number, ports })
-  const hop = { ...createHop(place, `redirected to ${shown}`), before: text(fields), after: text(sent) }
+  const hop = {
+    ...createHop(place, `redirected to ${shown}`),
+    before: destinationText(fields),
+    after: destinationText(sent),
+  }
   return { ...withHop({ ...path, fields: sent }, hop), end: { kind: 'accept', rule: place.rule, place: hop } }
 }
 

@@ -1,4 +1,7 @@
 /** Looks up a packet in a set or map. An unknown key gives one branch per possible element. */
+
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import type { Element, Expression } from '#network/netfilter/nftables/expression'
 import type { MatchResult } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
@@ -103,17 +106,11 @@ const preparedSets = new WeakMap<readonly Element[], Map<string, PreparedSet>>()
 function prepare(elements: readonly Element[], subjects: readonly SelectorValue[]): PreparedSet {
   const kinds = subjects.map((subject) => (subject.kind === 'absent' ? undefined : subject.of))
   const signature = kinds.map((kind) => (kind?.kind === 'number' ? kind.type : (kind?.kind ?? ''))).join(' ')
-  let bySignature = preparedSets.get(elements)
-  if (bySignature === undefined) {
-    bySignature = new Map()
-    preparedSets.set(elements, bySignature)
-  }
-  let set = bySignature.get(signature)
-  if (set === undefined) {
-    set = { entries: elements.flatMap((element, order) => prepareElement(element, kinds, order)), indexes: new Map() }
-    bySignature.set(signature, set)
-  }
-  return set
+  const bySignature = getOrAdd(preparedSets, elements, () => new Map())
+  return getOrAdd(bySignature, signature, () => ({
+    entries: elements.flatMap((element, order) => prepareElement(element, kinds, order)),
+    indexes: new Map(),
+  }))
 }
 
 function prepareElement(
@@ -134,11 +131,7 @@ function prepareElement(
 function candidates(set: PreparedSet, subjects: readonly SelectorValue[]): readonly Prepared[] {
   const isKnown = subjects.map((subject) => subject.kind === 'known')
   const mask = isKnown.map((one) => (one ? '1' : '0')).join('')
-  let index = set.indexes.get(mask)
-  if (index === undefined) {
-    index = indexBy(set.entries, isKnown)
-    set.indexes.set(mask, index)
-  }
+  const index = getOrAdd(set.indexes, mask, () => indexBy(set.entries, isKnown))
   const key = subjects.flatMap((subject) => (subject.kind === 'known' ? [printScalar(subject.value)] : [])).join('|')
   const exact = index.exact.get(key) ?? []
   const others = index.others.filter((entry) =>
@@ -169,9 +162,7 @@ function indexBy(entries: readonly Prepared[], isKnown: readonly boolean[]): Ind
       continue
     }
     const key = values.map((pattern) => (pattern.kind === 'one' ? printScalar(pattern.value) : '')).join('|')
-    const list = exact.get(key)
-    if (list === undefined) exact.set(key, [entry])
-    else list.push(entry)
+    addToGroup(exact, key, entry)
   }
   return { exact, others }
 }

@@ -2,9 +2,9 @@
 import type { BinaryOperator, Expression } from '#network/netfilter/nftables/expression'
 import type { MatchContext } from '../hooks/match-context'
 import { packetCondition } from './packet-conditions'
-import { readPacketSelector, textOfSelector } from './read-packet-selector'
+import { openSubject, readPacketSelector, textOfSelector } from './read-packet-selector'
 import { parseScalar, printPattern, type ScalarKind } from './scalar'
-import { numberKind, type SelectorValue, stringKind } from './selector-value'
+import { numberKind, type SelectorValue } from './selector-value'
 
 /** Returns one value per part of a concatenation. */
 export function operandValuesOf(expression: Expression, view: MatchContext): readonly SelectorValue[] {
@@ -25,12 +25,7 @@ function operandOf(expression: Expression, view: MatchContext): SelectorValue {
 }
 
 function unknownOperand(expression: Expression): SelectorValue {
-  const what = expression.kind === 'other' ? expression.text : expression.kind
-  return {
-    kind: 'open',
-    of: stringKind,
-    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject: 'fact' }),
-  }
+  return openSubject(expression.kind === 'other' ? expression.text : expression.kind, 'fact')
 }
 
 type Binary = Extract<Expression, { readonly kind: 'binary' }>

@@ -1,11 +1,12 @@
 /** The nftables `ct` selectors. A first packet is new and travels in the original direction. */
+
 import type { Selector } from '#network/netfilter/nftables/expression'
 import { undecidableMatch } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
-import { packetCondition } from './packet-conditions'
+import { openSubject } from './read-packet-selector'
 import { printPattern } from './scalar'
-import { addressKind, numberKind, type SelectorValue, stringKind } from './selector-value'
+import { addressKind, numberKind, type SelectorValue } from './selector-value'
 
 type Connection = Extract<Selector, { readonly kind: 'ct' }>
 
@@ -23,12 +24,12 @@ export function readConntrackSelector(selector: Connection, view: MatchContext):
     case 'mark':
       if (!isTracked) return { kind: 'absent' }
       return fields.connmark === undefined
-        ? openConnection('ct mark')
+        ? openSubject('ct mark', 'packet')
         : { kind: 'known', of: numberKind('mark'), value: fields.connmark }
     case 'direction':
       return fields.state === 'NEW'
         ? { kind: 'known', of: numberKind('ct_dir'), value: 0 }
-        : openConnection('ct direction')
+        : openSubject('ct direction', 'packet')
     case 'l3proto':
       return { kind: 'known', of: numberKind('nf_proto'), value: fields.family === 'ipv4' ? 2 : 10 }
     case 'protocol':
@@ -39,21 +40,21 @@ export function readConntrackSelector(selector: Connection, view: MatchContext):
     case 'proto-dst':
       return isTracked ? selectTuple(selector, view) : { kind: 'absent' }
     default:
-      return isTracked ? openConnection(`ct ${selector.key}`) : { kind: 'absent' }
+      return isTracked ? openSubject(`ct ${selector.key}`, 'packet') : { kind: 'absent' }
   }
 }
 
 /** Status bits: expected 1, seen-reply 2, assured 4, confirmed 8, snat 16, dnat 32. */
 function selectStatus({ fields }: MatchContext, isTracked: boolean): SelectorValue {
   if (!isTracked) return { kind: 'absent' }
-  if (fields.state !== 'NEW') return openConnection('ct status')
+  if (fields.state !== 'NEW') return openSubject('ct status', 'packet')
   const value = (fields.isSnat ? 16 : 0) | (fields.isDnat ? 32 : 0)
   return { kind: 'known', of: numberKind('ct_status'), value }
 }
 
 function selectTuple(selector: Connection, { fields }: MatchContext): SelectorValue {
   if (selector.direction === 'reply' || fields.state !== 'NEW')
-    return openConnection(`ct ${selector.direction ?? ''} ${selector.key}`)
+    return openSubject(`ct ${selector.direction ?? ''} ${selector.key}`, 'packet')
   if (selector.key === 'daddr') return { kind: 'known', of: addressKind, value: fields.originalDestination }
   if (selector.key === 'saddr' && fields.originalSource !== undefined) {
     return { kind: 'known', of: addressKind, value: fields.originalSource }
@@ -68,13 +69,5 @@ function selectTuple(selector: Connection, { fields }: MatchContext): SelectorVa
     kind: 'open',
     of: selector.key.endsWith('addr') ? addressKind : numberKind('inet_service'),
     ask: (_, pattern) => undecidableMatch(`ct ${selector.key} ${printPattern(pattern)}`),
-  }
-}
-
-function openConnection(what: string): SelectorValue {
-  return {
-    kind: 'open',
-    of: stringKind,
-    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject: 'packet' }),
   }
 }

@@ -55,7 +55,7 @@ export function readPacketSelector(expression: Expression, view: MatchContext): 
   }
 }
 
-function openSubject(what: string, subject: 'packet' | 'fact'): SelectorValue {
+export function openSubject(what: string, subject: 'packet' | 'fact'): SelectorValue {
   return {
     kind: 'open',
     of: stringKind,

@@ -1,6 +1,8 @@
 /** Traces a packet through an nftables chain and the chains it jumps to, splitting at undecided matches. */
+
 import type { Chain, Table } from '#network/netfilter/nftables/ruleset'
 import type { Rule, Statement } from '#network/netfilter/nftables/statement'
+import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult } from '../chain-frame'
 import type { AssumedCondition } from '../condition'
 import type { Hook } from '../hooks/match-context'
 import { createHop } from '../hooks/rule-site'
@@ -21,18 +23,10 @@ export type NftChainTrace = {
   readonly mayMerge: boolean
 }
 
-type Frame = {
-  readonly chain: Chain
-  readonly caller: Rule | undefined
-  readonly conditions: readonly AssumedCondition[]
-  readonly hasMarkGate: boolean
-  readonly above: Frame | undefined
-}
+type Frame = ChainFrame<Chain, Rule>
 
 /** The kernel's NF_IP_PRI_CONNTRACK. */
 const trackingPriority = -200
-
-type ChainTraceResult = { readonly live: readonly TraceBranch[]; readonly done: readonly TraceBranch[] }
 
 /** A packet that reaches the end of the chain gets its policy. Every returned branch has an `end`. */
 export function traceNftBaseChain(trace: NftChainTrace, chain: Chain, path: TraceBranch): readonly TraceBranch[] {
@@ -94,13 +88,6 @@ function testsMark(rule: Rule): boolean {
   )
 }
 
-type StepResult = {
-  readonly next: readonly TraceBranch[]
-  readonly live: readonly TraceBranch[]
-  readonly done: readonly TraceBranch[]
-}
-
-/** `next` branches continue with the next rule, `live` ones return from the chain, and `done` ones leave the base chain. */
 function takeRule(
   trace: NftChainTrace,
   frame: Frame,
@@ -226,11 +213,6 @@ function enterChain(
   run.done.push(...inner.done)
   if (verdict.kind === 'jump') run.next.push(...inner.live)
   else run.live.push(...inner.live)
-}
-
-function isOpen(frame: Frame, chain: Chain): boolean {
-  for (let one: Frame | undefined = frame; one !== undefined; one = one.above) if (one.chain === chain) return true
-  return false
 }
 
 /** Records a hop for a rule that matched but had no verdict. */

@@ -1,4 +1,5 @@
 /** Flattens the hops of many branches into one list: the common hops once, then each branch with its share. */
+import { getOrAdd } from '#base/get-or-add'
 import type { Hop } from '#objects/model/trace'
 import { describeRule, textOfRule } from '../hooks/hop-rule'
 import { printConditions } from '../print/print-conditions'
@@ -11,11 +12,7 @@ export function flattenHops(paths: readonly TraceBranch[]): readonly Hop[] {
   for (const path of paths) {
     let level = roots
     for (const log of oldestFirst(path.log)) {
-      let branch = level.get(log)
-      if (branch === undefined) {
-        branch = { hop: log.hop, share: 0, children: new Map() }
-        level.set(log, branch)
-      }
+      const branch = getOrAdd(level, log, () => ({ hop: log.hop, share: 0, children: new Map() }))
       branch.share += path.share
       level = branch.children
     }

@@ -1,5 +1,8 @@
 /** Groups a trace's outcomes by their assumptions into the main result and its alternatives. */
 
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
+
 import type { AssumedCondition } from '../condition'
 import { printTarget } from '../hooks/nat-range'
 import type { TraceOutcome } from '../hooks/trace-hooks'
@@ -88,31 +91,15 @@ function isSameAnswer(
 const answerCache = new WeakMap<ConditionTree, Map<string, string>>()
 
 function answerGiven(tree: ConditionTree, given: readonly AssumedCondition[]): string {
-  let cache = answerCache.get(tree)
-  if (cache === undefined) {
-    cache = new Map()
-    answerCache.set(tree, cache)
-  }
+  const cache = getOrAdd(answerCache, tree, () => new Map())
   const key = assumptionsKey(given)
-  let answer = cache.get(key)
-  if (answer === undefined) {
-    answer = groupSignature({ leaves: consistentLeaves(tree, withImpliedConditions(tree, given)) })
-    cache.set(key, answer)
-  }
-  return answer
+  return getOrAdd(cache, key, () =>
+    groupSignature({ leaves: consistentLeaves(tree, withImpliedConditions(tree, given)) }),
+  )
 }
 
 /** The part of an outcome that the user sees: its verdict and target. */
-function resultOf(leaf: OutcomeLeaf): string {
-  let result = results.get(leaf)
-  if (result === undefined) {
-    result = `${leaf.outcome.kind} ${backendOfLeaf(leaf) ?? ''}`
-    results.set(leaf, result)
-  }
-  return result
-}
-
-const results = new WeakMap<OutcomeLeaf, string>()
+const resultOf = memoize((leaf: OutcomeLeaf): string => `${leaf.outcome.kind} ${backendOfLeaf(leaf) ?? ''}`)
 
 /** The target of a delivered packet. Undefined if it was not translated or not delivered. */
 export function backendOfLeaf(leaf: OutcomeLeaf): string | undefined {

@@ -1,4 +1,5 @@
 /** Computes the verdict of a group of outcomes, with its reasons, targets and SNAT. */
+import { addToGroup } from '#base/group-by'
 import { containsPrefix, hostPrefix } from '#base/prefix'
 import { pluralize } from '#base/text'
 import type { Masquerade, Reason, TraceTarget, Verdict } from '#objects/model/trace'
@@ -219,9 +220,7 @@ function indexByCondition(leaves: readonly OutcomeLeaf[]): LeafIndex {
   for (const leaf of leaves) {
     for (const one of leaf.answers) {
       const key = keyOf(leaf, one, one.answer)
-      const list = index.get(key)
-      if (list === undefined) index.set(key, [leaf])
-      else list.push(leaf)
+      addToGroup(index, key, leaf)
     }
   }
   return index

@@ -8,7 +8,7 @@ import {
   type TextColor,
   wrapText,
 } from '#base/terminal'
-import { escapeControlCharacters } from '#base/text'
+import { escapeControlCharacters, printLines } from '#base/text'
 import type {
   HeaderChange,
   OneWayPath,
@@ -34,7 +34,7 @@ export function printPath(trace: PacketPath, style: PathPrintOptions): string {
   const parts = [
     printLeg(request, style.title, style),
     ...(reply === undefined ? [] : [printLeg(reply, 'reply', style)]),
-    asText(printLabeledField(style, label('Note'), style.notes)),
+    printLines(printLabeledField(style, label('Note'), style.notes)),
     style.isWide ? printState(trace, style) : 'Use -o wide for every step, rule, map lookup and conntrack entry.\n',
   ]
   return parts.filter((part) => part !== '').join('\n')
@@ -47,7 +47,7 @@ function printLeg(leg: OneWayPath, title: string, style: PathPrintOptions): stri
   const node = steps.at(-1)?.at.node
   const where = verdict.kind === 'allowed' || node === undefined ? '' : `at ${node}, step ${shown.size}: `
   const code = drop === undefined ? '' : `${drop.number} ${drop.name}: `
-  const head = asText([
+  const head = printLines([
     ...printLabeledField(style, label(verdict.kind.toUpperCase()), [title], tones[verdict.kind]),
     ...printLabeledField(style, label(verdict.kind === 'allowed' ? 'Result' : 'Cause'), [
       `${where}${code}${reasonText(first)}`,
@@ -69,10 +69,6 @@ function printLeg(leg: OneWayPath, title: string, style: PathPrintOptions): stri
 
 function label(text: string): string {
   return text.padEnd(9)
-}
-
-function asText(lines: readonly string[]): string {
-  return lines.map((line) => `${line}\n`).join('')
 }
 
 const tones: Readonly<Record<VerdictKind, TextColor>> = {
@@ -148,7 +144,7 @@ function printSteps(steps: readonly PathStep[], shown: ReadonlySet<PathStep>, st
       ...details.map((line) => `${' '.repeat(number.length)}${line}`),
     )
   }
-  return asText(lines)
+  return printLines(lines)
 }
 
 function placeLine({ device, hook, program }: PathLocation): string {
@@ -223,7 +219,7 @@ function printState({ before, after }: PacketPath, style: TerminalStyle): string
       ),
     ]
   })
-  return asText([colorize(style, 'head', 'Conntrack and NAT entries afterwards (+ added, - removed)'), ...lines])
+  return printLines([colorize(style, 'head', 'Conntrack and NAT entries afterwards (+ added, - removed)'), ...lines])
 }
 
 export function pathJson({ datapath, request, reply, before, after }: PacketPath): Omit<PacketPath, 'findings'> {

@@ -1,5 +1,7 @@
 /** Reading CiliumEgressGatewayPolicy, CiliumLocalRedirectPolicy, CiliumEnvoyConfig and CiliumEndpointSlice. */
+
 import { parseIp, printIp } from '#base/ip'
+import { withoutUndefined } from '#base/without-undefined'
 import type {
   CiliumEgressGatewayPolicy,
   CiliumEnvoyConfig,
@@ -66,9 +68,7 @@ function egressSelectorOf(entry: Fields): EgressSelector {
   const nodes = ciliumLabelSelectorAt(entry, 'nodeSelector')
   return {
     path: fieldPathOf(entry, ''),
-    ...(pods !== undefined && { pods }),
-    ...(namespaces !== undefined && { namespaces }),
-    ...(nodes !== undefined && { nodes }),
+    ...withoutUndefined({ pods, namespaces, nodes }),
   }
 }
 
