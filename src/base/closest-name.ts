@@ -13,13 +13,13 @@ export function didYouMean(typed: string, names: Iterable<string>): string | und
   return closest.size === 0 ? undefined : `; did you mean ${[...closest].slice(0, 3).join(' or ')}?`
 }
 
-/** The number of insertions, deletions, replacements and transpositions between two strings. */
-function editDistance(a: string, b: string): number {
+/** The number of insertions, deletions, replacements and transpositions between two strings. Without `countsSwaps`, a transposition is two edits. */
+export function editDistance(a: string, b: string, { countsSwaps = true } = {}): number {
   let [older, previous] = [[] as number[], Array.from({ length: b.length + 1 }, (_, at) => at)]
   for (let i = 1; i <= a.length; i++) {
     const row = [i]
     for (let j = 1; j <= b.length; j++) {
-      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
+      const isSwap = countsSwaps && i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]
       const replace = (previous[j - 1] ?? 0) + Number(a[i - 1] !== b[j - 1])
       row.push(
         Math.min(replace, (previous[j] ?? 0) + 1, (row[j - 1] ?? 0) + 1, isSwap ? (older[j - 2] ?? 0) + 1 : replace),

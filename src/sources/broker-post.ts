@@ -1,6 +1,8 @@
 /** Posts JSON to the broker with node:http, which needs much less memory and CPU than fetch in a long-running agent. */
+
 import { Agent as HttpAgent, request as httpRequest, type IncomingMessage } from 'node:http'
 import { Agent as HttpsAgent, request as httpsRequest } from 'node:https'
+import { parseJsonOrUndefined } from '#base/json'
 
 /** The status is 0 if there was no response. */
 export type PostResult = { readonly body: unknown } | { readonly status: number; readonly error: string }
@@ -46,9 +48,5 @@ async function readJson(response: IncomingMessage): Promise<unknown> {
     text += chunk
     if (text.length > maxResponseLength) return undefined
   }
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
+  return parseJsonOrUndefined(text)
 }

@@ -76,11 +76,14 @@ export async function decompress(bytes: Buffer, { name, remedy }: InputName, max
   try {
     return await promisify(gunzip)(bytes, { maxOutputLength: maxBytes })
   } catch (error) {
-    const code = errorCodeOf(error)
-    if (code === 'ERR_BUFFER_TOO_LARGE') throw decompressionLimitError({ name, remedy }, maxBytes)
-    const fact = code === 'Z_BUF_ERROR' ? 'the gzip data ends too early' : 'its gzip data is damaged'
-    throw new Failure('input.unreadable', `${name} cannot be read: ${fact}; write the file again`, error)
+    if (errorCodeOf(error) === 'ERR_BUFFER_TOO_LARGE') throw decompressionLimitError({ name, remedy }, maxBytes)
+    throw gzipFailure(name, error)
   }
+}
+
+export function gzipFailure(name: string, error: unknown): Failure {
+  const fact = errorCodeOf(error) === 'Z_BUF_ERROR' ? 'the gzip data ends too early' : 'its gzip data is damaged'
+  return new Failure('input.unreadable', `${name} cannot be read: ${fact}; write the file again`, error)
 }
 
 function decodePlain(bytes: Buffer): DecodedInput {

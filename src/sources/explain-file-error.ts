@@ -1,6 +1,8 @@
 /** Error messages for unreadable paths, with the closest existing path for a missing one. */
+
 import { readdir } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { editDistance } from '#base/closest-name'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
 
 export async function explainFileError(path: string, error: unknown): Promise<Failure> {
@@ -38,24 +40,13 @@ function findNearest(wanted: string, names: readonly string[]): string | undefin
   const sameStem = sorted.find((name) => stemOf(name) === stemOf(wanted))
   if (sameStem !== undefined) return sameStem
   const max = Math.max(1, Math.floor(stemOf(wanted).length / 4))
-  const near = sorted.map((name) => ({ name, distance: distanceBetween(stemOf(name), stemOf(wanted)) }))
+  const near = sorted.map((name) => ({
+    name,
+    distance: editDistance(stemOf(name), stemOf(wanted), { countsSwaps: false }),
+  }))
   return near.filter(({ distance }) => distance <= max).sort((a, b) => a.distance - b.distance)[0]?.name
 }
 
 function stemOf(name: string): string {
   return name.toLowerCase().replace(/(?:\.(?:ya?ml|json|txt))?(?:\.gz)?$/, '')
-}
-
-/** The Levenshtein distance. */
-function distanceBetween(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const change = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1)
-      next.push(Math.min(change, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1))
-    }
-    row = next
-  }
-  return row[b.length] ?? 0
 }

@@ -3,7 +3,7 @@
 import { isAscii } from 'node:buffer'
 import { createReadStream } from 'node:fs'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
-import { decodeText, detectArchiveFormat } from './decode-text'
+import { decodeText, detectArchiveFormat, gzipFailure } from './decode-text'
 import { explainFileError } from './explain-file-error'
 import { peek, unpack } from './peek-stream'
 import {
@@ -67,21 +67,7 @@ function decode(decoder: InstanceType<typeof TextDecoder>, chunk: Uint8Array | u
 }
 
 async function explainChunk(path: string, name: string, error: unknown): Promise<Failure> {
-  const code = errorCodeOf(error)
-  if (code === 'Z_BUF_ERROR') {
-    return new Failure(
-      'input.unreadable',
-      `${name} cannot be read: the gzip data ends too early; write the file again`,
-      error,
-    )
-  }
-  if (code.startsWith('Z_')) {
-    return new Failure(
-      'input.unreadable',
-      `${name} cannot be read: its gzip data is damaged; write the file again`,
-      error,
-    )
-  }
+  if (errorCodeOf(error).startsWith('Z_')) return gzipFailure(name, error)
   if (path === '-')
     return new Failure('input.unreadable', `standard input cannot be read: ${errorMessageOf(error)}`, error)
   return explainFileError(path, error)

@@ -14,6 +14,7 @@ import {
   trafficVersion,
 } from '#objects/model/traffic-policy/traffic-policy'
 import type { TrafficPolicyBindingStatus } from '#objects/model/traffic-policy/traffic-policy-binding-schema'
+import type { StatusObject } from './status-file'
 
 export const controllerFieldManager = 'portolan-controller'
 
@@ -22,20 +23,13 @@ type Conditions = NonNullable<TrafficPolicyBindingStatus['conditions']>
 export type ConditionPatch = {
   readonly apiVersion: string
   readonly kind: KindWithConditions
-  readonly metadata: {
-    readonly namespace: string
-    readonly name: string
-    /** The object's UID, so that the conditions do not apply to a recreated object of the same name. */
-    readonly uid?: string
-  }
+  readonly metadata: StatusObject
   readonly status: { readonly conditions: Conditions }
 }
 
-type Named = { readonly namespace: string; readonly name: string; readonly uid?: string }
-
 export function printConditionPatch(
   kind: KindWithConditions,
-  { namespace, name, uid }: Named,
+  { namespace, name, uid }: StatusObject,
   conditions: Conditions,
 ): ConditionPatch {
   return {

@@ -1,7 +1,6 @@
 /** The /api/v1 type of a map edge: traffic from one workload to another on one port. */
 import Type, { type Static } from 'typebox'
 import { type Instant, printInstant } from '#flows/instant'
-import type { PeerKind, Workload } from '#flows/ip-owner'
 import { WorkloadRecord } from './flow-record'
 import { enumSchema, nullableText } from './schema-parts'
 
@@ -36,26 +35,9 @@ export const EdgeRecord = Type.Object(
 export type EdgeRecord = Static<typeof EdgeRecord>
 
 /** An end of an edge: a workload, a bare pod, a Service, or a group of external addresses. */
-export type EdgeEndpoint = {
-  readonly kind: PeerKind | 'internet' | 'private-network' | 'unattributed'
-  readonly namespace: string | null
-  readonly workload: Workload | null
-  /** Set for a Service or a pod without a workload. */
-  readonly name: string | null
-}
+export type EdgeEndpoint = Readonly<Static<typeof EdgeEnd>>
 
-export type Edge = {
-  readonly from: EdgeEndpoint
-  readonly to: EdgeEndpoint
-  readonly protocol: string
-  readonly port: number
-  readonly decision: string
-  /** The end that recorded the edge. A connection between two captured pods is recorded at both. */
-  readonly observedAt: 'from' | 'to'
-  readonly hits: number
-  readonly firstSeen: Instant
-  readonly lastSeen: Instant
-}
+export type Edge = Readonly<Omit<EdgeRecord, 'firstSeen' | 'lastSeen'> & { firstSeen: Instant; lastSeen: Instant }>
 
 export function printEdge(edge: Edge): EdgeRecord {
   return { ...edge, firstSeen: printInstant(edge.firstSeen), lastSeen: printInstant(edge.lastSeen) }

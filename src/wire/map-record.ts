@@ -19,6 +19,7 @@ export const ServerRecord = Type.Object({
 })
 
 const MapNode = Type.Object({
+  /** `namespace/Kind/name` for objects in a namespace. */
   id: Type.String(),
   kind: enumSchema(['workload', 'pod', 'service', 'node', 'external', 'unattributed'], 'The type of peer'),
   namespace: nullableText('Null for nodes and for peers outside the cluster'),
@@ -40,6 +41,7 @@ const MapEdge = Type.Object({
   bytes: Type.Union([Type.Number(), Type.Null()]),
   service: Type.Optional(Type.String({ description: 'The node ID of the Service that the client called' })),
   servicePort: Type.Optional(Type.String({ description: 'The Service port that the client called' })),
+  /** A filter on the backend would not find these flows. */
   serviceAddress: Type.Optional(Type.String({ description: 'Set when the flows name only the Service IP' })),
   firstSeen: Type.Optional(Type.String()),
   lastSeen: Type.Optional(Type.String()),
@@ -52,6 +54,7 @@ const MapEdge = Type.Object({
     Type.Array(Type.String(), { description: 'The rules that allow the edge, or why its verdict is unknown' }),
   ),
   lastFailure: Type.Optional(Type.String()),
+  /** Measured at the time of the map's newest flow. */
   isFailing: Type.Optional(
     Type.Boolean({
       description: 'The connection is failing or intermittent',
@@ -103,3 +106,5 @@ export const TargetList = Type.Object({
 export type ServerRecord = Static<typeof ServerRecord>
 export type TimelineRecord = Static<typeof TimelineRecord>
 export type TargetList = Static<typeof TargetList>
+export type MapNodeRecord = Static<typeof MapNode>
+export type MapEdgeRecord = Static<typeof MapEdge>

@@ -6,7 +6,7 @@ import { objectField, stringField } from '#flows/file/row'
 import { type Instant, parseInstant, printWithoutZone } from '#flows/instant'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { workloadOwningPod } from '#flows/pod-workload'
-import type { StoredPod } from '#flows/stored-owner'
+import type { PodUpsert, StoredPod } from '#flows/stored-owner'
 import { type JsonObject, nullableFlag, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 
@@ -67,23 +67,7 @@ export type PodRecord = Static<typeof PodRecord>
 export type PostedTermination = Static<typeof PostedTermination>
 
 /** A posted pod in the store's terms. Invalid times are reported, and other fields are taken as given. */
-export type ParsedPod = {
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string | null
-  readonly addresses: readonly string[]
-  readonly hostAddresses: readonly string[]
-  readonly nodeName: string | null
-  readonly startedAt: Instant | null
-  readonly isHostNetwork: boolean | null
-  readonly labels: Labels | null
-  readonly workload: Workload | null
-  readonly identity: string | null
-  readonly selectorLabels: Labels | null
-  readonly record: JsonObject | null
-  readonly seenAt?: Instant
-  readonly finishedAt?: Instant
-}
+export type ParsedPod = PodUpsert & Required<Omit<PodUpsert, 'seenAt' | 'finishedAt'>>
 
 /** Takes the start time from `started_at`, or from the manifest before it is compacted. */
 export function readPostedPod(post: PostedPod): ParsedPod {

@@ -1,5 +1,5 @@
 /** Responses that describe current policies, and drafts for a whole namespace. */
-import Type from 'typebox'
+import Type, { type Static } from 'typebox'
 import { enumSchema, nullableText } from './schema-parts'
 
 const texts = (description: string) => Type.Array(Type.String(), { description })
@@ -54,3 +54,6 @@ export const AccessChanges = Type.Object({
     }),
   ),
 })
+
+export type PolicyListRecord = Static<typeof PolicyListRecord>
+export type AccessChange = Static<typeof AccessChanges>['items'][number]

@@ -3,9 +3,9 @@
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
 import { objectField, stringField } from '#flows/file/row'
-import { type Instant, parseInstant, printWithoutZone } from '#flows/instant'
-import type { Labels, ServiceAddressKind } from '#flows/ip-owner'
-import type { StoredService } from '#flows/stored-owner'
+import { parseInstant, printWithoutZone } from '#flows/instant'
+import type { ServiceAddressKind } from '#flows/ip-owner'
+import type { ServiceUpsert, StoredService } from '#flows/stored-owner'
 import { compactMetadata, labelsOf } from './pod-record'
 import { isPort, type JsonObject, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
@@ -47,19 +47,7 @@ export type PostedDeletion = Static<typeof PostedDeletion>
 
 type AddressKind = Exclude<ServiceAddressKind, 'node-port'>
 
-export type ParsedService = {
-  readonly namespace: string
-  readonly name: string
-  readonly uid: string | null
-  readonly addresses: readonly { readonly address: string; readonly kind: AddressKind }[]
-  readonly isComplete: boolean
-  readonly nodePorts: readonly { readonly protocol: string; readonly port: number }[]
-  readonly labels: Labels | null
-  readonly selector: Labels | null
-  readonly createdAt: Instant | null
-  readonly record: JsonObject | null
-  readonly seenAt?: Instant
-}
+export type ParsedService = ServiceUpsert & Required<Omit<ServiceUpsert, 'seenAt'>>
 
 /** Headless and ExternalName Services have no address. */
 export function hasServiceAddress({ svc_ip }: PostedService): boolean {

@@ -14,15 +14,11 @@ export type NodeStatusEntry = NonNullable<TrafficPolicyBindingStatus['nodes']>[n
 export type StatusPatch = {
   readonly apiVersion: string
   readonly kind: string
-  readonly metadata: {
-    readonly namespace: string
-    readonly name: string
-    /** The object's UID. The API server rejects the patch for a recreated object of the same name. */
-    readonly uid?: string
-  }
+  readonly metadata: StatusObject
   readonly status: { readonly nodes: readonly NodeStatusEntry[] }
 }
 
+/** With `uid`, a patch does not apply to a recreated object of the same name. */
 export type StatusObject = { readonly namespace: string; readonly name: string; readonly uid?: string }
 
 export function fieldManagerOf(node: string): string {

@@ -1,10 +1,10 @@
 /** Helpers for store tests: times from text, and pods, Services and flows with defaults. */
 
-import type { FlowBatch, IngestResult, PodUpsert, ServiceUpsert, Store } from '#broker/store/store'
+import type { FlowBatch, IngestResult, Store } from '#broker/store/store'
 import { matchAllFlowsFilter } from '#flows/filter'
 import type { IncomingFlow, StoredFlow } from '#flows/flow'
 import { type Instant, parseInstant } from '#flows/instant'
-import type { StoredPod } from '#flows/stored-owner'
+import type { PodUpsert, ServiceUpsert, StoredPod } from '#flows/stored-owner'
 
 export function at(text: string): Instant {
   const instant = parseInstant(text.length === 10 ? `${text}T00:00:00` : text)

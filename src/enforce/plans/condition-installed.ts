@@ -4,7 +4,7 @@
  */
 import { firstDefined } from '#base/first-defined'
 import { defaultDenyAll } from '#enforce/bpf/traffic-policy/default-deny-all'
-import type { Direction } from '#enforce/bpf/traffic-policy/entry'
+import { type Direction, directions } from '#enforce/bpf/traffic-policy/entry'
 import type { ConditionWithoutTime } from './condition'
 import type { InstalledPolicy } from './plan-direction'
 import type { ResolvedPolicyReference } from './resolve-reference'
@@ -34,8 +34,6 @@ export type BindingNodeState = {
 
 type Answer = Pick<ConditionWithoutTime, 'reason' | 'message'>
 type Test = (facts: BindingNodeState & { readonly node: string; readonly entry: StatusEntry }) => Answer | undefined
-
-const directions = ['ingress', 'egress'] as const
 
 /**
  * The first failing test determines the Installed condition. Staleness comes first, because a stale entry is unreliable

@@ -36,14 +36,16 @@ export type PathQuery = {
   readonly about?: IcmpInnerPacket
 }
 
-/** The packet quoted in an ICMP error, as the error's sender received it. An echo's identifier is its source port. */
-export type IcmpInnerPacket = {
+export type FiveTuple = {
   readonly protocol: PathProtocol
   readonly source: Ip
   readonly sourcePort: number
   readonly destination: Ip
   readonly port: number
 }
+
+/** The packet quoted in an ICMP error, as the error's sender received it. An echo's identifier is its source port. */
+export type IcmpInnerPacket = FiveTuple
 
 /** `node` is absent outside the cluster. `device` is an interface of the node, or a pod and its interface. */
 export type PathLocation = {

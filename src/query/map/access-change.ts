@@ -1,4 +1,5 @@
 /** Who gains or loses access if a draft replaces the policies that select a workload now. */
+
 import { parseIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
 import { type Context, createContext } from '#diagnosis/context/context'
@@ -8,17 +9,10 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { decisionAt, type PortTable } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
-import type { Direction } from '#network/policy/rules/policy-rule'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
+import type { AccessChange } from '#wire/policy-list-record'
 import { podsByWorkload } from './node-endpoints'
-
-export type AccessChange = {
-  readonly change: 'gains' | 'loses' | 'unknown'
-  readonly direction: Direction
-  readonly ports: string
-  readonly peers: string[]
-}
 
 /** An address from the range for benchmarks (RFC 2544), which policies are unlikely to name. */
 const otherAddress = parseIp('198.19.255.254')

@@ -12,6 +12,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { PathProtocol, PathStep } from '#objects/model/path'
 import type { Hop, Reason } from '#objects/model/trace'
 import { queryTrace } from '#query/trace/trace'
+import type { PathRecord } from '#wire/analysis-record'
 
 export type PathRequest = {
   readonly source: string
@@ -22,24 +23,8 @@ export type PathRequest = {
   readonly datapath?: Datapath
 }
 
-type Step = {
-  readonly node: string
-  readonly place: string
-  readonly action: string
-  readonly reason: string
-  readonly packet: string
-  readonly evidence: Evidence[]
-}
-type Cause = { readonly text: string; readonly evidence: Evidence[] }
-
-export type PathDescription = {
-  readonly verdict: string
-  readonly datapath: string
-  readonly causes: Cause[]
-  readonly recorded: { readonly isCurrent: boolean; readonly text: string; readonly observed: string }[]
-  readonly notes: string[]
-  readonly legs: { readonly name: string; readonly verdict: string; readonly steps: Step[] }[]
-}
+type Step = PathRecord['legs'][number]['steps'][number]
+type Cause = PathRecord['causes'][number]
 
 const placeholderNote =
   'The input has workloads without running pods. Their pod names, IP addresses and nodes in this path are placeholders.'
@@ -48,7 +33,7 @@ export function describePath(
   detected: Context,
   manifests: readonly RawObject[],
   { datapath: chosen, ...request }: PathRequest,
-): PathDescription {
+): PathRecord {
   const isAssumed = chosen === undefined && detected.environment.datapath.source === 'default'
   const datapath = isAssumed ? 'iptables' : chosen
   const context = datapath === undefined ? detected : createContext(detected, { ...detected.options, datapath })
@@ -97,7 +82,7 @@ export function describePath(
 }
 
 /** Follows a packet through one node's saved rules. */
-export function describeTrace(context: Context, request: PathRequest): PathDescription {
+export function describeTrace(context: Context, request: PathRequest): PathRecord {
   const { result } = queryTrace(context, { ...request, source: request.source || undefined })
   const steps = result.hops.map(
     (hop): Step => ({

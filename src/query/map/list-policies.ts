@@ -11,6 +11,7 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PolicyRule } from '#network/policy/rules/policy-rule'
+import type { PolicyListRecord } from '#wire/policy-list-record'
 import { listTrafficPolicies, trafficPolicyFinder } from './list-traffic-policies'
 import { maxAddressesPerNode, type NetworkMap } from './network-map'
 import { endpointClassesOf, parsePortLabel, podNode, podsByWorkload } from './node-endpoints'
@@ -20,34 +21,7 @@ import { describePeer, describePorts } from './rule-text'
 type Side = { readonly isIsolated: boolean; readonly policies: string[] }
 type Usage = 'used' | 'unused' | 'unknown'
 
-export type PolicyList = {
-  readonly workloads: {
-    readonly id: string
-    readonly namespace: string
-    readonly pods: string[]
-    readonly ingress: Side
-    readonly egress: Side
-  }[]
-  readonly policies: {
-    readonly name: string
-    readonly namespace: string | null
-    readonly workloads: string[]
-    readonly rules: {
-      readonly path: string
-      readonly direction: Direction
-      readonly text: string
-      readonly usage: Usage
-    }[]
-  }[]
-  readonly namespaces: {
-    readonly name: string
-    readonly workloads: number
-    readonly ingress: number
-    readonly egress: number
-  }[]
-  /** Input that could not be read or is not modeled, and may contain further policies or pods. */
-  readonly gaps: string[]
-}
+export type PolicyList = PolicyListRecord
 
 const directions = ['ingress', 'egress'] as const
 const nameOf = ({ source }: CompiledPolicy): string => printRef(source.object)

@@ -1,4 +1,5 @@
 /** The TrafficPolicies for `policy list`, which apply to a pod through the binding of its attachment. */
+
 import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
@@ -7,13 +8,9 @@ import type { Pod } from '#objects/model/pod'
 import { attachmentAnnotation } from '#objects/model/traffic-policy/pod-attachment'
 import type { TrafficPolicyBinding } from '#objects/model/traffic-policy/traffic-policy'
 import { reservedPolicyName, type TrafficPolicySpec } from '#objects/model/traffic-policy/traffic-policy-schema'
+import type { PolicyListRecord } from '#wire/policy-list-record'
 
-type ListedRule = {
-  readonly path: string
-  readonly direction: Direction
-  readonly text: string
-  readonly usage: 'unknown'
-}
+type ListedRule = PolicyListRecord['policies'][number]['rules'][number]
 type Listed = { readonly name: string; readonly namespace: string; readonly rules: ListedRule[] }
 /** As with a network policy in a manifest, enforcement is assumed unless the status denies it. */
 type Applied = { readonly name: string; readonly isEnforced: boolean }

@@ -5,6 +5,7 @@ import { currentFailureMicros, type HealthState, isCurrent } from '#flows/assess
 import type { DependencyHealth } from '#flows/dependency-health'
 import type { DirectoryIndex } from '#flows/directory'
 import { type Instant, parseInstant, printInstant } from '#flows/instant'
+import type { TopConnection } from '#wire/top-record'
 import { correlateFailures, failureKindOf, mainFailureOf, type RecentHealth } from './correlate-failures'
 import type { FailureCause, MapNode } from './network-map'
 import { trafficEndResolver } from './observed-map'
@@ -38,16 +39,7 @@ export type Activity = {
 }
 
 type End = Pick<MapNode, 'id' | 'namespace' | 'name'>
-type Connection = {
-  readonly from: End
-  readonly to: End
-  readonly port: string
-  readonly connections: number
-  readonly bytes: number | null
-  readonly firstSeen: string
-  readonly lastSeen: string
-}
-type Failing = Connection & {
+type Failing = TopConnection & {
   readonly cause: FailureCause
   readonly policies: string[]
   readonly perHour: number | null
@@ -63,9 +55,9 @@ export type TopResult = {
   readonly newestFlow: string | null
   readonly upgradedAt?: string
   readonly failing: Ranked<Failing> & { readonly current: number }
-  readonly new: Ranked<Connection>
-  readonly gone: Ranked<Connection>
-  readonly largest: Ranked<Connection>
+  readonly new: Ranked<TopConnection>
+  readonly gone: Ranked<TopConnection>
+  readonly largest: Ranked<TopConnection>
   readonly notes: string[]
 }
 
@@ -102,7 +94,7 @@ export function queryTop(
   const isCompared = recordedSince <= since - (until - since) + activity.bucketMicros
   const size = (one: Totals): number => (by === 'bytes' ? (one.bytes ?? 0) : one.connections)
   const bySize = (a: Totals, b: Totals): number => size(b) - size(a) || b.connections - a.connections
-  const rank = (list: Totals[], order: typeof bySize): Ranked<Connection> => ({
+  const rank = (list: Totals[], order: typeof bySize): Ranked<TopConnection> => ({
     total: list.length,
     items: list.sort(order).slice(0, limit).map(printConnection),
   })
@@ -281,7 +273,7 @@ const withLastActivity = (one: Totals): Totals =>
     ? one
     : { ...one, connections: one.previousConnections, first: one.previousFirst, last: one.previousLast }
 
-function printConnection({ from, to, port, connections, bytes, first, last }: Totals): Connection {
+function printConnection({ from, to, port, connections, bytes, first, last }: Totals): TopConnection {
   const endOf = ({ id, namespace, name }: MapNode): End => ({ id, namespace, name })
   return {
     from: endOf(from),

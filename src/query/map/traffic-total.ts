@@ -1,17 +1,13 @@
 /** The flows that the store has summed by workload, peer and port. */
+
 import type { HealthState } from '#flows/assess-health'
 import type { DependencyHealth } from '#flows/dependency-health'
 import type { FlowDetail } from '#flows/flow-detail'
 import type { FlowSignals } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
-import type { Workload } from '#flows/ip-owner'
+import type { EdgeEndpoint } from '#wire/edge-record'
 
-export type TrafficEndpoint = {
-  readonly kind: 'pod' | 'node' | 'service' | 'internet' | 'private-network' | 'unattributed'
-  readonly namespace: string | null
-  readonly workload: Workload | null
-  readonly name: string | null
-}
+export type TrafficEndpoint = EdgeEndpoint
 
 export type TrafficTotal = {
   readonly own: TrafficEndpoint

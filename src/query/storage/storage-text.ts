@@ -1,16 +1,10 @@
 /** Describes the broker's storage, in the same words for `status` and the web UI. */
+
 import { pluralize } from '#base/text'
+import type { StorageRecord } from '#wire/storage-record'
 import { printBytes } from '../map/traffic-text'
 
-type Storage = {
-  readonly state: 'ok' | 'low' | 'full' | 'unknown'
-  readonly engine: 'embedded' | 'postgres'
-  readonly sizeBytes?: number
-  readonly freeBytes?: number
-  readonly daysLeft?: number
-}
-
-export function printStorage({ state, engine, sizeBytes, freeBytes, daysLeft }: Storage): string {
+export function printStorage({ state, engine, sizeBytes, freeBytes, daysLeft }: StorageRecord): string {
   const size = sizeBytes === undefined ? 'Size not measured yet' : `${printBytes(sizeBytes)} used`
   if (freeBytes === undefined)
     return `${size}. ${engine === 'postgres' ? 'Monitor the free space on the PostgreSQL server.' : 'The free space is unknown.'}`

@@ -4,20 +4,16 @@ import { parseIcmpError } from '#agent/capture-program/parse-icmp-error'
 import { tupleProtocol } from '#agent/capture-program/tuple'
 import { type Conntrack, openConntrack } from '#agent/kernel/capture/conntrack'
 import { openPacketTap, type PacketSample } from '#agent/kernel/capture/packet-tap'
-import type { Native } from '#agent/kernel/native'
 import { errorMessageOf } from '#base/failure'
 import type { DenialEvent } from '#enforce/bpf/traffic-policy/parse-denial-event'
 import { microsPerSecond } from '#flows/instant'
-import type { CaptureClock } from '../capture-clock'
-import type { CaptureHealth } from '../capture-health'
 import type { FlowSource } from '../flow-source'
-import type { PodTable } from '../pods/pod-table'
 import type { SocketReader } from '../pods/socket-reader'
 import { type Connection, connectionOutcomes, directionOf, isEcho } from './connection'
 import { createConnectionTable } from './connection-table'
 import type { DnsCounter } from './dns-counter'
 import { createDnsNames } from './dns-names'
-import { watchPodInterfaces } from './pod-interfaces'
+import { type PodInterfaceOptions, watchPodInterfaces } from './pod-interfaces'
 import { createConnectionReporter } from './report-connections'
 
 export type DenialSource = {
@@ -25,14 +21,8 @@ export type DenialSource = {
   readonly lostDenials: () => number
 }
 
-export type PacketSourceOptions = {
-  readonly native: Native
+export type PacketSourceOptions = PodInterfaceOptions & {
   readonly mapEntries: number
-  readonly pods: PodTable
-  readonly clock: CaptureClock
-  readonly health: CaptureHealth
-  readonly nodeAddresses: () => readonly string[]
-  readonly mayShapeTraffic: () => boolean
   readonly denials: DenialSource | undefined
   readonly dns?: DnsCounter
   readonly sockets: SocketReader

@@ -28,15 +28,16 @@ export type PodInterfaces = {
 
 type Uncaptured = NonNullable<AgentState['uncaptured']>
 
-type Options = {
+export type PodInterfaceOptions = {
   readonly pods: PodTable
   readonly mayShapeTraffic: () => boolean
   readonly native: Native
-  readonly tap: PacketTap
   readonly clock: CaptureClock
   readonly health: CaptureHealth
   readonly nodeAddresses: () => readonly string[]
 }
+
+type Options = PodInterfaceOptions & { readonly tap: PacketTap }
 
 type Entry = PodInterface & { attachedAt: Instant; detach?: (() => void) | undefined }
 

@@ -8,7 +8,7 @@ import {
   defaultDatapathSizes,
   eventBudgetLayout,
 } from '#enforce/bpf/traffic-policy/datapath-maps'
-import type { Direction } from '#enforce/bpf/traffic-policy/entry'
+import { type Direction, directions } from '#enforce/bpf/traffic-policy/entry'
 import { type DenialEvent, parseDenialEvent } from '#enforce/bpf/traffic-policy/parse-denial-event'
 import type { FallbackCounts, PacketCount, PrefixRow } from '#enforce/plans/datapath-state'
 import { openBpf } from '../bpf/bpf-sys'
@@ -85,8 +85,6 @@ export type DroppedInterfaces = {
 }
 
 export type { AttachedInterface, AttachRequest }
-
-const directions = ['ingress', 'egress'] as const
 
 /** Opens the datapath only to attach interfaces. This uses a separate, short lock, so it works while an agent is running. */
 export function openAttacher(options: DatapathOptions): InterfaceAttacher {

@@ -4,7 +4,7 @@ import { closeSync } from 'node:fs'
 import { join } from 'node:path'
 import { Failure } from '#base/failure'
 import { interfaceLayout, policySlotIndex, programArrayIndexes } from '#enforce/bpf/traffic-policy/datapath-maps'
-import type { Direction } from '#enforce/bpf/traffic-policy/entry'
+import { type Direction, directions } from '#enforce/bpf/traffic-policy/entry'
 import { dispatchProgram } from '#enforce/bpf/traffic-policy/program/dispatch'
 import type { Bpf } from '../bpf/bpf-sys'
 import { listPins, pinObject, unpin, withPin } from '../bpf/bpffs'
@@ -51,8 +51,6 @@ export type InterfaceContext = {
   readonly directories: PinDirectories
   readonly tables: DatapathMaps
 }
-
-const directions = ['ingress', 'egress'] as const
 
 /**
  * Writes the interface's entry, which denies by default, before attaching the programs. If the link is still down, no

@@ -1,6 +1,8 @@
 /** Loads the shared programs into the array that the per-interface programs tail-call. */
+
 import { createHash } from 'node:crypto'
 import { type DatapathMap, numberMapIndexes, programArrayIndexes } from '#enforce/bpf/traffic-policy/datapath-maps'
+import { directions } from '#enforce/bpf/traffic-policy/entry'
 import { datapathProgram } from '#enforce/bpf/traffic-policy/program/datapath'
 import type { LinkLayer } from '#enforce/bpf/traffic-policy/program/frame'
 import type { Bpf } from '../bpf/bpf-sys'
@@ -10,7 +12,6 @@ import { measureTicksPerSecond } from './measure-ticks'
 import { type DatapathMaps, readNumberMapEntry, writeNumberMapEntry } from './tables'
 
 const linkLayers: readonly LinkLayer[] = ['ethernet', 'ip']
-const directions = ['ingress', 'egress'] as const
 
 /** Loads the policy programs, unless the program array already has this version's. Returns whether it loaded them. */
 export function ensurePrograms(bpf: Bpf, tables: DatapathMaps): boolean {

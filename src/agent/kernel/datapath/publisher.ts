@@ -8,7 +8,7 @@ import { join } from 'node:path'
 import type { CompiledTrafficPolicy } from '#enforce/bpf/traffic-policy/compile-policy'
 import { numberMapIndexes } from '#enforce/bpf/traffic-policy/datapath-maps'
 import { ruleNameHash } from '#enforce/bpf/traffic-policy/encode-snapshot'
-import type { Action, Direction } from '#enforce/bpf/traffic-policy/entry'
+import { type Action, directions } from '#enforce/bpf/traffic-policy/entry'
 import type { PolicySnapshot } from '#enforce/bpf/traffic-policy/snapshot'
 import type { AttachPoint } from '#enforce/plans/plan-node'
 import { listPins, openPin, pinObject, unpin } from '../bpf/bpffs'
@@ -55,8 +55,6 @@ export type PolicyPublisher = {
 }
 
 const sweepMilliseconds = 5 * 60_000
-
-const directions: readonly Direction[] = ['ingress', 'egress']
 
 export function createPublisher(tools: SnapshotContext): PolicyPublisher {
   const rows = createCounterPool(tools.bpf, tools.tables)

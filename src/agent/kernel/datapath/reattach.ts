@@ -1,6 +1,6 @@
 /** Reattaches programs that another process removed, for example by deleting the clsact qdisc. */
 import { Failure } from '#base/failure'
-import type { Direction } from '#enforce/bpf/traffic-policy/entry'
+import { directions } from '#enforce/bpf/traffic-policy/entry'
 import { listPins } from '../bpf/bpffs'
 import { insideNamespace } from '../netlink/network-namespace'
 import { listInterfaces, type NetworkInterface } from '../netlink/rtnetlink'
@@ -15,8 +15,6 @@ import {
   pinName,
 } from './interfaces'
 import { locateInterface } from './locate-interface'
-
-const directions: readonly Direction[] = ['ingress', 'egress']
 
 /**
  * Restores missing programs on an interface. If one program is left, the interface keeps its policies. If both clsact

@@ -1,11 +1,12 @@
 /** Applies the pod changes of an agent's report to the IP ownership history. */
+
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
+import type { PodUpsert } from '#flows/stored-owner'
 import type { Engine } from '../engines/engine'
 import { lastSeenIntervalMicros, markTerminated } from '../owners/mark-terminated'
 import { instantSql } from '../owners/pod-rows'
 import { podContentHash, putPod } from '../owners/put-pod'
-import type { PodUpsert } from '../store'
 import type { IncomingAgentReport } from './agent-store'
 
 type RunningPod = {

@@ -2,10 +2,9 @@
 
 import { canonicalAddresses } from '#flows/address'
 import type { Instant } from '#flows/instant'
-import type { StoredPod } from '#flows/stored-owner'
+import type { PodUpsert, StoredPod } from '#flows/stored-owner'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { hashUuid, internEdgeEndpoint, internLabels, jsonOrNull, jsonText } from '../name-sets'
-import type { PodUpsert } from '../store'
 import { queueOwnerChange } from './apply-owner-changes'
 import { instantSql, type PodRow, podColumns, podFromRow } from './pod-rows'
 

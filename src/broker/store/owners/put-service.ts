@@ -2,10 +2,10 @@
 
 import { canonicalAddress } from '#flows/address'
 import type { Instant } from '#flows/instant'
-import type { NodePort, StoredService } from '#flows/stored-owner'
+import type { NodePort, ServiceUpsert, StoredService } from '#flows/stored-owner'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { hashUuid, internEdgeEndpoint, internLabels, jsonOrNull, jsonText } from '../name-sets'
-import type { ServiceTarget, ServiceUpsert } from '../store'
+import type { ServiceTarget } from '../store'
 import { queueOwnerChange } from './apply-owner-changes'
 import { instantSql } from './pod-rows'
 import { type AddressClaim, latestCreation, readPreviousOwners, transferAddresses } from './service-handover'

@@ -45,3 +45,5 @@ export function hasPorts(entry: PolicyMatchEntry): boolean {
 export function hasIcmp(entry: PolicyMatchEntry): boolean {
   return entry.icmpType !== undefined || entry.icmpCode !== undefined
 }
+
+export const directions: readonly Direction[] = ['ingress', 'egress']

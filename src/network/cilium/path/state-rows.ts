@@ -1,18 +1,12 @@
 /** The types of conntrack, NAT, affinity and socket entries. Mirrors bpf/lib/conntrack.h and bpf/lib/nat.h, Cilium 1.16 to 1.19. */
 import type { Family, Ip } from '#base/ip'
-import type { PathProtocol } from '#objects/model/path'
+import type { FiveTuple } from '#objects/model/path'
 import type { NatAddress } from './packet'
 
 export type CtDirection = 'OUT' | 'IN'
 
 /** The addresses and ports of a connection's first packet, in the order that a dump prints them. */
-export type ConntrackTuple = {
-  readonly protocol: PathProtocol
-  readonly source: Ip
-  readonly sourcePort: number
-  readonly destination: Ip
-  readonly port: number
-}
+export type ConntrackTuple = FiveTuple
 
 export const ctFlags = {
   rxClosing: 1,

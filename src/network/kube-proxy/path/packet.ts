@@ -1,14 +1,9 @@
 /** A packet with all fields known. For ICMP, `sourcePort` is the identifier and `port` is the type. */
-import { type Ip, isSameIp, printEndpoint, printIp } from '#base/ip'
+import { isSameIp, printEndpoint, printIp } from '#base/ip'
 import type { PacketProtocol } from '#objects/model/packet'
-import type { PathPacket, PathProtocol } from '#objects/model/path'
+import type { FiveTuple, PathPacket } from '#objects/model/path'
 
-export type TransitPacket = {
-  readonly protocol: PathProtocol
-  readonly source: Ip
-  readonly sourcePort: number
-  readonly destination: Ip
-  readonly port: number
+export type TransitPacket = FiveTuple & {
   readonly icmpCode?: number
   /** The packet that an ICMP error quotes. */
   readonly about?: TransitPacket

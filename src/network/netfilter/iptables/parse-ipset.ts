@@ -28,13 +28,9 @@ export type IpSet = {
   readonly byAddress: ReadonlyMap<string, readonly SetMember[]>
 }
 
-type Draft = {
-  name: string
-  type: string
-  dimensions: string[]
-  family: 'ipv4' | 'ipv6' | undefined
-  members: SetMember[]
-  byAddress: Map<string, SetMember[]>
+type Draft = Omit<IpSet, 'members' | 'byAddress'> & {
+  readonly members: SetMember[]
+  readonly byAddress: Map<string, SetMember[]>
 }
 
 const createLine = /^[ \t]*create (\S+) (?:hash|bitmap|list):/m

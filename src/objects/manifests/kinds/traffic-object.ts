@@ -8,6 +8,7 @@ import { edgeAttachmentKind, edgeServiceKind, vpcAttachmentKind } from '#objects
 import {
   type EdgeAttachment,
   type EdgeService,
+  type Readable,
   type SpecProblem,
   type TrafficPolicy,
   type TrafficPolicyBinding,
@@ -27,14 +28,7 @@ export const parseVpcAttachment = parserOf<VpcAttachment>(vpcAttachmentKind)
 export const parseEdgeService = parserOf<EdgeService>(edgeServiceKind)
 export const parseEdgeAttachment = parserOf<EdgeAttachment>(edgeAttachmentKind)
 
-type AnyObject = {
-  readonly meta: Meta
-  readonly generation: number
-  readonly spec?: unknown
-  readonly status?: unknown
-  readonly unreadStatus?: readonly SpecProblem[]
-  readonly problems: readonly SpecProblem[]
-}
+type AnyObject = Readable<unknown, unknown>
 
 /** The cast is safe because the type is derived from the schema that validated the value. */
 function parserOf<T extends AnyObject>(kind: ApiKind): (root: Fields, meta: Meta) => T {

@@ -37,7 +37,7 @@ export const trafficKinds: readonly ApiKind[] = [
 export type SpecProblem = { readonly path: string; readonly message: string; readonly hint: string }
 
 /** An invalid object has no spec. The API server would reject it, so consumers must report that instead of applying part of it. */
-type Readable<Spec, Status> = {
+export type Readable<Spec, Status> = {
   readonly meta: Meta
   /** `metadata.generation`, or 1 if it is absent. */
   readonly generation: number

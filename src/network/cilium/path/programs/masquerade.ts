@@ -17,13 +17,7 @@ import { isRemoteNode } from './find-service'
 
 export type MasqueradeDecision =
   | { readonly kind: 'no'; readonly why: string; readonly lookups: readonly MapLookup[] }
-  | {
-      readonly kind: 'snat'
-      readonly ip: Ip
-      readonly needsCt: boolean
-      readonly why: string
-      readonly lookups: readonly MapLookup[]
-    }
+  | ({ readonly kind: 'snat' } & SourceTranslation)
   | { readonly kind: 'no-address'; readonly why: string; readonly lookups: readonly MapLookup[] }
 
 /** The first matching check decides. An egress gateway takes precedence over the exclusions. */

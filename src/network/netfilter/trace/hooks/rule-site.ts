@@ -1,11 +1,13 @@
-/** The location of a matched iptables rule, and the effects that its target can have. */
+/** The location of a matched rule, and the effects that its target can have. */
 import type { Option, Rule } from '#network/netfilter/iptables/rule'
 import type { AssumedCondition } from '../condition'
 import type { NodeTraceFacts } from '../node-facts'
 import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import type { Hook } from './match-context'
 
-export type TargetContext = {
+export type TargetContext = RuleContext<Rule>
+
+export type RuleContext<Rule> = {
   readonly facts: NodeTraceFacts
   readonly hook: Hook
   readonly table: string

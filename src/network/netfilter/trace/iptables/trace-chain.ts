@@ -3,7 +3,7 @@
 import { memoize } from '#base/memoize'
 import type { Chain, Rule, Table } from '#network/netfilter/iptables/rule'
 import { isKnownTarget } from '#network/netfilter/iptables/targets'
-import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult } from '../chain-frame'
+import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult, type TableTrace } from '../chain-frame'
 import type { AssumedCondition, MatchResult } from '../condition'
 import type { Hook } from '../hooks/match-context'
 import { createHop, endUnknown, type TargetContext } from '../hooks/rule-site'
@@ -14,15 +14,7 @@ import { applyTarget } from './apply-target'
 import { candidateRules } from './chain-index'
 import { compiledRuleTests } from './compile-rule'
 
-/** The trace of one table at one hook. `budget.left` is how often it may still split into branches on unknown conditions. */
-export type TableTraceContext = {
-  readonly facts: NodeTraceFacts
-  readonly hook: Hook
-  readonly table: Table
-  readonly budget: { left: number }
-  /** Merge branches that end with the same packet. False if the caller needs every branch. */
-  readonly mayMerge: boolean
-}
+export type TableTraceContext = TableTrace<Table>
 
 type Frame = ChainFrame<Chain, Rule>
 

@@ -2,26 +2,17 @@
 
 import type { Chain, Table } from '#network/netfilter/nftables/ruleset'
 import type { Rule, Statement } from '#network/netfilter/nftables/statement'
-import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult } from '../chain-frame'
+import { type ChainFrame, type ChainTraceResult, isOpen, type StepResult, type TableTrace } from '../chain-frame'
 import type { AssumedCondition } from '../condition'
-import type { Hook } from '../hooks/match-context'
 import { createHop } from '../hooks/rule-site'
-import type { NodeTraceFacts } from '../node-facts'
 import { isSamePacket, mergeBranches } from '../outcomes/merge-branches'
 import { type HopEvent, type TraceBranch, withHop } from '../trace-branch'
 import { applyStatement } from './apply-statement'
 import type { NftRuleContext } from './rule-site'
 import type { ConditionedBranch } from './split'
 
-export type NftChainTrace = {
-  readonly facts: NodeTraceFacts
-  readonly hook: Hook
-  readonly table: Table
-  /** The priority of the base chain. */
-  readonly priority: number
-  readonly budget: { left: number }
-  readonly mayMerge: boolean
-}
+/** `priority` is that of the base chain. */
+export type NftChainTrace = TableTrace<Table> & { readonly priority: number }
 
 type Frame = ChainFrame<Chain, Rule>
 
