@@ -1,8 +1,8 @@
 /** Evaluates an operand: a selector, or arithmetic on a selector. */
 import type { BinaryOperator, Expression } from '#network/netfilter/nftables/expression'
 import type { MatchContext } from '../hooks/match-context'
-import { packetCondition } from './packet-conditions'
-import { openSubject, readPacketSelector, textOfSelector } from './read-packet-selector'
+import { openSubject, packetCondition } from './packet-conditions'
+import { readPacketSelector, textOfSelector } from './read-packet-selector'
 import { parseScalar, printPattern, type ScalarKind } from './scalar'
 import { numberKind, type SelectorValue } from './selector-value'
 

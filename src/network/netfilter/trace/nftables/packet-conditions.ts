@@ -3,6 +3,8 @@
 import type { MatchResult } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
 import { testOnBranch } from '../source-conditions'
+import { printPattern } from './scalar'
+import { type SelectorValue, stringKind } from './selector-value'
 
 export type PacketCondition = {
   /** The condition as text, such as `ip ttl 64`. */
@@ -26,4 +28,12 @@ export function packetCondition(
     no: not ?? `${what} is false`,
     usual,
   })
+}
+
+export function openSubject(what: string, subject: 'packet' | 'fact'): SelectorValue {
+  return {
+    kind: 'open',
+    of: stringKind,
+    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject }),
+  }
 }

@@ -4,7 +4,7 @@ import type { Selector } from '#network/netfilter/nftables/expression'
 import { undecidableMatch } from '../condition'
 import type { MatchContext } from '../hooks/match-context'
 import { protocolNumber } from '../hooks/protocols'
-import { openSubject } from './read-packet-selector'
+import { openSubject } from './packet-conditions'
 import { printPattern } from './scalar'
 import { addressKind, numberKind, type SelectorValue } from './selector-value'
 

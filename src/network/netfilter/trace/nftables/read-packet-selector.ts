@@ -13,10 +13,10 @@ import {
   testSourceIsLocal,
   testSourcePort,
 } from '../source-conditions'
-import { packetCondition } from './packet-conditions'
+import { openSubject, packetCondition } from './packet-conditions'
 import { readConntrackSelector } from './read-conntrack-selector'
 import { isIp, matchesPattern, type Pattern, printPattern } from './scalar'
-import { addressKind, interfaceNameKind, numberKind, type SelectorValue, stringKind } from './selector-value'
+import { addressKind, interfaceNameKind, numberKind, type SelectorValue } from './selector-value'
 
 /** Returns undefined if the expression is not a selector. */
 export function readPacketSelector(expression: Expression, view: MatchContext): SelectorValue | undefined {
@@ -52,14 +52,6 @@ export function readPacketSelector(expression: Expression, view: MatchContext): 
       )
     default:
       return undefined
-  }
-}
-
-export function openSubject(what: string, subject: 'packet' | 'fact'): SelectorValue {
-  return {
-    kind: 'open',
-    of: stringKind,
-    ask: (view, pattern) => packetCondition(view, { what: `${what} ${printPattern(pattern)}`, subject }),
   }
 }
 
