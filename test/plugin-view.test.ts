@@ -154,6 +154,15 @@ describe('a name under Cilium', () => {
     expect(text()).not.toContain("matchPattern: '*'")
   })
 
+  test('is unknown while the list refuses the queries of the search list, at which musl stops', async () => {
+    const { allow, items } = platform('dns-list')
+    await allow()
+    expect(await items('unseen')).toContain('the C library of shop/web is unknown')
+    const open = platform('no-dns-rule')
+    await open.allow()
+    expect((await open.items('unseen')).join()).not.toContain('C library')
+  })
+
   test('is the name of the alias that the pod asks for', async () => {
     const { allow, text } = platform('external-name')
     await allow()

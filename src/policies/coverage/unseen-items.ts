@@ -1,9 +1,12 @@
 /** What the record lacks, as at most one `unseen` item of each kind. An acceptance is stored for each kind and workload. */
+
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
+import { clusterDomainOf } from '#diagnosis/dependencies/look-up'
 import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant } from '#flows/instant'
+import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { platformObjectsOf } from '#objects/model/platform-object'
 import { type Item, itemId } from '#policies/items/item'
 import { isGone } from '#policies/items/wanted'
@@ -18,7 +21,7 @@ type Lack = {
   readonly owner?: PodOwner
 }
 
-const kindNames = ['gap', 'traffic', 'start', 'operator', 'release', 'renewal', 'deployed'] as const
+const kindNames = ['gap', 'traffic', 'start', 'operator', 'release', 'renewal', 'deployed', 'search'] as const
 
 type Kind = {
   /** Part of the ids, so it must never change. */
@@ -91,6 +94,13 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
       advice: () =>
         'it is new, renamed or leaves the host network, so the files can cut it off; write its rules by hand',
     },
+    {
+      kind: 'search',
+      title: (names) => `the C library of ${names} is unknown`,
+      lacks: refusedSearches(assessed),
+      advice: () =>
+        'with musl, as in Alpine, the lookup then fails; allow these queries, or set tofqdns-dns-reject-response-code to nameError and accept this',
+    },
   ]
   return kinds.flatMap(({ kind, title, lacks: all, advice }) => {
     const idOf = ({ subject }: Lack): string => itemId('unseen', namespace, `${kind} ${subject}`)
@@ -128,6 +138,20 @@ function unrecorded({ parsed, inventory, namespace }: Assessed): readonly Lack[]
   return (parsed.deployed?.workloads ?? [])
     .filter((one) => one.namespace === namespace && one.kind !== 'Job' && !one.isHostNetwork && !known.has(one.name))
     .map((one) => ({ subject: printOwner(one), name: one.name, details: [] }))
+}
+
+/** A pod first tries a name with each search domain, and only glibc continues after a refusal. */
+function refusedSearches({ needs, policyIndex, endpointOf, namespace }: Assessed): readonly Lack[] {
+  return [...groupBy(needs.values(), ({ source }) => source.owner)].flatMap(([owner, own]) => {
+    const proxy = owner?.namespace === namespace ? lookupsOfSubject(policyIndex, endpointOf(owner).of) : undefined
+    if (!owner || !proxy?.limitedBy) return []
+    const [query] = own
+      .flatMap(({ lookups = [], target }) => (target.kind === 'name' ? target.title : [...lookups]))
+      .filter(proxy.isSeen)
+      .map((name) => `${name}.${namespace}.svc.${clusterDomainOf(policyIndex).domain}`)
+      .filter((name) => !proxy.isSeen(name))
+    return query ? lackOf(owner, [`the DNS proxy refuses queries of the search list, such as ${query}`]) : []
+  })
 }
 
 const maxDetails = 6
