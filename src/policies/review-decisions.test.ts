@@ -336,6 +336,18 @@ describe('a declared name in a record without names', () => {
     expect(review.run({ allow: [review.id('unseen')] }).status).toBe('ready')
   })
 
+  test('gives one of its clients the same rule, and takes it back', () => {
+    const review = open(443, ['api', 'mail'])
+    const { connections } = review.run().items.find(({ title }) => title.includes('files.corp.example'))
+    const { id } = connections.find(({ source }) => source.includes('idle'))
+    const idle = () => [...review.files].find(([path]) => path.includes('idle'))[1]
+    review.run({ allow: [id] })
+    expect(idle()).toContain(`[review ${id}]`)
+    review.run({ allow: [review.id('unseen pay/idle')] })
+    review.run({ remove: [id] })
+    expect(idle()).not.toContain('10.60.1.25')
+  })
+
   test.each([
     [443, false],
     [587, true],

@@ -84,8 +84,9 @@ function shownFindings(findings: ReviewReport['result']['findings']): ReviewRepo
   return findings.filter(({ code }) => code !== 'review.default-deny-assumed' && code !== 'review.denied-elsewhere')
 }
 
+/** A server outside the cluster is always named, because an intruder would call one. */
 function summaryOf(items: readonly ReviewItem[]): string {
-  const byClient = groupBy(items, ({ title }) => title.split(' → ')[0] ?? '')
+  const byClient = groupBy(items, ({ title }) => (/→ \S+\//.test(title) ? (title.split(' → ')[0] ?? '') : title))
   return [...byClient]
     .map(([client, own]) => (own.length === 1 ? own[0].title : `${client} → ${own.length} servers`))
     .join(', ')

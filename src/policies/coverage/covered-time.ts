@@ -33,5 +33,6 @@ export function printCoveredPeriod(period: Period, covered: readonly CoveredTime
   const texts = (covered ?? []).map(
     (one) => `${printLength(coveredPart(period, [one]))}${one.node && ` on ${one.node}`}`,
   )
+  if (texts.length > 3) texts.splice(2, texts.length, `no less on ${texts.length - 2} other nodes`)
   return `${printTimes(period)}, of which the export covers ${joinWithLimit(texts, 3)}`
 }

@@ -4,7 +4,7 @@ import { parseIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { declaredPlaces } from '#policies/needs/declared-needs'
-import { addNeed, anyAddress, type Need, needTitle, publicClients } from '#policies/needs/need'
+import { addNeed, anyAddress, isGuessed, type Need, needTitle, publicClients } from '#policies/needs/need'
 import type { Denial } from '#policies/plans/decisions'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import type { Assessed } from '#policies/standing/assess-files'
@@ -22,7 +22,7 @@ export function admittedItems(assessed: Assessed): readonly Item[] {
   const admitted = [...denied, ...silent].flatMap((need) => {
     const isOpen =
       standingOf(need).isPartlyAllowed &&
-      (standingOf(need).kind === 'allowed' || !need.uses.some(({ isGuess }) => isGuess)) &&
+      (standingOf(need).kind === 'allowed' || !isGuessed(need)) &&
       !decisions.byId.has(openId(assessed, need))
     const parts = isOpen ? partsOf(allowingRules(assessed, need)) : []
     return parts.length === 0 ? [] : { need, parts }

@@ -11,11 +11,13 @@ import {
   addNeed,
   forwardedClients,
   hasPassed,
+  isGuessed,
   isPing,
   type Need,
   namedEnd,
   needTitle,
   ownersOf,
+  portTitle,
   workloadEnd,
 } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
@@ -223,8 +225,7 @@ function twinsOf({ inventory }: Assessed, need: Need): readonly string[] {
 
 /** What the rule of a need would admit besides the need. */
 export function sideEffectsOf(assessed: Assessed, need: Need): readonly string[] {
-  const { source, target, uses } = need
-  const isAnyAddress = uses.some(({ isGuess }) => isGuess)
+  const { source, target } = need
   const { hasEntities, view } = assessed.policyIndex.semantics
   // Only a Cilium policy can name all nodes.
   const admitted = (title: string): string =>
@@ -234,7 +235,7 @@ export function sideEffectsOf(assessed: Assessed, need: Need): readonly string[]
     ...(source.title === forwardedClients
       ? ['their addresses are unknown, so its rule admits every external client']
       : []),
-    ...(isAnyAddress ? ['no address of the name is known, so its rule admits every address on that port'] : []),
+    ...(isGuessed(need) ? ['no address of the name is known, so its rule admits every address on that port'] : []),
     ...[source, target].flatMap(({ kind, title }) =>
       kind === 'guess' && !need.group?.isStandard ? `its rule admits ${admitted(title)}` : [],
     ),
@@ -270,11 +271,15 @@ function unknownItems(assessed: Assessed): readonly Item[] {
 
 export function unknownItem(assessed: Assessed, needs: Grouped['needs'], why: string): Item {
   const [first, second] = needs
+  const servers = [...new Set(needs.map((need) => need.target.title + portTitle(need)))]
   const canAllow = needs.every((need) => canBeAllowed(assessed, need))
   return {
     id: second === undefined ? unknownId(assessed, first) : itemId('unseen', assessed.namespace, why),
     kind: 'unseen',
-    title: joinWithLimit(needs.map(needTitle), 3),
+    title:
+      needs.length > 3 && servers.length < needs.length
+        ? `${needs.length} connections to ${joinWithLimit(servers, 5)}`
+        : joinWithLimit(needs.map(needTitle), 3),
     evidence: [
       why,
       ...describeUse(needs),

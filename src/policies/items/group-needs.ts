@@ -2,7 +2,7 @@
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import { microsPerSecond } from '#flows/instant'
-import { hasPassed, type Need, type NeedGroup, needTitle, portTitle } from '#policies/needs/need'
+import { hasPassed, isGuessed, type Need, type NeedGroup, needTitle, portTitle } from '#policies/needs/need'
 import type { Assessed } from '#policies/standing/assess-files'
 import { countUse } from './usual'
 
@@ -32,8 +32,9 @@ export function groupNeeds(
   return groups
 }
 
+/** A name at an assumed address has no narrower rule than its group.  */
 export function alone(need: Need): Grouped {
-  return { key: need.key, title: needTitle(need), needs: [need] }
+  return { ...(isGuessed(need) && need.group), key: need.key, title: needTitle(need), needs: [need] }
 }
 
 function countedTitle({ title }: NeedGroup, needs: readonly Need[]): string {

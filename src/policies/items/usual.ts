@@ -2,7 +2,7 @@
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { pluralize, printBytes } from '#base/text'
-import { printDay } from '#flows/instant'
+import { printDay, printInstant } from '#flows/instant'
 import { type Need, ownersOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/needs/pod-owners'
 import { dayMicros, type Traffic } from '#policies/needs/traffic'
@@ -61,9 +61,10 @@ export function describeUse(needs: readonly Need[]): readonly string[] {
 
 /** What a person needs to judge an unusual item, beyond `describeUse`. */
 export function describeVolume(needs: readonly Need[]): readonly string[] {
-  const { count = 0, failed = 0, bytes = 0 } = countUse(needs) ?? {}
+  const { count = 0, failed = 0, bytes = 0, days, firstSeen = 0 } = countUse(needs) ?? {}
+  const time = days?.size === 1 ? [`first at ${printInstant(firstSeen).slice(11, 16)} UTC`] : []
   const failures = failed >= count ? 'every attempt failed' : `${failed} of them failed`
-  return [...(failed > 0 ? [failures] : []), ...(bytes > 0 && failed < count ? [printBytes(bytes)] : [])]
+  return [...time, ...(failed > 0 ? [failures] : []), ...(bytes > 0 && failed < count ? [printBytes(bytes)] : [])]
 }
 
 export function mostlyFails(needs: readonly Need[]): boolean {

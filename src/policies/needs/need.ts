@@ -107,6 +107,8 @@ export function needTitle(need: NeedEnds): string {
 
 export const isPing = ({ protocol }: Pick<Need, 'protocol'>): boolean => protocol.startsWith('ICMP')
 
+export const isGuessed = ({ uses }: Need): boolean => uses.some(({ isGuess }) => isGuess)
+
 export function hasPassed({ facts }: Need): boolean {
   return facts.length === 0 || facts.some(({ isAllowed }) => isAllowed)
 }

@@ -10,6 +10,7 @@ import { alone } from '#policies/items/group-needs'
 import { type ChoiceVerb, choiceVerbs, type Item, itemId, verbsOf } from '#policies/items/item'
 import { narrowestParts } from '#policies/items/rule-parts'
 import { deniedId, isDeniedByUser, openId, unknownId } from '#policies/items/wanted'
+import { isGuessed } from '#policies/needs/need'
 import type { Assessed } from '#policies/standing/assess-files'
 import { decisionsFile } from './decisions'
 
@@ -100,8 +101,11 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
 
 /** The item that a need was before it was allowed, with the rules that allow it now. */
 function allowedItem(assessed: Assessed, id: string): Item | undefined {
-  const allowed = [...assessed.needs.values()].filter((need) => assessed.standingOf(need).kind === 'allowed')
-  const need = allowed.find((one) => deniedId(assessed, one) === id && !one.group?.widening)
+  const allowed = [...assessed.needs.values()].filter((need) => {
+    const { kind, isPartlyAllowed } = assessed.standingOf(need)
+    return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
+  })
+  const need = allowed.find((one) => deniedId(assessed, one) === id && (!one.group?.widening || isGuessed(one)))
   const item = need ? deniedItem(assessed, alone(need)) : deniedItems(assessed, allowed).find((one) => one.id === id)
   const parts = item === undefined ? [] : narrowestParts(assessed, item.connections)
   return item && parts.length > 0 ? { ...item, parts, verbs: ['deny', 'remove'] } : undefined
