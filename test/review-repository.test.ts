@@ -33,6 +33,12 @@ describe('a plain directory', () => {
     )
   })
 
+  test('names the applied policy whose rule it has lost', async () => {
+    change('neighbours/policy.yaml', /(- podSelector: .*)web/, '$1shop')
+    const item = (await review('neighbours', ...applied)).items.find(({ kind }) => kind === 'denied')
+    expect(item.evidence).toContain('the applied NetworkPolicy desk/db allows it, but its file does not')
+  })
+
   test('has lost an applied policy of its own Flux Kustomization', async () => {
     change('applied.yaml', /^ {2}namespace: desk$/gm, '$&\n  labels: {kustomize.toolkit.fluxcd.io/name: desk}')
     const { status, deployment } = await review('deleted', ...applied)

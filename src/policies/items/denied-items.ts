@@ -138,6 +138,9 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     ...describeUse(needs),
     ...(isUsual ? [] : describeVolume(needs)),
     ...cautions,
+    ...(needs.every((need) => !hasPassed(need) && isDeniedToday(assessed, need))
+      ? ['the applied policies block it, and --deny records that this is wanted']
+      : []),
     ...distinct((need) =>
       assessed
         .standingOf(need)

@@ -53,7 +53,7 @@ export function fragileItems(assessed: Assessed): readonly Item[] {
         id: itemId('fragile', assessed.namespace, need.key),
         kind: 'fragile',
         title: needTitle(need),
-        evidence: [evidence],
+        evidence: [evidence, ...(lost.length > 0 && !isPinned ? [] : ['no rule lasts, so --allow only hides this'])],
         connections: [need],
         parts: partsOf(rules),
         ...(lost.length > 0 && !isPinned && { adds: 'next' }),

@@ -1,4 +1,5 @@
 /** Evaluates a need under the policies that the cluster has now, which the files can differ from. */
+
 import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
@@ -7,6 +8,7 @@ import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Need } from '#policies/needs/need'
 import type { Assessed, Assessment } from './assess-files'
 import { directions, hopOf } from './judge-need'
@@ -36,30 +38,39 @@ export function wasStarted(assessment: Assessment): boolean {
   )
 }
 
-/** The applied policies that decide a need, and that the deployment may prune. */
+/** The applied policies that decide a need, and that the deployment may prune or change. */
 export function leftOutAllowing(assessment: Assessed, need: Need): readonly string[] {
-  if (assessment.leftOut.length === 0) return []
   const { evaluator, today } = appliedOf(assessment)
-  const allowing = need.uses.flatMap(({ pair }) =>
-    directions.flatMap((direction) => {
-      const ends = { ...pair, source: today(pair.source), target: today(pair.target) }
-      const { rules } = evaluateDirection(
-        evaluator.policyIndex,
-        direction,
-        hopOf(evaluator.policyIndex, need, ends, direction),
+  if (evaluator.policyIndex.policies.length === 0) return []
+  const { obstacles } = assessment.standingOf(need)
+  const allowingIn = (some: readonly Direction[]): readonly string[] =>
+    need.uses.flatMap(({ pair }) =>
+      some.flatMap((direction) => {
+        const ends = { ...pair, source: today(pair.source), target: today(pair.target) }
+        const { rules } = evaluateDirection(
+          evaluator.policyIndex,
+          direction,
+          hopOf(evaluator.policyIndex, need, ends, direction),
+        )
+        return rules.map(({ policy }) => printRef(policy.source.object))
+      }),
+    )
+  const allowing = allowingIn(directions)
+  const edited = isDeniedToday(assessment, need)
+    ? []
+    : allowingIn(directions.filter((one) => obstacles.some(({ direction }) => direction === one))).filter((one) =>
+        assessment.parsed.manifests.has(one),
       )
-      return rules.map(({ policy }) => printRef(policy.source.object))
-    }),
-  )
-  const denying = assessment.standingOf(need).obstacles.flatMap(({ policies }) => {
+  const denying = obstacles.flatMap(({ policies }) => {
     const names = policies.map(printRef)
     return names.every((name) => assessment.leftOut.some(({ policy }) => policy === name)) ? names : []
   })
-  return assessment.leftOut.flatMap(({ policy, isPruned }) =>
+  const pruned = assessment.leftOut.flatMap(({ policy, isPruned }) =>
     allowing.includes(policy) || denying.includes(policy)
       ? `the applied ${policy} ${denying.includes(policy) ? 'denies' : 'allows'} it, but ${isPruned ? 'the files no longer have that' : 'is not in the files, and its owner is unknown or was not rendered'}`
       : [],
   )
+  return [...pruned, ...edited.map((policy) => `the applied ${policy} allows it, but its file does not`)]
 }
 
 const appliedOf = memoize(({ applied, inventory, ends }: Assessment) => {
