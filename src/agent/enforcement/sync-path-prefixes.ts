@@ -1,5 +1,5 @@
 /** Keeps the datapath's path class CIDRs in sync with their configuration, and reports errors. */
-import { Failure } from '#base/failure'
+import { failureMessageOf } from '#base/failure'
 import { pathClasses } from '#enforce/bpf/traffic-policy/entry'
 import { type PathPrefix, readPathPrefixes } from '#enforce/plans/path-prefixes'
 import { watchText } from '#sources/watch-text'
@@ -74,11 +74,6 @@ export function syncPathPrefixes({ pathPrefixes, log }: Options, wake: () => voi
 }
 
 function attempt(work: () => void): string | undefined {
-  try {
-    work()
-    return undefined
-  } catch (error) {
-    if (error instanceof Failure) return `path class CIDRs cannot be set: ${error.message}`
-    throw error
-  }
+  const message = failureMessageOf(work)
+  return message === undefined ? undefined : `path class CIDRs cannot be set: ${message}`
 }

@@ -15,8 +15,6 @@ import {
 export type Identity = {
   readonly number: number
   readonly labels: LabelSet
-  /** True if the number comes from a CiliumIdentity or CiliumEndpoint, and false if Portolan assigned it. */
-  readonly isGiven: boolean
 }
 
 export type InputIdentity = { readonly number: number; readonly labels: LabelSet }
@@ -33,7 +31,7 @@ export function allocateIdentities(
   const table = new Map<string, Identity>()
   for (const one of [...given].sort((a, b) => a.number - b.number)) {
     const key = printLabelSet(one.labels)
-    if (!table.has(key)) table.set(key, { ...one, isGiven: true })
+    if (!table.has(key)) table.set(key, one)
   }
   const taken = new Set(given.map(({ number }) => number))
   const open = new Map<string, LabelSet>()
@@ -45,13 +43,13 @@ export function allocateIdentities(
   for (const key of [...open.keys()].sort(compareText)) {
     while (taken.has(number)) number++
     const labels = open.get(key)
-    if (labels !== undefined) table.set(key, { number: number++, labels, isGiven: false })
+    if (labels !== undefined) table.set(key, { number: number++, labels })
   }
   return table
 }
 
 export function reservedIdentity(name: ReservedIdentityName): Identity {
-  return { number: reservedIdentityNumbers[name], labels: reservedLabels(name), isGiven: false }
+  return { number: reservedIdentityNumbers[name], labels: reservedLabels(name) }
 }
 
 /** All reserved identities. Selectors also match world-ipv4 and world-ipv6 in a single-stack cluster. */

@@ -43,7 +43,6 @@ export function allocateCidrIdentities(facts: readonly CidrIdentityInput[], isDu
   const identities = inOrder.map(({ prefix, names, labels }, index) => ({
     number: firstLocalIdentity + index,
     labels: prefixLabels(prefix, isDualStack, labels),
-    isGiven: false,
     prefix,
     names: [...names].sort(),
   }))

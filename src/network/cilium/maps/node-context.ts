@@ -106,7 +106,7 @@ function renumber(table: CiliumIdentities['prefixes'], { prefixNumbers }: Alloca
   let next = highest + 1
   const identities = table.identities.map((one) => {
     const declared = prefixNumbers.get(prefixText(one))
-    if (declared !== undefined) return { ...one, number: declared, isGiven: true }
+    if (declared !== undefined) return { ...one, number: declared }
     return taken.has(one.number) ? { ...one, number: next++ } : one
   })
   return { ...table, identities }

@@ -20,7 +20,6 @@ export type RenderContext = {
   readonly family: Family
   /** The IP family as nftables rules spell it. */
   readonly ip: 'ip' | 'ip6'
-  readonly layout: NftLayoutVersion
   readonly layoutPlan: LayoutPlan
   readonly mark: number
   /** Marks a packet for masquerading. */
@@ -55,7 +54,6 @@ export function renderContext(plan: ServicePlan, layout: NftLayoutVersion): Rend
   const context: RenderContext = {
     family,
     ip,
-    layout,
     layoutPlan,
     mark,
     markStatement: layoutPlan.hasMarkChain ? jump(masqueradeMarkChain) : setMarkStatement('|', mark),

@@ -91,8 +91,7 @@ const hashedProxyConfigs = memoize((configMaps: Cluster['configMaps']) =>
 
 /** The settings in the kube-proxy ConfigMap that kubeadm and others write, empty when the input has none. */
 export function proxySettingsOf(cluster: Cluster): Parsed<Partial<ProxySettings>> {
-  const findings: Finding[] = []
   const configMap = proxyConfigMapOf(cluster)
-  if (configMap === undefined) return { value: {}, findings }
+  if (configMap === undefined) return { value: {}, findings: [] }
   return parseProxyConfigMap(configMap)
 }

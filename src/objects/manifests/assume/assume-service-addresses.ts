@@ -14,7 +14,6 @@ import { addressAtOffset, addressCountOf, parseTrustedPrefix } from './range'
 /** The allocated and assumed values while Services are being filled in. */
 type Filling = {
   readonly draft: ClusterDraft
-  readonly families: readonly Family[]
   readonly ranges: Map<Family, Prefix>
   readonly taken: Map<string, string>
   readonly assumedIps: string[]
@@ -32,7 +31,7 @@ export function assumeServiceAddresses(
 ): void {
   const taken = gatherClusterIps(draft)
   const ports = collectUsedNodePorts(draft)
-  const filling: Filling = { draft, families, ranges: new Map(), taken, assumedIps: [], serviceCidrs }
+  const filling: Filling = { draft, ranges: new Map(), taken, assumedIps: [], serviceCidrs }
   const assumedPorts: string[] = []
   for (const [key, text] of [...draft.openServices].sort(([a], [b]) => compareText(a, b))) {
     if (text.service.type === 'ExternalName') continue

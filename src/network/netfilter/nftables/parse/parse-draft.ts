@@ -22,8 +22,6 @@ export type ParsedNftRuleset = {
   readonly ruleset: Ruleset
   readonly findings: readonly Finding[]
   readonly signs: ReadonlySet<NftFormatHint>
-  /** The line of the first table. Absent if there is none, and for JSON. */
-  readonly startLine?: number
 }
 
 export type DraftChain = {

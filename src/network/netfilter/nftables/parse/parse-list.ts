@@ -15,13 +15,13 @@ export function parseNftList(text: string, file: string): ParsedNftRuleset {
   else while (cursor.word !== '' || cursor.failure !== undefined) parseTopLine(reader)
   reportLines(reader)
   checkReferences(notes)
-  return finishParse(notes, reader.startLine)
+  return finishParse(notes)
 }
 
-export function finishParse(notes: ParseState, startLine?: number): ParsedNftRuleset {
+export function finishParse(notes: ParseState): ParsedNftRuleset {
   reportManaged(notes)
   const { tables, findings, signs } = notes
-  return { ruleset: rulesetOf(tables.values()), findings, signs, ...(startLine !== undefined && { startLine }) }
+  return { ruleset: rulesetOf(tables.values()), findings, signs }
 }
 
 function parseTopLine(reader: ListingParser): void {
@@ -31,10 +31,8 @@ function parseTopLine(reader: ListingParser): void {
   else if (cursor.is('\n') || cursor.is(';')) cursor.advance()
   else if (cursor.is('#')) parseComment(reader)
   else if (cursor.is('table')) parseTopTable(reader)
-  else if (!cursor.isQuoted && isCommand(cursor.word)) {
-    reader.startLine ??= reader.lineAt(start.at)
-    parseCommand(reader)
-  } else if (isSaveLine(cursor.text.slice(start.at, cursor.endOfLine(start.at)))) {
+  else if (!cursor.isQuoted && isCommand(cursor.word)) parseCommand(reader)
+  else if (isSaveLine(cursor.text.slice(start.at, cursor.endOfLine(start.at)))) {
     notes.signs.add('iptables-save-text')
     cursor.reset({ at: cursor.endOfLine(start.at), depth: 0 })
   } else skipNonNftLine(reader, start)
@@ -62,7 +60,6 @@ function parseTopTable(reader: ListingParser): void {
   const { cursor, notes } = reader
   const start = cursor.place()
   const line = reader.lineAt(start.at)
-  reader.startLine ??= line
   reader.column = columnOf(cursor.text, start.at)
   cursor.advance()
   const { family, name } = takeTableName(cursor)

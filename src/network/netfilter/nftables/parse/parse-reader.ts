@@ -13,7 +13,6 @@ export type ListingParser = {
   readonly foreign: { count: number; line: number; text: string }
   /** The last line, if the text ends with unclosed braces. */
   cutLine: number | undefined
-  startLine: number | undefined
   /** The indentation of the current table. */
   column: number
 }
@@ -25,7 +24,6 @@ export function createReader(text: string, file: string): ListingParser {
     lineAt: countLines(text),
     foreign: { count: 0, line: 0, text: '' },
     cutLine: undefined,
-    startLine: undefined,
     column: 0,
   }
 }

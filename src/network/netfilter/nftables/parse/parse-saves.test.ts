@@ -23,11 +23,11 @@ test.each(names)('the recorded ruleset %s is fully understood as text and as JSO
 })
 
 test('reads kube-proxy’s tables between those of iptables-nft', () => {
-  const { ruleset, signs, startLine } = parseNftList(read('node-dual.nft'), 'node')
+  const { ruleset, signs } = parseNftList(read('node-dual.nft'), 'node')
   const kubeProxy = [...ruleset.tables.values()].filter(({ name }) => name === 'kube-proxy')
   expect(kubeProxy.map(({ family, sets }) => [family, sets.get('service-ips')?.elements.length])).toEqual([
     ['ip', 9],
     ['ip6', expect.any(Number)],
   ])
-  expect({ signs: [...signs], startLine }).toEqual({ signs: ['iptables-nft'], startLine: 2 })
+  expect([...signs]).toEqual(['iptables-nft'])
 })
