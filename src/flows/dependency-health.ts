@@ -207,7 +207,9 @@ function describe(flows: DependencyFlows, measure: Measure, health: Health): Ass
       const { name: _name, ...counts } = partOf(address, histories, tallies)
       const { responses, responseMicros = 0 } = signalsSince(histories.filter(isSameSideAs(flows)), since) ?? {}
       const latency = responses && { responseMillis: Math.round(responseMicros / responses / 100) / 10 }
-      return counts.attempts > 0 || tallies.length > 0 ? { address, ...serverOf(histories), ...counts, ...latency } : []
+      return counts.attempts > 0 || tallies.length > 0
+        ? { address, ...serverOf(histories[0].flow), ...counts, ...latency }
+        : []
     })
     .sort((a, b) => b.failed - a.failed || b.attempts - a.attempts)
   const partsBy = (nameOf: (flow: StoredFlow) => string | undefined): readonly Part[] =>
@@ -272,8 +274,8 @@ function mainFailure(
   return { kind, flow: (call ?? own[0]).flow }
 }
 
-function serverOf(histories: readonly [FlowHistory, ...FlowHistory[]]): Pick<BackendHealth, 'port' | 'pod'> {
-  const { direction, pod, peer, ownPort, peerPort, detail } = histories[0].flow
+export function serverOf(flow: StoredFlow): Pick<BackendHealth, 'port' | 'pod'> {
+  const { direction, pod, peer, ownPort, peerPort, detail } = flow
   const server = direction === 'INGRESS' ? pod : (detail?.backend ?? (peer?.kind === 'pod' ? peer : undefined))
   const port = (direction === 'INGRESS' ? ownPort : (detail?.backend?.port ?? peerPort)) ?? 0
   return { port, ...(server?.name && { pod: `${server.namespace}/${server.name}` }) }

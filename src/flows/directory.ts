@@ -1,4 +1,5 @@
 /** The identity directory: known pods, Services, nodes and workloads, indexed for looking up flow peers. */
+import { groupBy } from '#base/group-by'
 import type { LabelSelector } from '#objects/model/selector'
 import { canonicalAddress } from './address'
 import type { AgentCoverage } from './agent-coverage'
@@ -196,17 +197,6 @@ export function indexDirectory(directory: Directory): DirectoryIndex {
 }
 
 export const apiServerName = 'default/kubernetes'
-
-function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
-  const groups = new Map<string, T[]>()
-  for (const item of items) {
-    const key = keyOf(item)
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [item])
-    else group.push(item)
-  }
-  return groups
-}
 
 function groupIpOwners({ pods, services }: Directory): ReadonlyMap<string, readonly IpOwner[]> {
   const held = [

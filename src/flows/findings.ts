@@ -1,5 +1,5 @@
 /** The finding codes for reading flow files, with their meanings. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const flowFindings = {
   'flows.cut-short': {
@@ -66,6 +66,4 @@ export const flowFindings = {
 
 export type FlowFindingCode = keyof typeof flowFindings
 
-export function flowFinding(code: FlowFindingCode, note: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: flowFindings[code].severity, ...note }
-}
+export const flowFinding = findingFactory(flowFindings)

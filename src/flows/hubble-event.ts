@@ -4,6 +4,7 @@ import { isRecord } from '#base/json'
 import {
   instantField,
   type JsonRow,
+  listIn,
   objectField,
   portField,
   type RowReporter,
@@ -200,11 +201,6 @@ function textsIn(row: JsonRow | undefined, field: string): readonly string[] {
 
 function namedOf(row: JsonRow): Named {
   return { namespace: stringField(row, 'namespace'), name: stringField(row, 'name') }
-}
-
-function listIn(row: JsonRow | undefined, field: string): readonly unknown[] {
-  const value = row?.[field]
-  return Array.isArray(value) ? value : []
 }
 
 function numberIn(row: JsonRow | undefined, field: string): number | undefined {

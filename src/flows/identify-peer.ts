@@ -1,6 +1,6 @@
 /** Identifies a flow's peer in terms that a policy can use: labels, a Service, a node, the API server or a bare address. */
 import { parseIp, printIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { containsIp, isAddressInAny, parsePrefix } from '#base/prefix'
 import { canonicalAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
@@ -142,8 +142,7 @@ export function isLoopback(address: string): boolean {
 }
 
 export function isLinkLocal(address: string): boolean {
-  const ip = parseIp(address)
-  return ip !== undefined && linkLocal.some((range) => containsIp(range, ip))
+  return isAddressInAny(address, linkLocal)
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Interns flow endpoints. A million rows have few distinct ones, so per-endpoint results can be cached. */
-
-import { parseIp } from '#base/ip'
-import { containsIp, parsePrefixOrIp } from '#base/prefix'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
+import { isAddressInAny, parsePrefixOrIp } from '#base/prefix'
 import { canonicalAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { type DirectoryIndex, findPod, hasSeveralInstances, type KnownNode, type KnownPod } from './directory'
@@ -148,9 +148,7 @@ function find<End>(
 }
 
 function remember<End>(map: Map<string, Remembered<End>[]>, key: string, one: Remembered<End>): End {
-  const known = map.get(key)
-  if (known === undefined) map.set(key, [one])
-  else known.push(one)
+  addToGroup(map, key, one)
   return one.end
 }
 
@@ -209,12 +207,5 @@ function createForwardingResolver(nodes: readonly KnownNode[]): (flow: ObservedF
 function matcherOf(ranges: readonly string[]): (address: string) => boolean {
   const prefixes = ranges.flatMap((range) => parsePrefixOrIp(range) ?? [])
   const results = new Map<string, boolean>()
-  return (address) => {
-    const known = results.get(address)
-    if (known !== undefined) return known
-    const ip = parseIp(address)
-    const result = ip !== undefined && prefixes.some((prefix) => containsIp(prefix, ip))
-    results.set(address, result)
-    return result
-  }
+  return (address) => getOrAdd(results, address, () => isAddressInAny(address, prefixes))
 }

@@ -1,6 +1,5 @@
 /** Evaluates a flow filter against one row. */
-import { parseIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { isAddressInCidrs } from '#base/prefix'
 import { matchesAllExpressions } from '#objects/model/selector'
 import { canonicalAddress } from './address'
 import type { FlowCondition, FlowFilter, FlowSide } from './filter'
@@ -106,7 +105,5 @@ function isWorkload(wanted: { readonly kind?: string; readonly name: string }, w
 }
 
 function isInside(address: string | null, cidr: string): boolean {
-  const ip = address === null ? undefined : parseIp(address)
-  const prefix = parsePrefix(cidr)?.prefix
-  return ip !== undefined && prefix !== undefined && containsIp(prefix, ip)
+  return address !== null && isAddressInCidrs(address, [cidr])
 }

@@ -1,6 +1,7 @@
 /** Converts a computed path to the events that Hubble would report: policy verdicts, trace points and the drop. */
 
 import { parseEndpoint, printIp } from '#base/ip'
+import { withoutUndefined } from '#base/without-undefined'
 import type { OneWayPath, PacketPath, PathPacket, PathStep } from '#objects/model/path'
 import { hubbleDropName } from './hubble-drop-names'
 import { icmpSummary } from './icmp-summary'
@@ -206,11 +207,7 @@ function rowOf(step: PathStep, seen: Seen, { naming, isReply }: Setting): Hubble
     ...seen.more,
     Summary: summaryOf(packet, isReply),
   }
-  return { flow: withoutAbsent(flow), ...(at.node !== undefined && { node_name: at.node }), time }
-}
-
-function withoutAbsent(flow: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-  return Object.fromEntries(Object.entries(flow).filter(([, value]) => value !== undefined))
+  return { flow: withoutUndefined(flow), ...(at.node !== undefined && { node_name: at.node }), time }
 }
 
 function endOf(text: string): { readonly ip: string; readonly port?: number } | undefined {

@@ -1,7 +1,7 @@
 /** The traffic of some dependencies over time and for each backend. */
 import { groupBy } from '#base/group-by'
 import { countOf, isHandshakeFailure, type Tally } from './assess-health'
-import type { AssessedDependency, BackendHealth } from './dependency-health'
+import { type AssessedDependency, type BackendHealth, serverOf } from './dependency-health'
 import type { StoredFlow } from './flow'
 import { type FlowHistory, failuresOf, openedOf, wholeDayHistory } from './flow-history'
 import { addSignals, type FlowSignals } from './flow-signals'
@@ -76,17 +76,4 @@ function backendsOfFlows(flows: readonly StoredFlow[]): readonly BackendHealth[]
 
 export function signalsOfFlows(flows: readonly StoredFlow[]): FlowSignals {
   return flows.reduce((total, { signals }) => addSignals(total, signals), {})
-}
-
-function serverOf({
-  direction,
-  pod,
-  peer,
-  ownPort,
-  peerPort,
-  detail,
-}: StoredFlow): Pick<BackendHealth, 'port' | 'pod'> {
-  const server = direction === 'INGRESS' ? pod : (detail?.backend ?? (peer?.kind === 'pod' ? peer : undefined))
-  const port = (direction === 'INGRESS' ? ownPort : (detail?.backend?.port ?? peerPort)) ?? 0
-  return { port, ...(server?.name && { pod: `${server.namespace}/${server.name}` }) }
 }

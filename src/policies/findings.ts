@@ -1,5 +1,5 @@
 /** The finding codes of `policy review`, with their meanings. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const reviewFindings = {
   'review.not-evaluated': {
@@ -44,6 +44,4 @@ export const reviewFindings = {
   },
 } as const satisfies FindingTable
 
-export function reviewFinding(code: keyof typeof reviewFindings, note: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: reviewFindings[code].severity, ...note }
-}
+export const reviewFinding = findingFactory(reviewFindings)

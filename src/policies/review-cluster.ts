@@ -1,5 +1,7 @@
 /** `policy review -A`: reviews every namespace in one pass over the flows, and takes a decision to both ends. */
+
 import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { Context } from '#diagnosis/context/context'
 import { badRequest } from '#diagnosis/context/query-error'
 import { isCaptureGap, unverifiedNamespace } from '#flows/capture-gaps'
@@ -34,9 +36,9 @@ export function queryClusterReview(
   const queries = new Map<string, ReturnType<typeof queryReview>>()
   const homeless: ObservedFlow[] = []
   const queryOf = (namespace: string): ReturnType<typeof queryReview> => {
-    const query = queries.get(namespace) ?? queryReview(context, { ...common, ...inputOf(namespace), namespace }, given)
-    queries.set(namespace, query)
-    return query
+    return getOrAdd(queries, namespace, () =>
+      queryReview(context, { ...common, ...inputOf(namespace), namespace }, given),
+    )
   }
   return {
     add(flows) {

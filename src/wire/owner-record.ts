@@ -2,12 +2,11 @@
 
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
-import { objectField } from '#flows/file/row'
+import { labelsOf, objectField } from '#flows/file/row'
 import { type Instant, printInstant } from '#flows/instant'
 import type { IpOwner, IpOwnerResult, IpOwnershipPeriod, RejectionReason, ServiceAddressKind } from '#flows/ip-owner'
 import type { StoredPod, StoredService } from '#flows/stored-owner'
 import { WorkloadRecord } from './flow-record'
-import { labelsOf } from './pod-record'
 import { enumSchema, isPort, nullableFlag, nullableObject, nullableText } from './schema-parts'
 
 const kindOfPeer = enumSchema(['pod', 'node', 'service'], 'node includes host-network pods, which use the node’s IP')

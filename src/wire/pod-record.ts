@@ -2,9 +2,9 @@
 
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
-import { objectField, stringField } from '#flows/file/row'
+import { labelsOf, objectField, stringField } from '#flows/file/row'
 import { type Instant, parseInstant, printWithoutZone } from '#flows/instant'
-import type { Labels, Workload } from '#flows/ip-owner'
+import type { Workload } from '#flows/ip-owner'
 import { workloadOwningPod } from '#flows/pod-workload'
 import type { PodUpsert, StoredPod } from '#flows/stored-owner'
 import { type JsonObject, nullableFlag, nullableObject, nullableText } from './schema-parts'
@@ -169,12 +169,4 @@ function ownerIn(metadata: JsonObject | undefined): Workload | null {
     isController: owner.controller === true,
   }))
   return workloadOwningPod({ owners, labels: labelsOf(metadata?.labels) ?? {} })
-}
-
-/** Drops non-string values. */
-export function labelsOf(value: unknown): Labels | null {
-  if (!isRecord(value)) return null
-  return Object.fromEntries(
-    Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
-  )
 }

@@ -2,11 +2,11 @@
 
 import Type, { type Static } from 'typebox'
 import { isRecord } from '#base/json'
-import { objectField, stringField } from '#flows/file/row'
+import { labelsOf, listIn, objectField, stringField } from '#flows/file/row'
 import { parseInstant, printWithoutZone } from '#flows/instant'
 import type { ServiceAddressKind } from '#flows/ip-owner'
 import type { ServiceUpsert, StoredService } from '#flows/stored-owner'
-import { compactMetadata, labelsOf } from './pod-record'
+import { compactMetadata } from './pod-record'
 import { isPort, type JsonObject, nullableObject, nullableText } from './schema-parts'
 import { blankAsNull } from './traffic-row'
 
@@ -100,11 +100,6 @@ function nodePortsOf(spec: JsonObject | undefined): readonly { readonly protocol
         ? [{ protocol: typeof protocol === 'string' ? protocol : 'TCP', port: nodePort }]
         : [],
     )
-}
-
-function listIn(object: JsonObject | undefined, field: string): readonly unknown[] {
-  const value = object?.[field]
-  return Array.isArray(value) ? value : []
 }
 
 function textsIn(values: readonly unknown[]): readonly string[] {

@@ -106,7 +106,7 @@ function zero(): Open<PolicySetCounts> {
 }
 
 function countsOf({ sets }: Draft, semantics: string): Open<PolicySetCounts> {
-  return getOrAdd(sets, semantics, () => zero())
+  return getOrAdd(sets, semantics, zero)
 }
 
 function countPolicy({ policies }: Draft, { kind, namespace, name }: AuditKey, isDenied: boolean): void {

@@ -1,5 +1,5 @@
 /** The broker's URL and token from the command line. */
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { readToken } from './read-token'
 
 export function parseBrokerUrl(text: string): string {
@@ -7,8 +7,7 @@ export function parseBrokerUrl(text: string): string {
   if (url !== undefined && (url.protocol === 'http:' || url.protocol === 'https:')) {
     return `${url.origin}${url.pathname.replace(/\/+$/, '')}`
   }
-  throw new Failure(
-    'usage.bad-argument',
+  throw badArgument(
     `--broker ${text.replace(/^(\w+:\/\/)?.*@|[?#].*/gs, '$1')}: write a URL such as http://127.0.0.1:8090`,
   )
 }

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import { colorize, printTable } from '#base/terminal'
 import { escapeControlCharacters, pluralize } from '#base/text'
@@ -63,10 +63,7 @@ export function addTop(program: Command, { io, end }: CommandContext): void {
         return end(await (await import('./top-declared')).runTopDeclared(io, isPath ? undefined : name, input))
       }
       if (flags.context ?? flags.kubeconfig)
-        throw new Failure(
-          'usage.bad-argument',
-          '--context and --kubeconfig need --declared; recorded connections come from --broker',
-        )
+        throw badArgument('--context and --kubeconfig need --declared; recorded connections come from --broker')
       end(await runTop(io, flags, name))
     })
 }
@@ -77,10 +74,7 @@ export async function runTop(io: Io, flags: TopFlags, name: string | undefined):
     const value = flags[flag]
     if (value === undefined) continue
     if ((flag === 'since' || flag === 'until') && parseTimeOrAge(value, Date.now() * 1000) === undefined)
-      throw new Failure(
-        'usage.bad-argument',
-        `--${flag} ${value}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`,
-      )
+      throw badArgument(`--${flag} ${value}: write a time such as 2026-07-23T10:00:00Z, or an age such as 15m`)
     query.set(flag, value)
   }
   const top = await readTop(openBrokerClient(flags), query, name)

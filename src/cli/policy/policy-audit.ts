@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path'
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { printRef } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
@@ -49,7 +49,7 @@ async function readAuditContext(io: Io, flags: AuditFlags): Promise<Context> {
   const paths = [...from, ...policies]
   const isFiles = paths.length > 0 && !selectsLiveCluster(flags)
   if (!isFiles && (await findCluster(flags)) === undefined) {
-    throw new Failure('usage.bad-argument', 'no policies to audit; add --policies FILE, --from FILE or --kubeconfig')
+    throw badArgument('no policies to audit; add --policies FILE, --from FILE or --kubeconfig')
   }
   const input = isFiles
     ? await readContext(io, { ...flags, from: paths }, { command: 'policy audit' })
@@ -65,7 +65,7 @@ async function readAuditContext(io: Io, flags: AuditFlags): Promise<Context> {
 
 async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   if (flags.namespace !== undefined && flags.flows !== undefined) {
-    throw new Failure('usage.bad-argument', '--namespace requires --broker; omit it with --flows')
+    throw badArgument('--namespace requires --broker; omit it with --flows')
   }
   const context = await readAuditContext(io, flags)
   const { namespace, from = [], policies = [] } = flags

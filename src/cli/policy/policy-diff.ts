@@ -1,7 +1,7 @@
 /** `portolan policy diff`: lists the connections whose verdict differs between two inputs. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import type { MatrixChange } from '#network/policy/matrix/diff-matrices'
 import { printDiffCsv, printDiffMarkdown, printDiffText } from '#network/policy/matrix/print-matrix'
 import { type DiffSide, queryDiff } from '#query/policy/diff'
@@ -42,13 +42,10 @@ export function addPolicyDiff(policy: Command, { io, end }: CommandContext): voi
 
 async function runDiff(io: Io, [before, after]: readonly [string, string], options: DiffOptions): Promise<ExitCode> {
   if (before === '-' && after === '-') {
-    throw new Failure('usage.bad-argument', 'standard input (-) is named twice, but can be read once; name it once')
+    throw badArgument('standard input (-) is named twice, but can be read once; name it once')
   }
   if (selectsLiveCluster(options) && ![before, after].some((one) => /^cluster(?::|$)/.test(one))) {
-    throw new Failure(
-      'usage.bad-argument',
-      '--kubeconfig and --context apply to a live cluster; specify cluster as F1 or F2',
-    )
+    throw badArgument('--kubeconfig and --context apply to a live cluster; specify cluster as F1 or F2')
   }
   const read = async (name: string): Promise<DiffSide> => ({
     name,

@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { didYouMean } from '#base/closest-name'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { type Ip, printIp } from '#base/ip'
 import { printPrefix } from '#base/prefix'
@@ -111,8 +111,7 @@ function asProtocol(text: string): EntryProtocol | number {
   for (const name of numbers.values()) if (name === word) return name
   const number = /^\d{1,3}$/.test(text) ? Number(text) : 256
   if (number <= 255) return numbers.get(number) ?? number
-  throw new Failure(
-    'usage.bad-argument',
+  throw badArgument(
     `--proto ${text} is not a protocol; use ${joinWithLimit([...numbers.values()])}, or a number from 0 to 255`,
   )
 }

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import type { Command } from 'commander'
 import { dump } from 'js-yaml'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { requireNamespace } from '#diagnosis/context/targets/require-node'
 import { explainRow } from '#network/policy/matrix/explain-row'
@@ -49,7 +49,7 @@ export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): v
 
 async function runMatrix(io: Io, options: MatrixCommandOptions): Promise<ExitCode> {
   if (options.explain === true && options.output !== 'text') {
-    throw new Failure('usage.bad-argument', `--explain requires text output, not ${options.output}; remove one of them`)
+    throw badArgument(`--explain requires text output, not ${options.output}; remove one of them`)
   }
   const without = options.ingress === true ? [] : routingKinds
   const context = await readContext(

@@ -1,7 +1,7 @@
 /** `portolan policy review`: takes a namespace to default deny by editing the policy files in a directory. */
 
 import { type Command, Option } from 'commander'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
@@ -58,8 +58,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
 
 export async function runReview(io: Io, directory: string, flags: ReviewFlags, options = ''): Promise<ExitCode> {
   const { namespace, charts, download, values, output } = flags
-  if (namespace === undefined && !flags.allNamespaces)
-    throw new Failure('usage.bad-argument', '-n NAMESPACE or -A is required')
+  if (namespace === undefined && !flags.allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
   // Import lazily, because no other command needs the YAML editor.
   const [{ openPolicies }, { parseFlowQuery }] = await Promise.all([
     import('#sources/policies/open-policies'),
@@ -85,7 +84,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
     filter,
     errors: [error],
   } = parseFlowQuery(flags.since === undefined ? {} : { since: flags.since }, source.now ?? Date.now() * 1000)
-  if (error !== undefined) throw new Failure('usage.bad-argument', `--since ${error.message}`)
+  if (error !== undefined) throw badArgument(`--since ${error.message}`)
   const now = flags.until === undefined ? source.now : undefined
   const context = await buildQueryContext(io, flags, { objects: await readReviewObjects(io, flags) })
   const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' }

@@ -1,6 +1,7 @@
 /** The state that all queries share: objects, node rules, the detected environment and the coverage gaps. */
 
 import type { Finding } from '#base/finding'
+import { memoize } from '#base/memoize'
 import { promoteStagedPolicies } from '#network/calico/staged'
 import type { DnsCache } from '#network/cilium/policy/dns-cache'
 import type { EnforcementMode } from '#network/cilium/policy/options'
@@ -102,12 +103,7 @@ export function withPolicyEngineOf(
 
 /** Computes a value on first use and keeps it as long as the context lives. */
 export function memoizePerContext<T extends object>(compute: (context: Context) => T): (context: Context) => T {
-  const cache = new WeakMap<Context, T>()
-  return (context) => {
-    const value = cache.get(context) ?? compute(context)
-    cache.set(context, value)
-    return value
-  }
+  return memoize(compute)
 }
 
 const withoutLogs = new WeakMap<Context, Context>()

@@ -1,5 +1,5 @@
 /** Finding codes for coverage gaps and the detected environment. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const contextFindings = {
   'coverage.gap': {
@@ -25,6 +25,4 @@ export const contextFindings = {
   },
 } as const satisfies FindingTable
 
-export function contextFinding(code: keyof typeof contextFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: contextFindings[code].severity, ...rest }
-}
+export const contextFinding = findingFactory(contextFindings)

@@ -6,7 +6,7 @@ import type { MeshVerdict } from '#network/istio/mesh-verdict'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import type { PolicyResult } from '#network/policy/evaluate/result'
 import type { Gap } from '#objects/model/gap'
-import { keyOf, refOf } from '#objects/model/meta'
+import { keyOf, locationOf } from '#objects/model/meta'
 import { type Context, memoizeDerivedContext } from './context'
 import { contextWithEnforcedPolicies } from './platform/enforcement'
 
@@ -71,7 +71,7 @@ export function applyMeshVerdict(earlier: PolicyResult, verdict: MeshVerdict | u
         }
   if (decision === 'allowed') return { ...earlier, notes: [...earlier.notes, sentence] }
   const side = isOutbound ? 'egress' : 'ingress'
-  const reason = { code: `mesh.${decision}`, sentence, ...(meta && { object: refOf(meta), origin: meta.origin }) }
+  const reason = { code: `mesh.${decision}`, sentence, ...(meta && locationOf(meta)) }
   return {
     ...earlier,
     allowed: decision === 'denied' ? false : null,

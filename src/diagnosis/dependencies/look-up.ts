@@ -1,6 +1,5 @@
 /** A client's lookup in the model that `dns` uses: its resolv.conf, the Corefile and the records of the cluster. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerObjects } from '#diagnosis/context/context'

@@ -1,6 +1,5 @@
 /** Runs every check that needs node state. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { groupBy } from '#base/group-by'
 import { parseJsonOrUndefined } from '#base/json'
 import type { ProgressGenerator } from '#base/progress-generator'

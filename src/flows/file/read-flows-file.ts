@@ -4,7 +4,7 @@
  */
 
 import type { Finding, Parsed } from '#base/finding'
-import { isRecord } from '#base/json'
+import { isRecord, parseJsonOrUndefined } from '#base/json'
 import { isShellLine } from '#base/shell-line'
 import { pluralize } from '#base/text'
 import { type CoverageMeter, noteTime } from '../export-coverage'
@@ -280,12 +280,8 @@ function takeObject<T>(text: string, line: number, sink: Sink<T>): void {
 }
 
 function parseObject(text: string): JsonRow | undefined {
-  try {
-    const value: unknown = JSON.parse(text)
-    return isRecord(value) ? value : undefined
-  } catch {
-    return undefined
-  }
+  const value = parseJsonOrUndefined(text)
+  return isRecord(value) ? value : undefined
 }
 
 function takeRow<T>(row: JsonRow, line: number, sink: Sink<T>): void {

@@ -22,11 +22,7 @@ export function stringField(row: JsonRow | null | undefined, field: string): str
 }
 
 export function labelsField(row: JsonRow | undefined, field: string): Labels | null {
-  const value = objectField(row, field)
-  if (value === undefined) return null
-  return Object.fromEntries(
-    Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
-  )
+  return labelsOf(row?.[field])
 }
 
 export function dnsDetail(name: unknown): Pick<CapturedFields, 'detail'> {
@@ -76,4 +72,17 @@ export function skipRow(reading: RowReporter, kind = 'other events'): undefined 
 export function reportMissingField(what: string, reading: RowReporter): undefined {
   reading.report('flows.not-a-flow', `the flow lacks ${what} and is skipped`)
   return undefined
+}
+
+/** Drops non-string values. */
+export function labelsOf(value: unknown): Labels | null {
+  if (!isRecord(value)) return null
+  return Object.fromEntries(
+    Object.entries(value).filter((entry): entry is [string, string] => typeof entry[1] === 'string'),
+  )
+}
+
+export function listIn(row: JsonRow | undefined, field: string): readonly unknown[] {
+  const value = row?.[field]
+  return Array.isArray(value) ? value : []
 }

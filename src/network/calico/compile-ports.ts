@@ -1,4 +1,5 @@
 /** Compiles the protocol, ICMP and destination port fields of a Calico rule. */
+import { protocolNumbers } from '#base/ip-protocols'
 import type { PortRange } from '#base/port-range'
 import {
   fullPortRange,
@@ -8,16 +9,6 @@ import {
   policyProtocols,
 } from '#network/policy/rules/policy-rule'
 import type { CalicoIcmp, CalicoPort, CalicoRule } from '#objects/model/calico'
-
-const protocolNumbers: Readonly<Record<PolicyProtocol, number>> = {
-  TCP: 6,
-  UDP: 17,
-  SCTP: 132,
-  ICMP: 1,
-  ICMPv6: 58,
-  VRRP: 112,
-  IGMP: 2,
-}
 
 export function protocolsOfRule({ protocol, notProtocol }: CalicoRule): readonly PolicyProtocol[] {
   return policyProtocols.filter((name) => {

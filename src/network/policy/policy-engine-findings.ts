@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { pluralize } from '#base/text'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { lintFinding } from './findings'
 
 export function policyEngineFindings({ cluster, semantics }: PolicyIndex): readonly Finding[] {
@@ -10,7 +10,7 @@ export function policyEngineFindings({ cluster, semantics }: PolicyIndex): reado
   const [first] = ciliumPolicies.values()
   if (semantics.ownPolicies(cluster) === ciliumPolicies || first === undefined) return []
   const count = pluralize(ciliumPolicies.size, 'Cilium policy does', 'Cilium policies do')
-  const source = { object: refOf(first.meta), origin: first.meta.origin }
+  const source = locationOf(first.meta)
   const message = `${count} not apply, because Kubernetes semantics ignore ${ciliumPolicies.size === 1 ? 'it' : 'them'}`
   return [lintFinding('policy.other-semantics', source, { message, hint: 'add --semantics cilium' })]
 }

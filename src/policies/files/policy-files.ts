@@ -1,4 +1,5 @@
 /** The policies that a set of files deploys: as a repository renders them, or else as kubectl applies a directory. */
+
 import { isMap, isSeq, LineCounter, type Node } from 'yaml'
 import {
   type Finding,
@@ -9,6 +10,7 @@ import {
   type Severity,
   severityRank,
 } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
@@ -230,8 +232,7 @@ const outlines = memoize((_files: PolicyFiles) => new Map<string, readonly Outli
 /** Parses each document once, however many items point into it. */
 function outlineOf(files: PolicyFiles, file: string): readonly Outline[] {
   let lines = 0
-  const outline =
-    outlines(files).get(file) ??
+  return getOrAdd(outlines(files), file, () =>
     splitDocuments(files.get(file) ?? '').map((text) => {
       const [first, counter] = [lines, new LineCounter()]
       lines += text.split('\n').length - Number(text.endsWith('\n'))
@@ -240,9 +241,8 @@ function outlineOf(files: PolicyFiles, file: string): readonly Outline[] {
         lineAt: (offset: number) => first + counter.linePos(offset).line,
         lastLine: lines,
       }
-    })
-  outlines(files).set(file, outline)
-  return outline
+    }),
+  )
 }
 
 /** Returns undefined for a policy that is not in the files. */

@@ -2,7 +2,7 @@
  * Turns observed connections into rules for the policies at both ends. A flow recorded at one end also needs a rule at the
  * other, or that end's policy would deny it.
  */
-
+import { getOrAdd } from '#base/get-or-add'
 import { worldAddress } from '#flows/address'
 import { dnsPort } from '#flows/identify-peer'
 import type { Instant } from '#flows/instant'
@@ -223,11 +223,9 @@ function addMirrored(collecting: Collecting, fact: ObservedConnection, echo?: re
 
 function policiesAtPeer(collecting: Collecting, { id, identity }: PeerEndpoint): readonly WorkloadRuleDrafts[] {
   if ((identity.kind !== 'pod' || identity.cluster !== undefined) && identity.kind !== 'service') return []
-  const known = collecting.ofPeer.get(id)
-  if (known !== undefined) return known
-  const found = identity.kind === 'pod' ? policiesFor(collecting, identity) : policiesBehind(collecting, identity)
-  collecting.ofPeer.set(id, found)
-  return found
+  return getOrAdd(collecting.ofPeer, id, () =>
+    identity.kind === 'pod' ? policiesFor(collecting, identity) : policiesBehind(collecting, identity),
+  )
 }
 
 function policiesBehind(

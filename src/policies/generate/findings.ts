@@ -1,5 +1,5 @@
 /** The finding codes of policy generation, with their meanings. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const generateFindings = {
   'generate.no-labels': {
@@ -169,6 +169,4 @@ export const generateFindings = {
 
 export type GenerateCode = keyof typeof generateFindings
 
-export function generateFinding(code: GenerateCode, note: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: generateFindings[code].severity, ...note }
-}
+export const generateFinding = findingFactory(generateFindings)

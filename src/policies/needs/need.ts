@@ -1,4 +1,5 @@
 /** A need: a client, a server, a port, and the evidence for them. Every flow and every declaration belongs to one. */
+import { getOrAdd } from '#base/get-or-add'
 import type { PortRange } from '#base/port-range'
 import type { Instant } from '#flows/instant'
 import type { EndpointPair } from '#network/policy/audit/denials'
@@ -76,12 +77,10 @@ export function keyOfNeed({ source, target, port, protocol }: NeedEnds): string 
 /** Returns the need with these ends and this port, and adds it if it is new. */
 export function addNeed(needs: Map<string, Need>, ends: NeedEnds): Need {
   const key = keyOfNeed(ends)
-  const known = needs.get(key)
-  if (known !== undefined) return known
-  const { source, target, protocol, port } = ends
-  const need: Need = { key, source, target, protocol, port, uses: [], facts: [], reasons: new Set(), lastSeen: 0 }
-  needs.set(key, need)
-  return need
+  return getOrAdd(needs, key, (): Need => {
+    const { source, target, protocol, port } = ends
+    return { key, source, target, protocol, port, uses: [], facts: [], reasons: new Set(), lastSeen: 0 }
+  })
 }
 
 export function workloadEnd(owner: PodOwner): End {

@@ -1,5 +1,7 @@
 /** Subtracts the access before an edit from the access after it, for every class of endpoints that a changed rule matches. */
+
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
@@ -37,10 +39,9 @@ export function* accessChanges(before: Assessed, after: Assessed): Generator<Acc
   const matching = new Map<string, readonly Member[]>()
   const membersAt = (index: PolicyIndex, peer: PeerMatch): readonly Member[] => {
     const key = `${index === old} ${textOfPeer(peer)}`
-    const found =
-      matching.get(key) ?? members.filter(({ endpoint }) => matchPeer(index, peer, classOf(index, endpoint)) !== 'no')
-    matching.set(key, found)
-    return found
+    return getOrAdd(matching, key, () =>
+      members.filter(({ endpoint }) => matchPeer(index, peer, classOf(index, endpoint)) !== 'no'),
+    )
   }
   const subjects = members.filter(
     ({ endpoint }) => endpoint.kind === 'pod' && endpoint.pod.meta.namespace === before.namespace,

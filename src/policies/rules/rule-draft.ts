@@ -1,4 +1,5 @@
 /** Collects one draft rule per peer. The resulting order does not depend on the order of the flows. */
+import { getOrAdd } from '#base/get-or-add'
 import { parseIp } from '#base/ip'
 import { hostPrefix, printPrefix } from '#base/prefix'
 import { compareText, joinWithLimit } from '#base/text'
@@ -69,22 +70,20 @@ export type RuleDraftAddition = {
 export function addRule(drafts: RuleDrafts, news: RuleDraftAddition): void {
   const { peer, ports, comments = [], selection, time, isOwn } = news
   const key = keyOfPeer(peer)
-  const draft = drafts.get(key) ?? {
+  const draft = getOrAdd(drafts, key, () => ({
     peer,
     ports: new Map(),
-    comments: new Set(),
-    others: new Set(),
+    comments: new Set<string>(),
+    others: new Set<string>(),
     newest: time,
-  }
-  drafts.set(key, draft)
+  }))
   draft.newest = Math.max(draft.newest, time)
   for (const comment of comments) draft.comments.add(comment)
   for (const other of selection === undefined ? [] : [selection.owner, ...selection.others])
     draft.others.add(printOwner(other))
   for (const port of ports) {
     const text = portText(port)
-    const known = draft.ports.get(text) ?? { port, isOwn, owners: new Set() }
-    draft.ports.set(text, known)
+    const known = getOrAdd(draft.ports, text, () => ({ port, isOwn, owners: new Set<string>() }))
     if (isOwn) known.isOwn = true
     if (selection === undefined) known.owners = undefined
     else known.owners?.add(printOwner(selection.owner))

@@ -13,6 +13,7 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { type GenerateRequest, queryGenerate } from '#query/policy/generate'
+import type { PolicyDraft } from '#wire/analysis-record'
 
 type Inputs = {
   readonly context: Context
@@ -22,12 +23,7 @@ type Inputs = {
   readonly captureGaps?: readonly Finding[]
 }
 
-export type DraftedPolicy = {
-  readonly yaml: string
-  readonly fileName: string
-  readonly current: string | null
-  readonly findings: Finding[]
-}
+export type DraftedPolicy = Readonly<Omit<PolicyDraft, 'findings'> & { findings: Finding[] }>
 
 /** `workload` is `namespace/Kind/name`. */
 export function draftPolicy(

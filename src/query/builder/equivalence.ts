@@ -1,5 +1,5 @@
 /** Finds the flows that a policy cannot tell apart, so that they share one evaluation. */
-
+import { getOrAdd } from '#base/get-or-add'
 import type { Ip } from '#base/ip'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
@@ -70,12 +70,5 @@ function numbering(): (text: string) => number {
 
 function cached<Key, Value>(compute: (key: Key) => Value): (key: Key) => Value {
   const known = new Map<Key, Value>()
-  return (key) => {
-    let value = known.get(key)
-    if (value === undefined) {
-      value = compute(key)
-      known.set(key, value)
-    }
-    return value
-  }
+  return (key) => getOrAdd(known, key, () => compute(key))
 }

@@ -9,15 +9,10 @@ import type { EndpointPool } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { createFlowEvaluator, endpointPairsOfFlow } from '#network/policy/audit/evaluate-flow'
+import type { FlowSet } from '#wire/analysis-record'
 import { createPodPairMapper, type PodPair } from './equivalence'
 
-export type FlowSummary = {
-  readonly source: string
-  readonly destination: string
-  readonly port: string
-  readonly connections: number
-  readonly lastSeen: string
-}
+export type FlowSummary = Readonly<FlowSet['items'][number]>
 
 /** `pair` is set for a flow between pods of two workloads. */
 export type GroupedFlow = { readonly flow: ObservedFlow; readonly pair: PodPair | undefined }

@@ -1,6 +1,8 @@
 /** Reviews an edited policy on its own: lint, the recorded flows that it would deny, and the flows behind each rule. */
 
 import type { Finding, ObjectRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
 import type { Context } from '#diagnosis/context/context'
 import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
@@ -120,9 +122,11 @@ function evaluateFlows(
     }
     for (const { verdict } of results) if (verdict.kind === 'unknown') doubts.add(verdict.sentence)
     for (const path of new Set(results.flatMap(({ rules }) => rules))) {
-      const groups = byRule.get(path) ?? []
-      byRule.set(path, groups)
-      groups.push(part(({ rules }) => rules.includes(path)))
+      addToGroup(
+        byRule,
+        path,
+        part(({ rules }) => rules.includes(path)),
+      )
     }
   }
   return {
@@ -177,9 +181,7 @@ function evaluator(
   return ({ flow, pair }) => {
     if (pair === undefined) return evaluate(flow)
     const key = keyOf(pair)
-    const result = known.get(key) ?? evaluate(flow)
-    known.set(key, result)
-    return result
+    return getOrAdd(known, key, () => evaluate(flow))
   }
 }
 

@@ -1,5 +1,5 @@
 /** Groups and summarizes policy results for several pods. */
-
+import { addToGroup } from '#base/group-by'
 import type { ConnectionRoute } from '#diagnosis/context/targets/connections'
 import type { DirectionResult, PolicyResult } from '#network/policy/evaluate/result'
 
@@ -13,9 +13,7 @@ export function groupResults(answers: readonly RouteResult[]): readonly ResultGr
   for (const one of answers) {
     const { answer, route } = one
     const key = JSON.stringify([keyOf(answer.egress), keyOf(answer.ingress), route.connection.port])
-    const known = groups.get(key)
-    if (known === undefined) groups.set(key, [one])
-    else known.push(one)
+    addToGroup(groups, key, one)
   }
   return [...groups.values()].flatMap((all) => (all[0] === undefined ? [] : [{ first: all[0], all }]))
 }

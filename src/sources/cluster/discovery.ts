@@ -1,6 +1,5 @@
 /** Uses API discovery to find which of the wanted kinds a cluster serves, and in which version. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { isRecord } from '#base/json'
 import { isNetworkPolicyKind } from '#objects/manifests/gaps/foreign-policy'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
@@ -45,9 +44,7 @@ export async function discoverKinds(api: ApiClient, requested: readonly ClusterK
 
 function withCachedResponses(client: ApiClient): ApiClient {
   const responses = new Map<string, Promise<RawRecord>>()
-  const get = (path: string): Promise<RawRecord> => {
-    return getOrAdd(responses, path, () => client.get(path))
-  }
+  const get = (path: string): Promise<RawRecord> => getOrAdd(responses, path, () => client.get(path))
   return { ...client, get }
 }
 

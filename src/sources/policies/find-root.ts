@@ -1,7 +1,9 @@
 /** Finds the repository that a directory belongs to. */
+
 import { type Dirent, readdirSync } from 'node:fs'
 import { homedir, tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
+import { undefinedOnError } from '#base/failure'
 import { isKustomization } from '#policies/files/policy-manifest'
 import { findGitRoot, isWithin } from '../repository/boundary'
 import { isRemote, readDocuments, readSmallFile } from '../repository/read-kustomizations'
@@ -74,9 +76,5 @@ function listYaml(top: string): readonly string[] | undefined {
 }
 
 function entriesOf(directory: string): readonly Dirent[] {
-  try {
-    return readdirSync(directory, { withFileTypes: true })
-  } catch {
-    return []
-  }
+  return undefinedOnError(() => readdirSync(directory, { withFileTypes: true })) ?? []
 }

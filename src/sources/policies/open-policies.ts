@@ -2,7 +2,7 @@
 
 import { cpSync, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import { type PolicyFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import { contentOf } from '#policies/files/policy-manifest'
@@ -42,8 +42,7 @@ export async function openPolicies(
   { meantFor, ...wanted }: ReadOptions & { readonly meantFor?: string },
   isOnly: boolean,
 ): Promise<PolicyStore> {
-  if (isFile(given))
-    throw new Failure('usage.bad-argument', `${given} is a file; specify the directory of the policies`)
+  if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const top = await findRoot(given)
   const parse = createPolicyParser()
   const options: ReadOptions = { ...(isWithin(top, meantFor ?? top) && wanted), parse }
@@ -143,8 +142,7 @@ function proveEdits(
       (lstatSync(path).isSymbolicLink() || statSync(path).isDirectory() || isFile(path))
     cpSync(real, copy, { recursive: true, verbatimSymlinks: true, filter })
     const outside = [...edits.keys()].find((path) => inCopy(path) === path)
-    if (outside !== undefined)
-      throw new Failure('usage.bad-argument', `${outside} leads outside the repository, and is not written`)
+    if (outside !== undefined) throw badArgument(`${outside} leads outside the repository, and is not written`)
     writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
     const after = await readRepository(copy, inCopy(directory), { ...options, values: options.values?.map(inCopy) })
     for (const { scope, files, rendering } of expected) {
@@ -168,5 +166,5 @@ function proveEdits(
 
 function refusal(reason: string, texts: readonly string[]): Failure {
   const advice = texts.length === 0 ? '' : `. Add these rules by hand:\n${texts.join('---\n').trimEnd()}`
-  return new Failure('usage.bad-argument', `no file was changed, because ${reason}${advice}`)
+  return badArgument(`no file was changed, because ${reason}${advice}`)
 }

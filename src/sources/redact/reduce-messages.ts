@@ -1,6 +1,5 @@
 /** Replaces the free text that programs and controllers put into an object with its facts. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { isRecord } from '#base/json'
 import { reduceProbeMessage } from '#objects/manifests/kinds/reason'
 import type { RawRecord } from '#objects/manifests/text/raw-object'

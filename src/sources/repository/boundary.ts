@@ -1,6 +1,8 @@
 /** Decides which paths belong to a repository. Its files can come from a stranger, so nothing else is read. */
-import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs'
+
+import { existsSync, readdirSync, realpathSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path'
+import { isDirectory } from '../optional-files'
 import { unrelatedNames } from '../render-cache'
 
 export type Boundary = {
@@ -69,12 +71,4 @@ export function realPathOf(path: string): string {
 export function isWithin(directory: string, path: string): boolean {
   const rest = relative(directory, path)
   return rest.split(sep)[0] !== '..' && !isAbsolute(rest)
-}
-
-function isDirectory(path: string): boolean {
-  try {
-    return statSync(path).isDirectory()
-  } catch {
-    return false
-  }
 }

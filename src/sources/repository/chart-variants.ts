@@ -1,7 +1,7 @@
 /** Renders a chart that no release deploys with the values that the user names, or else with each of its own value files. */
 import { readdirSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Template } from '#diagnosis/checks/repository-coverage'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import { digestOf } from '../render-cache'
@@ -123,7 +123,7 @@ export async function readValueFlags(
   const { directory, nameOf, contains } = layout.boundary
   const charts = layout.roots.filter(({ file }) => basename(file) === 'Chart.yaml').map(({ file }) => dirname(file))
   if (files.length > 0 && charts.length === 0 && directory === tree)
-    throw new Failure('usage.bad-argument', `--values needs a chart, and ${directory} has none`)
+    throw badArgument(`--values needs a chart, and ${directory} has none`)
   const read = await Promise.all(
     files.map(async (file) => {
       const isOwn = isWithin(tree, file)

@@ -1,7 +1,8 @@
 /** The values of a release that decide its ports, hosts and routes. If it cannot be rendered, a change to them is unverified. */
-import { readFileSync } from 'node:fs'
+
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
+import { tryReadFile } from '../optional-files'
 import { digestOf } from '../render-cache'
 import type { HelmReleaseOptions } from '../render-directory'
 
@@ -34,7 +35,11 @@ export function networkValues(
       if (value !== false || !/enabled$/i.test(path)) found.add(`${path}=${digestOf(String(value))}`)
     }
   }
-  for (const text of [...files.map(readOrNothing), ...(release?.baseValues ?? []), release?.values ?? ''])
+  for (const text of [
+    ...files.map((file) => tryReadFile(file) ?? ''),
+    ...(release?.baseValues ?? []),
+    release?.values ?? '',
+  ])
     for (const parsed of splitYaml(text).map(parseYaml)) if ('value' in parsed) visit(parsed.value, '')
   for (const { name, value } of release?.parameters ?? []) visit(value, name)
   return [...found]
@@ -42,12 +47,4 @@ export function networkValues(
 
 export function isNetworkValue(path: string): boolean {
   return section.test(path) || field.test(path) || camelCaseField.test(path)
-}
-
-function readOrNothing(path: string): string {
-  try {
-    return readFileSync(path, 'utf8')
-  } catch {
-    return ''
-  }
 }

@@ -1,7 +1,7 @@
 /** The one reader of a repository: its settings, downloads and values, and the units that result. */
 
 import { basename, join, resolve } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
 import { readValueFlags } from './chart-variants'
 import { findUnitAt, findUnits, type TracedRepository } from './find-units'
@@ -20,8 +20,7 @@ export async function openRepository(path: string, options: ReadOptions, base?: 
   const settings = await readSettings(base ?? path)
   const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds, ignore } = settings
   if (options.download === true && allowedHosts === undefined && !['', 'false', '0'].includes(process.env.CI ?? ''))
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `in CI, --download requires allowedHosts in ${join(base ?? path, settingsFileName)}; check without --download lists the hosts`,
     )
   const download = options.download ? { allowedHosts, timeoutSeconds, silentHosts: new Set<string>() } : undefined

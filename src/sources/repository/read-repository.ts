@@ -2,7 +2,7 @@
 import { statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { basename, dirname, join, posix } from 'node:path'
-import { Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
 import { kindTable } from '#objects/manifests/kind-table'
@@ -44,12 +44,11 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
   const charts = new Map(layout.roots.filter(isChart).map(({ file }) => [nameOf(dirname(file)), file]))
   const unknown = settings.values.find(({ chart }) => chart !== undefined && !charts.has(chart))
   if (unknown !== undefined && settings.isStrict)
-    throw new Failure('usage.bad-argument', `values are set for ${unknown.chart}, which is not a chart in ${directory}`)
+    throw badArgument(`values are set for ${unknown.chart}, which is not a chart in ${directory}`)
   const names = [...layout.roots.map(({ file }) => file), ...layout.plainFiles, ...layout.helmfiles].map(nameOf)
   const unused = settings.paths.find((path) => !names.some((name) => isAtOrBelow([path], name)))
   if (unused !== undefined && settings.isStrict)
-    throw new Failure(
-      'usage.bad-argument',
+    throw badArgument(
       `${join(directory, settingsFileName)}: paths has ${escapeControlCharacters(unused)}, which has no manifest, chart or top-level kustomization`,
     )
   const results: Part[] = []

@@ -1,5 +1,5 @@
 /** Supplies remote charts and bases from the directory of `--charts`, or by a download if the user allows one. */
-
+import { getOrAdd } from '#base/get-or-add'
 import type { Progress } from '../progress'
 import { downloadBase, hostOfBase, type RemoteBase } from './download/download-base'
 import { downloadChart } from './download/download-chart'
@@ -31,14 +31,12 @@ export async function createRemoteInputs(
     const known = new Map<string, Promise<T | MissingInput>>()
     return (key: string, missing: MissingInput, fetch: () => Promise<T>): Promise<T | MissingInput> => {
       progress.report(() => `fetching ${missing.title}`)
-      const result =
-        known.get(key) ??
+      return getOrAdd(known, key, () =>
         fetch().catch((error: unknown) => {
           if (!(error instanceof DownloadFailure)) throw error
           return { ...missing, host: undefined, pull: undefined, failure: error.message }
-        })
-      known.set(key, result)
-      return result
+        }),
+      )
     }
   }
   const [chartOnce, baseOnce] = [once<{ readonly file: string }>(), once<RemoteBase>()]

@@ -1,10 +1,12 @@
 /** Renders a chart of the repository or a chart archive, with the values of a release. */
-import { readdirSync, statSync } from 'node:fs'
+
+import { readdirSync } from 'node:fs'
 import { readFile, writeFile } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
-import { errorMessageOf, Failure } from '#base/failure'
+import { errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import type { ParsedText } from '#objects/manifests/parse-text'
+import { isFile } from '../optional-files'
 import { digestOf, digestSources } from '../render-cache'
 import { EmptyRenderFailure, type HelmReleaseOptions, RenderFailure, renderDirectory } from '../render-directory'
 import { withScratchDirectory } from '../run-render-tool'
@@ -179,19 +181,7 @@ function findValueFiles(
 }
 
 export function listBelow(directory: string): readonly string[] {
-  try {
-    return readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()
-  } catch {
-    return []
-  }
-}
-
-function isFile(path: string): boolean {
-  try {
-    return statSync(path).isFile()
-  } catch {
-    return false
-  }
+  return undefinedOnError(() => readdirSync(directory, { recursive: true, encoding: 'utf8' }).sort()) ?? []
 }
 
 /** Helm gets copies of the value files, because it reads commas and URLs in their names. */

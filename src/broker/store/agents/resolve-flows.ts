@@ -1,4 +1,5 @@
 /** Turns reported flows into rows to ingest: splits them where an IP changed owner, and names Services and backends. */
+import { workloadOf } from '#flows/file/row'
 import type { IncomingFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, type FlowDetail, isHostName } from '#flows/flow-detail'
 import { type FlowSignals, showsFailure } from '#flows/flow-signals'
@@ -6,7 +7,7 @@ import type { Instant } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import { arrayLiteral, arrayWithoutSizeHint, type Session } from '../engines/engine'
 import { chosenIpOwnerSql, resolvedPeerColumns } from '../owners/ip-owner-sql'
-import { instantSql, workloadFromColumns } from '../owners/pod-rows'
+import { instantSql } from '../owners/pod-rows'
 import { type NodeFlow, peerAddressAfterDnat } from './hold-flows'
 
 /** The connections of one flow that started while its peer IP had one and the same owner. */
@@ -119,7 +120,7 @@ function calledService(given: NonNullable<NodeFlow['service']>, owner: Owner | u
 
 function namedBackend({ address, port }: NonNullable<NodeFlow['backend']>, owner: Owner | undefined): FlowBackend {
   if (owner?.peer_kind !== 'pod') return { address, port, namespace: null, name: null, workload: null }
-  const workload = workloadFromColumns(owner.peer_workload_kind, owner.peer_workload_name)
+  const workload = workloadOf(owner.peer_workload_kind, owner.peer_workload_name)
   return { address, port, namespace: owner.peer_namespace, name: owner.peer_name, workload }
 }
 

@@ -1,5 +1,7 @@
 /** Looks up the owner of an address at a given time, and its ownership history. */
+
 import { canonicalAddress, classifyAddress } from '#flows/address'
+import { workloadOf } from '#flows/file/row'
 import type { Instant } from '#flows/instant'
 import type {
   IpOwner,
@@ -16,7 +18,7 @@ import { SqlConditions } from '../reads/conditions'
 import { limitOf, pageOf, readCursor } from '../reads/paging'
 import type { Page, PageRequest, PortTarget } from '../store'
 import { chosenIpOwnerSql } from './ip-owner-sql'
-import { instantSql, workloadFromColumns } from './pod-rows'
+import { instantSql } from './pod-rows'
 
 type Choice = {
   readonly pod_id: number | null
@@ -96,7 +98,7 @@ async function podIpOwner(session: Session, address: string, id: number): Promis
     namespace: row.namespace,
     name: row.name,
     uid: row.uid,
-    workload: workloadFromColumns(row.workload_kind, row.workload_name),
+    workload: workloadOf(row.workload_kind, row.workload_name),
     isHostNetwork: row.is_host_network,
     startedAt: row.started_at,
     lastSeen: row.last_seen,
@@ -200,7 +202,7 @@ export async function ownershipHistory(
 }
 
 function readOwnership(address: string, row: OwnershipRow): IpOwnershipPeriod {
-  const workload: Workload | null = workloadFromColumns(row.workload_kind, row.workload_name)
+  const workload: Workload | null = workloadOf(row.workload_kind, row.workload_name)
   return {
     address,
     holder: { kind: row.kind, namespace: row.namespace, name: row.name, uid: row.uid },

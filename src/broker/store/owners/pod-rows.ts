@@ -1,5 +1,6 @@
 /** Converts between pod rows and the store's pod type. */
 
+import { workloadOf } from '#flows/file/row'
 import type { Instant } from '#flows/instant'
 import type { Labels, TerminationReason } from '#flows/ip-owner'
 import type { StoredPod } from '#flows/stored-owner'
@@ -40,7 +41,7 @@ export function podFromRow(row: PodRow): StoredPod {
     nodeName: row.node_name,
     startedAt: row.started_at,
     isHostNetwork: row.is_host_network,
-    workload: workloadFromColumns(row.workload_kind, row.workload_name),
+    workload: workloadOf(row.workload_kind, row.workload_name),
     identity: row.identity,
     selectorLabels: row.selector_labels,
     stableLabels: row.labels,
@@ -51,13 +52,6 @@ export function podFromRow(row: PodRow): StoredPod {
     diedAt: row.died_at,
     deathReason: row.death_reason,
   }
-}
-
-export function workloadFromColumns(
-  kind: string | null,
-  name: string | null,
-): { readonly kind: string; readonly name: string } | null {
-  return kind === null || name === null ? null : { kind, name }
 }
 
 /** Converts parameter `$n`, in microseconds, to a timestamp. */

@@ -1,5 +1,6 @@
 /** Aggregates the observations from ingest into edges between workloads, and reads them by day and hour. */
 
+import { workloadOf } from '#flows/file/row'
 import { type Instant, printDay } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
 import type { Edge, EdgeEndpoint } from '#wire/edge-record'
@@ -8,7 +9,6 @@ import { observationsSql } from '../ingest/edge-batch-sql'
 import { mergeCollectedSignalsSql } from '../ingest/signals-sql'
 import { type JobSession, runWithJobLock } from '../job-lock'
 import { internEdgeEndpoints } from '../name-sets'
-import { workloadFromColumns } from '../owners/pod-rows'
 import type { EdgeQuery, JobResult, Page, PageRequest } from '../store'
 import { activityTablesSql } from './activity-rollup'
 import { SqlConditions } from './conditions'
@@ -226,5 +226,5 @@ function readEnd(
   name: string | null,
   [workloadKind, workloadName]: readonly [string | null, string | null],
 ): EdgeEndpoint {
-  return { kind, namespace, workload: workloadFromColumns(workloadKind, workloadName), name }
+  return { kind, namespace, workload: workloadOf(workloadKind, workloadName), name }
 }

@@ -1,4 +1,5 @@
 /** Reads flows by filter or by key. */
+import { workloadOf } from '#flows/file/row'
 import type { FlowFilter } from '#flows/filter'
 import type { Direction, Peer, PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import type { FlowDetail } from '#flows/flow-detail'
@@ -7,7 +8,6 @@ import { type Instant, parseInstant } from '#flows/instant'
 import type { Labels, PeerKind, RejectionReason } from '#flows/ip-owner'
 import { isSharded } from '../engines/distribute'
 import { arrayLiteral, arrayWithoutSizeHint, type Session } from '../engines/engine'
-import { workloadFromColumns } from '../owners/pod-rows'
 import type { Page, PageRequest } from '../store'
 import { SqlConditions } from './conditions'
 import { addFilter, indexScans } from './filter-sql'
@@ -137,7 +137,7 @@ export function flowFromRow(row: FlowRow): StoredFlow {
       name: row.pod_name,
       uid: row.pod_uid,
       address: row.pod_ip,
-      workload: workloadFromColumns(row.pod_workload_kind, row.pod_workload_name),
+      workload: workloadOf(row.pod_workload_kind, row.pod_workload_name),
       labels: row.pod_labels,
     },
     direction: row.direction,
@@ -162,7 +162,7 @@ function readPeer(row: FlowRow, kind: PeerKind): Peer {
     namespace: row.peer_namespace ?? '',
     name: row.peer_name ?? '',
     uid: row.peer_uid,
-    workload: workloadFromColumns(row.peer_workload_kind, row.peer_workload_name),
+    workload: workloadOf(row.peer_workload_kind, row.peer_workload_name),
     labels: row.peer_labels,
     resolvedAt: row.peer_resolved_at ?? row.first_seen,
   }

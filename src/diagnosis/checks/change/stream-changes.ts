@@ -1,6 +1,5 @@
 /** Compares two matrices one source at a time, so memory does not grow with the number of pairs. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { compareText } from '#base/text'
 import type { MatrixStream } from '#network/policy/matrix/build-matrix'
 import { diffMatrices, type MatrixChange } from '#network/policy/matrix/diff-matrices'
@@ -64,9 +63,8 @@ export function countByNamespace(initial: readonly NamespaceChanges[] = []): Cha
   type Counts = { namespace: string; added: number; removed: number; changed: number }
   const byNamespace = new Map<string, Counts>()
   const byWorkload = new Map<string, Counts>()
-  const countsOf = (namespace: string): Counts => {
-    return getOrAdd(byNamespace, namespace, () => ({ namespace, added: 0, removed: 0, changed: 0 }))
-  }
+  const countsOf = (namespace: string): Counts =>
+    getOrAdd(byNamespace, namespace, () => ({ namespace, added: 0, removed: 0, changed: 0 }))
   for (const one of initial)
     for (const key of ['added', 'removed', 'changed'] as const) countsOf(one.namespace)[key] += one[key]
   return {

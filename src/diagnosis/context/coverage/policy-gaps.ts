@@ -1,5 +1,5 @@
 /** Makes a policy decision unknown exactly where a gap could change it. Every policy query evaluates through this. */
-
+import { memoize } from '#base/memoize'
 import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { Decision } from '#network/policy/evaluate/result'
 import type { DirectionRules, ProtocolAndPort, RuleAtPort, Semantics } from '#network/policy/evaluate/semantics'
@@ -103,12 +103,7 @@ function directionGaps(context: Context): (directionRules: DirectionRules) => re
       for (const kind of engine.addressKinds) found.push(...gaps.filter((gap) => gapMayHideKinds(gap, [kind])))
     return found
   }
-  const cache = new WeakMap<DirectionRules, readonly Gap[]>()
-  return (directionRules) => {
-    const found = cache.get(directionRules) ?? [...new Set(find(directionRules))]
-    cache.set(directionRules, found)
-    return found
-  }
+  return memoize((directionRules) => [...new Set(find(directionRules))])
 }
 
 function hasKnownLabels({ namespaces }: Cluster, namespace: string): boolean {

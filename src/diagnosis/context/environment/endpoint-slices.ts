@@ -1,6 +1,7 @@
 /** Chooses between the real EndpointSlices of a cluster and those computed from its pods. */
 
 import type { Finding, Parsed } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { selectSlices } from '#network/services/endpointslices/select-slices'
 import { type EndpointSlice, managedByLabel, serviceNameLabel } from '#objects/model/endpoint-slice'
 import { refOf } from '#objects/model/meta'
@@ -35,14 +36,7 @@ export const slicesOf = memoizePerObjects(({ cluster, options }): Parsed<readonl
 })
 
 function byService(slices: Iterable<EndpointSlice>): Map<string, EndpointSlice[]> {
-  const groups = new Map<string, EndpointSlice[]>()
-  for (const slice of slices) {
-    const key = `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel]}`
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [slice])
-    else group.push(slice)
-  }
-  return groups
+  return groupBy(slices, (slice) => `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel]}`)
 }
 
 /** The fields that affect routing, independent of how the endpoints are packed into slices. */

@@ -2,7 +2,7 @@
 
 import type { FindingTable } from '#base/finding'
 import type { ExplainFinding } from '#objects/model/explanation'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 
 export const platformFindings = {
   'platform.policy-shared-chain': {
@@ -94,6 +94,6 @@ export function platformFinding(
   about: Meta | undefined,
   details: Details,
 ): ExplainFinding {
-  const place = about && { object: refOf(about), origin: about.origin }
+  const place = about && locationOf(about)
   return { code, severity: platformFindings[code].severity, evidence: [], ...place, ...details }
 }

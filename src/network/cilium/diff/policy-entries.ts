@@ -1,8 +1,9 @@
 /** Converts the rows of a dumped policy map to entries that the datapath model can look up. */
 
+import { protocolNumbers } from '#base/ip-protocols'
 import { authTypeNames } from '#network/cilium/maps/dump/dump-policy-maps'
 import type { ParsedEntry } from '#network/cilium/maps/parse/parsed-map'
-import { type PolicyEntry, type PolicyKey, protocolNumbers } from '#network/cilium/policy/map/policy-entry'
+import type { PolicyEntry, PolicyKey } from '#network/cilium/policy/map/policy-entry'
 import type { IdentityResolver } from './resolve-identity'
 
 export function identityText({ key }: ParsedEntry): string {

@@ -32,9 +32,7 @@ export function createIdentityResolver(context: NodeContext): IdentityResolver {
     return [...new Set([...(exact === undefined ? [] : [exact]), ...prefixes(labels)])]
   }
   const cache = new Map<string, readonly number[]>()
-  return (text) => {
-    return getOrAdd(cache, text, () => resolve(text))
-  }
+  return (text) => getOrAdd(cache, text, () => resolve(text))
 }
 
 /**

@@ -1,7 +1,8 @@
 /** Collects load balancer entries, and assigns Service and backend IDs in order. */
+
 import { type Ip, parseIp, printEndpoint, printIp } from '#base/ip'
+import { protocolNumbers } from '#base/ip-protocols'
 import type { Prefix } from '#base/prefix'
-import { protocolNumbers } from '#network/cilium/policy/map/policy-entry'
 import type { Protocol } from '#objects/model/service'
 import type { EntrySource } from './map-source'
 import type { NodeContext } from './node-context'

@@ -184,9 +184,8 @@ function roleRows(context: NodeContext, name: string, tunnel: Ip | undefined): r
 function podRows(context: NodeContext): readonly Facts[] {
   const { cluster } = context
   const nodes = new Map<string, { tunnel: Ip | undefined; key: number }>()
-  const reached = (name: string): { tunnel: Ip | undefined; key: number } => {
-    return getOrAdd(nodes, name, () => ({ tunnel: tunnelAddress(context, name), key: encryptionKey(context, name) }))
-  }
+  const reached = (name: string): { tunnel: Ip | undefined; key: number } =>
+    getOrAdd(nodes, name, () => ({ tunnel: tunnelAddress(context, name), key: encryptionKey(context, name) }))
   return context.pods.flatMap(({ pod, ips, identity }) => {
     const { nodeName } = pod
     const isLocal = nodeName === context.node || nodeName === undefined

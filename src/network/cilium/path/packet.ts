@@ -36,14 +36,6 @@ export function isIcmp(protocol: PathProtocol): boolean {
   return protocol === 'ICMP' || protocol === 'ICMPv6'
 }
 
-export const protocolNumbers: Readonly<Record<PathProtocol, number>> = {
-  TCP: 6,
-  UDP: 17,
-  SCTP: 132,
-  ICMP: 1,
-  ICMPv6: 58,
-}
-
 /** Whether the packet is an ICMP or ICMPv6 error. */
 export function isIcmpError({ protocol, icmpType }: FlowPacket): boolean {
   if (!isIcmp(protocol)) return false

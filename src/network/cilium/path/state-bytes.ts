@@ -3,11 +3,12 @@
  * and bpf/lib/nat.h, Cilium 1.16 to 1.19. Keys have 14 bytes for IPv4 and 38 for IPv6. Values have 56 bytes, or 40 for
  * IPv4 NAT.
  */
+
 import type { Family, Ip } from '#base/ip'
+import { protocolNumbers } from '#base/ip-protocols'
 import { mapNameFromFile } from '#network/cilium/maps/parse/parse-dump'
 import { getBe16, getIp, getU16, getU32 } from '#network/cilium/maps/parse/read-bytes'
 import { putBe16, putIp } from '#network/cilium/maps/struct-bytes'
-import { protocolNumbers } from '#network/cilium/policy/map/policy-entry'
 import type { PathProtocol } from '#objects/model/path'
 import { type CtRow, ctFlags, type NatRow } from './state-rows'
 

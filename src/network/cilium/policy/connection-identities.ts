@@ -1,4 +1,5 @@
 /** Finds the security identities of a connection's endpoints, as seen from the node that enforces the policy. */
+import { getOrAdd } from '#base/get-or-add'
 import { type Ip, printIp } from '#base/ip'
 import { hostPrefix, printPrefix } from '#base/prefix'
 import { reservedIdentity } from '#network/cilium/identities/identities'
@@ -31,11 +32,8 @@ export function identitiesOfEndpoint(
   endpoint: EndpointClass,
   locality: Locality,
 ): readonly PeerIdentity[] {
-  const known = context.memory.get(endpoint) ?? new Map<Locality, readonly PeerIdentity[]>()
-  context.memory.set(endpoint, known)
-  const found = known.get(locality) ?? findIdentities(context, endpoint, locality)
-  known.set(locality, found)
-  return found
+  const known = getOrAdd(context.memory, endpoint, () => new Map<Locality, readonly PeerIdentity[]>())
+  return getOrAdd(known, locality, () => findIdentities(context, endpoint, locality))
 }
 
 function findIdentities(

@@ -1,12 +1,12 @@
 /** Builds the policy map for one subject, direction and peer identity, and computes the datapath's verdict. */
 
+import { protocolNumbers } from '#base/ip-protocols'
 import {
   type DesiredRule,
   desiredEntries,
   desiredRules,
   type SubjectRules,
 } from '#network/cilium/policy/map/desired-entries'
-import { protocolNumbers } from '#network/cilium/policy/map/policy-entry'
 import { lookUpPolicy, type PolicyLookup, policyKeyOfPacket } from '#network/cilium/policy/map/policy-lookup'
 import { buildPolicyMap, type PolicyMap } from '#network/cilium/policy/map/policy-map'
 import { hasPorts } from '#network/policy/evaluate/port-match'

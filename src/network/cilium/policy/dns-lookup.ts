@@ -1,5 +1,7 @@
 /** What Cilium's DNS proxy does with a pod's lookups. It learns an address only from a query that it passed. */
+
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { matchesPort } from '#network/policy/evaluate/port-match'
@@ -34,27 +36,26 @@ export function lookupsByPolicies(
         hasPort(53) &&
         (peers === 'any' || peers.some((one) => one.kind === 'own' && ciliumPeerOf(one).kind !== 'endpoints'))
       )
-    const servers =
-      known.get(nameserver) ??
-      (dnsServers?.(nameserver) ?? []).map(({ endpoint, UDP }) => ({ ...serverOf(endpoint), UDP }))
-    known.set(nameserver, servers)
+    const servers = getOrAdd(known, nameserver, () =>
+      (dnsServers?.(nameserver) ?? []).map(({ endpoint, UDP }) => ({ ...serverOf(endpoint), UDP })),
+    )
     if (servers.length === 0) return namesOf(rule).length > 0 || hasPort(53)
     return servers.some((of) => hasPort(of.UDP, of.ports) && (peers === 'any' || peers.some((one) => matches(one, of))))
   }
   // Each subject has its own list of policies.
   const results = new WeakMap<readonly CompiledPolicy[], ProxiedLookups>()
   return (policies, subject) => {
-    const cached = results.get(policies)
-    if (cached !== undefined) return cached
-    const nameserver = subject?.endpoint.kind === 'pod' ? firstNameserverOf(subject.endpoint.pod) : undefined
-    const all = policies.flatMap(({ rules }) => rules.filter(({ action }) => action === 'allow'))
-    const used = all.some((rule) => namesOf(rule).length > 0) ? all.filter((rule) => isForServer(rule, nameserver)) : []
-    const first = used.every((rule) => namesOf(rule).length > 0) ? used[0] : undefined
-    const isEnforced = enforcement !== 'never' && policies.some(({ isolates }) => isolates)
-    const limitedBy = first && isEnforced ? policies.find(({ rules }) => rules.includes(first)) : undefined
-    const result = { names: used.flatMap(namesOf), limitedBy }
-    results.set(policies, result)
-    return result
+    return getOrAdd(results, policies, () => {
+      const nameserver = subject?.endpoint.kind === 'pod' ? firstNameserverOf(subject.endpoint.pod) : undefined
+      const all = policies.flatMap(({ rules }) => rules.filter(({ action }) => action === 'allow'))
+      const used = all.some((rule) => namesOf(rule).length > 0)
+        ? all.filter((rule) => isForServer(rule, nameserver))
+        : []
+      const first = used.every((rule) => namesOf(rule).length > 0) ? used[0] : undefined
+      const isEnforced = enforcement !== 'never' && policies.some(({ isolates }) => isolates)
+      const limitedBy = first && isEnforced ? policies.find(({ rules }) => rules.includes(first)) : undefined
+      return { names: used.flatMap(namesOf), limitedBy }
+    })
   }
 }
 

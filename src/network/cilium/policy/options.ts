@@ -1,6 +1,7 @@
 /** The Cilium settings that affect policy, taken from options, then cilium-config, then defaults. */
 
 import type { Family } from '#base/ip'
+import { withoutUndefined } from '#base/without-undefined'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { type CiliumVersion, ciliumSupports, defaultCiliumVersion } from '#objects/model/cilium-version'
 import type { Cluster } from '#objects/model/cluster'
@@ -138,12 +139,6 @@ function tunnelPort(data: Readonly<Record<string, string>>): number | undefined 
   const own = Number(data['tunnel-port'] ?? '0')
   if (own > 0) return own
   return protocol === 'geneve' ? 6081 : 8472
-}
-
-function withoutUndefined(
-  options: { readonly [K in keyof CiliumOptions]: CiliumOptions[K] | undefined },
-): CiliumOptions {
-  return Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined))
 }
 
 /** Infers the cluster's IP families from pod IPs. */

@@ -1,4 +1,5 @@
 /** Cilium's security identities for a cluster's pods, CIDRs and nodes. */
+import { getOrAdd } from '#base/get-or-add'
 import type { Prefix } from '#base/prefix'
 import { allocateIdentities, type IdentityTable, type InputIdentity } from '#network/cilium/identities/identities'
 import { type LabelSet, labelSet, parseLabel, printLabelSet } from '#network/cilium/identities/label'
@@ -130,18 +131,16 @@ function findLabels(
   const own = cluster.namespaces.get(namespace)?.meta.labels ?? { 'kubernetes.io/metadata.name': namespace }
   const given = namespaceLabels === undefined ? '' : textOfLabels(namespaceLabels)
   const text = `${namespace}\n${pod.serviceAccountName ?? ''}\n${given}\n${textOfLabels(labels)}`
-  const known = labelSets.byText.get(text)
-  if (known !== undefined) return known
-  const found = podLabelSet(
-    {
-      namespace,
-      podLabels: labels,
-      namespaceLabels: namespaceLabels ?? own,
-      ...(pod.serviceAccountName !== undefined && { serviceAccount: pod.serviceAccountName }),
-      clusterName: pod.remoteCluster ?? settings.clusterName,
-    },
-    filter,
+  return getOrAdd(labelSets.byText, text, () =>
+    podLabelSet(
+      {
+        namespace,
+        podLabels: labels,
+        namespaceLabels: namespaceLabels ?? own,
+        ...(pod.serviceAccountName !== undefined && { serviceAccount: pod.serviceAccountName }),
+        clusterName: pod.remoteCluster ?? settings.clusterName,
+      },
+      filter,
+    ),
   )
-  labelSets.byText.set(text, found)
-  return found
 }

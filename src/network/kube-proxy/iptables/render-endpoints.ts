@@ -1,6 +1,5 @@
 /** Renders the load balancing chains of a Service port and the chain of each endpoint. */
 import { getOrAdd } from '#base/get-or-add'
-
 import { printShare } from '#network/netfilter/iptables/probability'
 import type { Action, Clause } from '#network/netfilter/iptables/rule'
 import {

@@ -1,6 +1,5 @@
 /** Merges the outcomes of all backends into one result, with the full steps of one outcome per verdict. */
 import { groupBy } from '#base/group-by'
-
 import { roundShare } from '#network/netfilter/trace/outcomes/flatten-hops'
 import type { OneWayPath, PathStep } from '#objects/model/path'
 import type { Reason, Verdict, VerdictKind } from '#objects/model/trace'

@@ -4,6 +4,7 @@
  */
 
 import { type ObjectRef, printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { type Directory, indexDirectory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
@@ -132,8 +133,7 @@ function addUnknown(tally: Tally, flow: ObservedFlow, verdict: Extract<AuditVerd
   const { reason, sentence } = verdict
   const isFull = tally.unknowns.size >= maxUnknowns && !tally.unknowns.has(sentence)
   const text = isFull ? `${reason}: also for other pods or policies` : sentence
-  const known = tally.unknowns.get(text) ?? { reason, sentence: text, counts: none(), examples: [] }
-  tally.unknowns.set(text, known)
+  const known = getOrAdd(tally.unknowns, text, () => ({ reason, sentence: text, counts: none(), examples: [] }))
   count(known.counts, flow)
   recordAuditExample(known.examples, flow, flow.peer === null ? '' : `${flow.peer.namespace}/${flow.peer.name}`)
 }
@@ -239,21 +239,18 @@ function addToGroups({ groups, policies, offenders }: Grouped, { verdict, counts
     denials.flatMap((denial) => denial.policies.map((object) => [printRef(object), object] as const)),
   )
   for (const [text, object] of denying) {
-    const known = policies.get(text) ?? { object, counts: none() }
-    policies.set(text, known)
+    const known = getOrAdd(policies, text, () => ({ object, counts: none() }))
     add(known.counts, counts)
   }
   for (const other of new Set(denials.map((denial) => denial.other))) {
-    const known = offenders.get(other) ?? none()
-    offenders.set(other, known)
+    const known = getOrAdd(offenders, other, none)
     add(known, counts)
   }
 }
 
 function groupOf(groups: Grouped['groups'], denial: AuditDenial): Group {
   const key = `${denial.subject} ${denial.direction} ${denial.port} ${denial.protocol}`
-  const known = groups.get(key) ?? { denial, counts: none(), policies: new Map(), examples: [] }
-  groups.set(key, known)
+  const known = getOrAdd(groups, key, () => ({ denial, counts: none(), policies: new Map(), examples: [] }))
   for (const object of denial.policies) known.policies.set(printRef(object), object)
   return known
 }

@@ -1,6 +1,7 @@
 /** Determines whether each policy that selects an end of a recorded flow allows or denies it, by direction. */
 
 import { type ObjectRef, printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import type { Direction } from '#network/policy/rules/policy-rule'
@@ -71,17 +72,15 @@ function allowancesOf({ evaluator, allowances }: PolicyEffectsEvaluator, pair: E
   const { source, target, protocol, port } = pair
   const locality = localityBetween(source, target)
   const key = `${source.of.id} ${target.of.id} ${locality} ${protocol} ${port} ${target.via?.address} ${target.via?.port}`
-  const known = allowances.get(key)
-  if (known !== undefined) return known
-  const hops = hopsOfPair(evaluator.policyIndex, pair)
-  const created = (['egress', 'ingress'] as const).flatMap((direction): readonly Allowance[] => {
-    const { rules, explained } = evaluateDirection(evaluator.policyIndex, direction, hops[direction])
-    if (explained.decision !== 'allowed') return []
-    return rules
-      .filter(({ rule }) => explained.deciding.has(rule) && rule.action === 'allow')
-      .map(({ policy }) => ({ policy: policy.source.object, direction }))
+  return getOrAdd(allowances, key, () => {
+    const hops = hopsOfPair(evaluator.policyIndex, pair)
+    const created = (['egress', 'ingress'] as const).flatMap((direction): readonly Allowance[] => {
+      const { rules, explained } = evaluateDirection(evaluator.policyIndex, direction, hops[direction])
+      if (explained.decision !== 'allowed') return []
+      return rules
+        .filter(({ rule }) => explained.deciding.has(rule) && rule.action === 'allow')
+        .map(({ policy }) => ({ policy: policy.source.object, direction }))
+    })
+    return [...new Map(created.map((one) => [keyOfEffect(one), one])).values()]
   })
-  const distinct = [...new Map(created.map((one) => [keyOfEffect(one), one])).values()]
-  allowances.set(key, distinct)
-  return distinct
 }

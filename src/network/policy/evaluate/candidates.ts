@@ -1,4 +1,5 @@
 /** Label indexes that skip policies and rules which cannot match a pod. */
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import type { EndpointClass } from './endpoint'
@@ -17,19 +18,17 @@ export function candidatePolicies(
   policyIndex: PolicyIndex,
   { kind, namespace, labels }: EndpointClass,
 ): readonly NumberedPolicy[] {
-  const all = numberedPolicies.get(policyIndex) ?? [...policyIndex.policies.entries()]
-  numberedPolicies.set(policyIndex, all)
+  const all = getOrAdd(numberedPolicies, policyIndex, () => [...policyIndex.policies.entries()])
   if (!policyIndex.semantics.usesLabelSelectors || kind !== 'pod') return all
-  const index =
-    policyIndexes.get(policyIndex) ??
+  const index = getOrAdd(policyIndexes, policyIndex, () =>
     groupBy(all, ([, { subject }]) =>
       subject.kind === 'pods' && 'name' in subject.namespaces
         ? `${subject.namespaces.name} ${Object.entries(subject.pods.matchLabels)[0] ?? ''}`
         : subject.kind === 'own' && subject.namespace !== undefined
           ? `${subject.namespace} `
           : '',
-    )
-  policyIndexes.set(policyIndex, index)
+    ),
+  )
   const keys = ['', `${namespace} `, ...Object.entries(labels).map((label) => `${namespace} ${label}`)]
   return keys.flatMap((key) => index.get(key) ?? []).sort(([a], [b]) => a - b)
 }
@@ -48,13 +47,12 @@ export function candidateRules(
   { kind, labels }: EndpointClass,
 ): readonly IndexedRule[] {
   if (rules.length < minIndexedRules || !policyIndex.semantics.usesLabelSelectors || kind !== 'pod') return rules
-  const index =
-    ruleIndexes.get(rules) ??
+  const index = getOrAdd(ruleIndexes, rules, () =>
     groupBy(rules.entries(), ([, { peers }]) => {
       const only = peers !== 'any' && peers.length === 1 ? peers[0] : undefined
       return only?.kind === 'pods' ? String(Object.entries(only.pods.matchLabels)[0] ?? '') : ''
-    })
-  ruleIndexes.set(rules, index)
+    }),
+  )
   if ((index.get('')?.length ?? 0) > rules.length / 4) return rules
   return ['', ...Object.entries(labels).map(String)]
     .flatMap((key) => index.get(key) ?? [])

@@ -1,5 +1,7 @@
 /** Groups endpoints into classes that every policy matches in the same way. */
+
 import { type Family, familyOf, type Ip, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Labels } from '#objects/model/meta'
 import { type NamedPort, namedPorts } from '#objects/model/pod'
@@ -99,16 +101,10 @@ function textOfPort({ name, protocol, port }: NamedPort): string {
   return `${name} ${protocol} ${port}`
 }
 
-const labelTexts = new WeakMap<Labels, string>()
-
 /** Cached across policy indexes, because the policy builder classifies the same pods after every edit. */
-function textOfLabels(labels: Labels): string {
-  const known = labelTexts.get(labels)
-  if (known !== undefined) return known
-  const text = JSON.stringify(Object.entries(labels).sort(([a], [b]) => compareText(a, b)))
-  labelTexts.set(labels, text)
-  return text
-}
+const textOfLabels = memoize((labels: Labels): string =>
+  JSON.stringify(Object.entries(labels).sort(([a], [b]) => compareText(a, b))),
+)
 
 function fixedKeyOf({
   kind,

@@ -4,7 +4,7 @@ import type { Finding } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import { type CiliumPolicy, type CiliumRuleEntry, ciliumSections } from '#objects/model/cilium-policy'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import { describePod } from '#objects/model/pod'
 import { type LintCode, lintFinding } from '../findings'
 import { coversRule } from './covers'
@@ -82,7 +82,7 @@ function isDefaultDeny(section: string, [only, ...others]: readonly CiliumRuleEn
 }
 
 function lintElement({ meta }: CiliumPolicy, section: string, element: CiliumRuleEntry): readonly Finding[] {
-  const source = { object: refOf(meta), origin: meta.origin }
+  const source = locationOf(meta)
   const { path, ...members } = element
   const given = Object.entries(members).filter(([, value]) => value !== undefined)
   if (given.length === 0) {

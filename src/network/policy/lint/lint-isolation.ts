@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type { NetworkPolicy, NetworkPolicyPort } from '#objects/model/network-policy'
 import { lintFinding } from '../findings'
 import { directionWording } from './lint-context'
@@ -30,7 +30,7 @@ export function lintIsolation({ networkPolicies, ciliumPolicies }: Cluster): rea
 }
 
 function sourceOf({ meta }: Pick<NetworkPolicy, 'meta'>): Parameters<typeof lintFinding>[1] {
-  return { object: refOf(meta), origin: meta.origin }
+  return locationOf(meta)
 }
 
 function lintTypes(policy: NetworkPolicy): readonly Finding[] {

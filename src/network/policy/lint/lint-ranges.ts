@@ -3,7 +3,7 @@ import type { Finding } from '#base/finding'
 import { containsPrefix, type Prefix, parsePrefixOrIp, prefixesOverlap, printPrefix } from '#base/prefix'
 import { type CiliumRuleEntry, ciliumSections } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import { lintFinding } from '../findings'
 
 type Range = { readonly path: string; readonly cidr: Prefix; readonly except: readonly Prefix[] }
@@ -57,7 +57,7 @@ function rangeOf(path: string, text: string, except: readonly string[]): readonl
 
 /** Of two equal CIDRs, the later one is reported. */
 function lintRule(meta: Meta, ranges: readonly Range[]): readonly Finding[] {
-  const source = { object: refOf(meta), origin: meta.origin }
+  const source = locationOf(meta)
   return ranges.flatMap((inner, at) => {
     const outer = ranges.find(
       (other, place) => place !== at && holds(other, inner) && (place < at || !holds(inner, other)),

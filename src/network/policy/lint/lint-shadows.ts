@@ -1,5 +1,7 @@
 /** Finds rules without effect: those that another rule covers, and those that an earlier rule shadows. */
+
 import { type Finding, printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
 import { lintFinding } from '../findings'
 import { coversRule, coversSubject } from './covers'
@@ -77,11 +79,7 @@ function indexBySubject(rules: readonly RuleInPolicy[]): (policy: CompiledPolicy
   const placed = rules.map(({ policy, rule }, place): Indexed => ({ policy, rule, place }))
   return (policy) => {
     const key = JSON.stringify({ ...policy.subject, path: '', detail: '' })
-    const known = bySubject.get(key)
-    if (known !== undefined) return known
-    const found = placed.filter((other) => coversSubject(other.policy.subject, policy.subject))
-    bySubject.set(key, found)
-    return found
+    return getOrAdd(bySubject, key, () => placed.filter((other) => coversSubject(other.policy.subject, policy.subject)))
   }
 }
 

@@ -1,4 +1,5 @@
 /** Computes the connections between endpoints, cached per pair of classes. */
+import { getOrAdd } from '#base/get-or-add'
 import type { Family } from '#base/ip'
 import { allowedPortsBetween, type ConnectionSet } from '#network/policy/evaluate/decide-connection'
 import type { Endpoint, Locality } from '#network/policy/evaluate/endpoint'
@@ -28,13 +29,7 @@ export type ClassConnectionCache = {
 export function createConnectionCache(policyIndex: PolicyIndex): ClassConnectionCache {
   const texts = new Map<ConnectionSet, string>()
   const between = (source: number, target: number): ConnectionSet => allowedPortsBetween(policyIndex, source, target)
-  const print = (set: ConnectionSet): string => {
-    const known = texts.get(set)
-    if (known !== undefined) return known
-    const printed = printConnections(set)
-    texts.set(set, printed)
-    return printed
-  }
+  const print = (set: ConnectionSet): string => getOrAdd(texts, set, () => printConnections(set))
   const textOf = (source: Endpoint, target: Endpoint): string => {
     const families = commonFamilies(policyIndex.cluster, source, target)
     if (families.length < 2) return print(connectionsBetween(policyIndex, source, target))

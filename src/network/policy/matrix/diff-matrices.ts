@@ -1,4 +1,5 @@
 /** Lists the connections that were added, removed or changed between two matrices. */
+import { addToGroup } from '#base/group-by'
 import type { Family } from '#base/ip'
 import { compareText } from '#base/text'
 import { addressRangeName } from './build-matrix'
@@ -58,9 +59,7 @@ function index(rows: readonly MatrixRow[]): Index {
     if (directionRules === undefined) pairs.set(`${src.name}\n${dst.name}`, conn)
     else {
       const { from, to } = directionRules.end
-      const known = classConnections.get(directionRules.key)
-      if (known === undefined) classConnections.set(directionRules.key, [{ from, to, conn }])
-      else known.push({ from, to, conn })
+      addToGroup(classConnections, directionRules.key, { from, to, conn })
     }
   }
   return { pairs, classConnections }

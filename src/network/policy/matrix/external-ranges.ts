@@ -1,4 +1,5 @@
 /** Partitions external addresses into ranges that no policy distinguishes. */
+import { getOrAdd } from '#base/get-or-add'
 import { type Family, type Ip, ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { type Prefix, printPrefix } from '#base/prefix'
 import { type AddressSegment, partitionAddresses } from '#network/policy/evaluate/address-segments'
@@ -28,10 +29,9 @@ export function findExternalRanges(policyIndex: PolicyIndex): ExternalRanges {
   const known = new Map<string, readonly ExternalRange[]>()
   const cut = (prefixes: readonly Prefix[], family: Family): readonly ExternalRange[] => {
     const key = `${family} ${prefixes.map(printPrefix).join()}`
-    const ranges =
-      known.get(key) ?? partitionAddresses(prefixes, family).atoms.map((atom) => rangeOf(atom, { family, held }))
-    known.set(key, ranges)
-    return ranges
+    return getOrAdd(known, key, () =>
+      partitionAddresses(prefixes, family).atoms.map((atom) => rangeOf(atom, { family, held })),
+    )
   }
   return {
     all: (family) => policyIndex.atoms[family].atoms.map((atom) => rangeOf(atom, { family, held })),

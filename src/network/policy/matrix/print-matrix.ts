@@ -1,6 +1,6 @@
 /** Prints matrices and matrix differences as text, CSV, DOT and Markdown. */
 import { escapeMarkdown } from '#base/markdown'
-import { compareText, escapeControlCharacters } from '#base/text'
+import { compareText, escapeControlCharacters, printLines } from '#base/text'
 import type { MatrixChange } from './diff-matrices'
 import type { MatrixEndpoint, MatrixRow } from './matrix'
 
@@ -9,10 +9,6 @@ export type MatrixTextRow = { readonly src: string; readonly dst: string; readon
 /** Prints a row such as `shop/web[Deployment] => shop/db[StatefulSet] : TCP 5432`. */
 export function printRow({ src, dst, conn }: MatrixRow): string {
   return escapeControlCharacters(`${src.name} => ${dst.name} : ${conn}`)
-}
-
-function linesOf(lines: readonly string[]): string {
-  return lines.map((line) => `${line}\n`).join('')
 }
 
 export function printCsvRow({ src, dst, conn }: MatrixRow): string {
@@ -40,7 +36,7 @@ export function printMatrixDot(rows: readonly MatrixRow[]): string {
     else namespaces.set(end.namespace, [...(namespaces.get(end.namespace) ?? []), end])
   }
   const boxes = [...namespaces].sort(([a], [b]) => compareText(a, b))
-  return linesOf([
+  return printLines([
     'digraph connections {',
     '  rankdir=LR',
     '  node [shape=box, fontname="sans-serif"]',
@@ -65,7 +61,7 @@ const signs = { added: '+', removed: '-', changed: '~' } as const
 
 /** Prints lines such as `~ shop/a[Pod] => shop/b[Pod] : TCP 80 -> TCP 80,443`. */
 export function printDiffText(changes: readonly MatrixChange[]): string {
-  return linesOf(
+  return printLines(
     changes.map(({ change, src, dst, before, after }) =>
       escapeControlCharacters(
         `${signs[change]} ${src} => ${dst} : ${[before, after].filter((one) => one !== undefined).join(' -> ')}`,
@@ -76,11 +72,11 @@ export function printDiffText(changes: readonly MatrixChange[]): string {
 
 export function printDiffCsv(changes: readonly MatrixChange[]): string {
   const rows = changes.map(({ change, src, dst, before = '', after = '' }) => [change, src, dst, before, after])
-  return linesOf([['change', 'src', 'dst', 'before', 'after'], ...rows].map((row) => row.map(csvCell).join(',')))
+  return printLines([['change', 'src', 'dst', 'before', 'after'], ...rows].map((row) => row.map(csvCell).join(',')))
 }
 
 export function printDiffMarkdown(changes: readonly MatrixChange[]): string {
   const rows = changes.map(({ change, src, dst, before = '', after = '' }) => [change, src, dst, before, after])
   const lines = rows.map((row) => `| ${row.map(escapeMarkdown).join(' | ')} |`)
-  return linesOf(['| change | src | dst | before | after |', '|---|---|---|---|---|', ...lines])
+  return printLines(['| change | src | dst | before | after |', '|---|---|---|---|---|', ...lines])
 }

@@ -1,5 +1,5 @@
 /** Matrix rows for Services. Policies see the backends and their ports, unless the plugin evaluates the ClusterIP. */
-
+import { groupBy } from '#base/group-by'
 import { type Family, parseIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import type { PortRanges } from '#network/policy/evaluate/decide-connection'
@@ -50,13 +50,7 @@ export function routesByService(
   classConnections: ClassConnectionCache,
   slices: readonly EndpointSlice[],
 ): ReadonlyMap<string, readonly ServiceRoute[]> {
-  const byService = new Map<string, EndpointSlice[]>()
-  for (const slice of slices) {
-    const key = `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel] ?? ''}`
-    const known = byService.get(key)
-    if (known === undefined) byService.set(key, [slice])
-    else known.push(slice)
-  }
+  const byService = groupBy(slices, (slice) => `${slice.meta.namespace}/${slice.meta.labels[serviceNameLabel] ?? ''}`)
   const routes = new Map<string, readonly ServiceRoute[]>()
   for (const [key, own] of byService) {
     const service = classConnections.policyIndex.cluster.services.get(key)

@@ -1,4 +1,5 @@
 /** Matrix rows between workloads. With plain NetworkPolicy, pairs that no rule can match are never evaluated. */
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { familiesOf, isOnHost } from '#network/policy/evaluate/endpoint-facts'
@@ -113,14 +114,12 @@ function peerFinder(
     const scope: readonly End[] =
       peer.kind === 'pods' && 'name' in peer.namespaces ? (byNamespace.get(peer.namespaces.name) ?? []) : ends
     // The class of a dual-stack pod has only its first address, so a CIDR peer must keep every pod of its family.
-    const found =
-      cache.get(key) ??
+    return getOrAdd(cache, key, () =>
       scope.filter(
         ({ endpoint, families }) =>
           (peer.kind !== 'pods' && families.includes(',')) || policyIndex.semantics.matchPeer(peer, endpoint) !== 'no',
-      )
-    cache.set(key, found)
-    return found
+      ),
+    )
   }
   return (subject, direction) => {
     const { policies, rules } = policiesSelecting(policyIndex, direction, subject.endpoint)

@@ -1,7 +1,7 @@
 /** Compiles all policies of the Kubernetes engine in evaluation order. */
 import { compareText } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import type {
   NetworkPolicy,
   NetworkPolicyPeer,
@@ -45,7 +45,7 @@ export function compileNetworkPolicy(policy: NetworkPolicy): readonly CompiledPo
     if (!policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress')) return []
     return [
       {
-        source: { object: refOf(meta), origin: meta.origin, path: 'spec' },
+        source: { ...locationOf(meta), path: 'spec' },
         tier: 'normal',
         priority: 0,
         direction,

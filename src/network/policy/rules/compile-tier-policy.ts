@@ -1,5 +1,5 @@
 /** Compiles admin and baseline policies. They do not isolate pods, and the first matching rule decides. */
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type { NamespacedPods, TierPeer, TierPolicy, TierPort, TierRule } from '#objects/model/tier-policy'
 import type { CompiledPolicy, PeerMatch, PodsMatch, PolicyRule, PortMatch } from './policy-rule'
 
@@ -11,7 +11,7 @@ export function compileTierPolicy(policy: TierPolicy): readonly CompiledPolicy[]
     if (rules.length === 0) return []
     return [
       {
-        source: { object: refOf(meta), origin: meta.origin, path: 'spec' },
+        source: { ...locationOf(meta), path: 'spec' },
         tier,
         priority,
         direction,

@@ -1,5 +1,5 @@
 /** Finding codes of the policy compilers. */
-import type { Finding, FindingTable } from '#base/finding'
+import { type FindingTable, findingFactory } from '#base/finding'
 
 export const policyFindings = {
   'policy.agent-refuses': {
@@ -30,6 +30,4 @@ export const policyFindings = {
   },
 } as const satisfies FindingTable
 
-export function policyFinding(code: keyof typeof policyFindings, rest: Omit<Finding, 'code' | 'severity'>): Finding {
-  return { code, severity: policyFindings[code].severity, ...rest }
-}
+export const policyFinding = findingFactory(policyFindings)

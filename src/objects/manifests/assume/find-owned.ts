@@ -1,6 +1,5 @@
 /** Finds the workloads whose pods are in the input, by owner reference or else by name and labels. */
 import { addToGroup } from '#base/group-by'
-
 import type { ClusterDraft } from '#objects/manifests/draft'
 import type { Workload } from '#objects/manifests/kinds/workload'
 import type { OwnerReference } from '#objects/model/meta'

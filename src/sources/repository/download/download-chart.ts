@@ -1,6 +1,8 @@
 /** Downloads a chart from a chart repository or an OCI registry with the user's helm. */
+
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { undefinedOnError } from '#base/failure'
 import { parseDocuments } from '../read-kustomizations'
 import { listAt, textAt, valueAtPath } from '../targets'
 import {
@@ -94,9 +96,5 @@ async function pullFromRepository(helm: Helm, chart: Chart, policy: DownloadPoli
 }
 
 function parseList(output: string): readonly unknown[] {
-  try {
-    return [JSON.parse(output)].flat()
-  } catch {
-    return []
-  }
+  return undefinedOnError(() => [JSON.parse(output)].flat()) ?? []
 }

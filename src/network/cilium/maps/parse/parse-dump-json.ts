@@ -2,8 +2,8 @@
 
 import type { Origin } from '#base/finding'
 import { parseIp, printEndpoint, printIp } from '#base/ip'
+import { protocolNumbers } from '#base/ip-protocols'
 import { isRecord } from '#base/json'
-import { protocolNumbers } from '#network/cilium/policy/map/policy-entry'
 import { portRangeOfPrefix } from '#network/cilium/policy/map/port-prefix'
 import { authTypeNames } from '../dump/dump-policy-maps'
 import { protocolName } from '../node-maps'

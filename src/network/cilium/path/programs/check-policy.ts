@@ -1,6 +1,7 @@
 /** Checks policy for one direction by looking up the endpoint's policy map. Mirrors bpf/lib/policy.h, Cilium 1.16 to 1.19. */
 
 import { printRef } from '#base/finding'
+import { protocolNumbers } from '#base/ip-protocols'
 import { joinWithLimit } from '#base/text'
 import { policyKeyText, policySource, policyValueText, portText } from '#network/cilium/maps/dump/dump-policy-maps'
 import { policyMapName } from '#network/cilium/maps/map-layouts'
@@ -21,7 +22,7 @@ import { type CiliumVersion, ciliumSupports } from '#objects/model/cilium-versio
 import type { MapLookup, PathLocation } from '#objects/model/path'
 import type { Reason } from '#objects/model/trace'
 import { lookupSourceOf, type NodeTables, type PolicyTable } from '../node-tables'
-import { icmpCodeOf, protocolNumbers } from '../packet'
+import { icmpCodeOf } from '../packet'
 import {
   addStep,
   type DropCause,

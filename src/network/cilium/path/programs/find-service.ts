@@ -2,7 +2,9 @@
  * Service lookups for each hook. Mirrors lb4_lookup_service in bpf/lib/lb.h and sock4_wildcard_lookup in bpf/bpf_sock.c,
  * Cilium 1.16 to 1.19.
  */
+
 import { type Ip, isSameIp } from '#base/ip'
+import { protocolNumbers } from '#base/ip-protocols'
 import { identityScopeOf, reservedIdentityNumbers } from '#network/cilium/identities/numbers'
 import { isInNodePortRange, isLoopback } from '#network/cilium/maps/frontends'
 import type { ServiceRow } from '#network/cilium/maps/lb-rows'
@@ -11,7 +13,7 @@ import { ciliumSupports } from '#objects/model/cilium-version'
 import type { MapLookup } from '#objects/model/path'
 import type { CiliumNetwork } from '../cilium-network'
 import type { NodeTables, ServiceKey } from '../node-tables'
-import { type FlowPacket, protocolNumbers } from '../packet'
+import type { FlowPacket } from '../packet'
 
 export type ServiceLookupResult = { readonly row?: ServiceRow; readonly lookups: readonly MapLookup[] }
 

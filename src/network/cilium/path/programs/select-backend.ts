@@ -2,7 +2,9 @@
  * Selects a Service backend by conntrack entry, session affinity or the load balancing algorithm. Mirrors lb4_local in
  * bpf/lib/lb.h, Cilium 1.16 to 1.19.
  */
+
 import { parseEndpoint, printEndpoint, printIp } from '#base/ip'
+import { protocolNumbers } from '#base/ip-protocols'
 import { pluralize } from '#base/text'
 import type { BackendRow, ServiceRow } from '#network/cilium/maps/lb-rows'
 import { lbLayout } from '#network/cilium/maps/map-layouts'
@@ -10,7 +12,6 @@ import { serviceFlags } from '#network/cilium/maps/service-flags'
 import { printShare } from '#network/netfilter/trace/print/print-trace'
 import type { MapLookup, PathLocation } from '#objects/model/path'
 import type { NodeTables } from '../node-tables'
-import { protocolNumbers } from '../packet'
 import {
   addStep,
   endWithDrop,

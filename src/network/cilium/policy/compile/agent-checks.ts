@@ -2,6 +2,7 @@
  * Finds policies that the API server accepts but the agent rejects, and that therefore have no effect. The first fault
  * rejects the whole object. Mirrors pkg/policy/api/rule_validation.go, Cilium 1.16 to 1.19.
  */
+import { firstDefined } from '#base/first-defined'
 import { parseIp } from '#base/ip'
 import { containsIp, parsePrefix } from '#base/prefix'
 import { isEntity } from '#network/cilium/identities/entities'
@@ -19,14 +20,10 @@ import { ciliumCapabilities, ciliumSupports } from '#objects/model/cilium-versio
 import type { LabelSelector } from '#objects/model/selector'
 import type { CiliumSettings } from '../options'
 import { portValidationError } from './port-checks'
-import { type AgentValidationError, type FieldLocation, firstValidationError } from './validation-error'
+import type { AgentValidationError, FieldLocation } from './validation-error'
 
 export function agentValidationError(policy: CiliumPolicy, settings: CiliumSettings): AgentValidationError | undefined {
-  for (const spec of policy.specs) {
-    const fault = specFault(spec, policy.isClusterwide, settings)
-    if (fault !== undefined) return fault
-  }
-  return undefined
+  return firstDefined(policy.specs, (spec) => specFault(spec, policy.isClusterwide, settings))
 }
 
 function specFault(
@@ -44,11 +41,11 @@ function specFault(
     const why = 'nodeSelector is valid only in a CiliumClusterwideNetworkPolicy'
     return { path: nodeSelector.path, why, hint: 'use endpointSelector, or a clusterwide policy' }
   }
-  const subject = firstValidationError([endpointSelector, nodeSelector], (one) => one && selectorFault(one))
+  const subject = firstDefined([endpointSelector, nodeSelector], (one) => one && selectorFault(one))
   if (subject !== undefined) return subject
   for (const section of ciliumSections) {
     const place: FieldLocation = { section, isHost: nodeSelector !== undefined, settings }
-    const fault = firstValidationError(sections[section] ?? [], (element) => elementFault(element, place))
+    const fault = firstDefined(sections[section] ?? [], (element) => elementFault(element, place))
     if (fault !== undefined) return fault
   }
   return undefined
@@ -80,11 +77,11 @@ function elementFault(element: CiliumRuleEntry, place: FieldLocation): AgentVali
   }
   if (icmps.length > 0 && !settings.hasIcmpRules) return { path, why: 'icmps work only with enable-icmp-rules' }
   return (
-    firstValidationError([...(element.endpoints ?? []), ...requires, ...nodes], selectorFault) ??
-    firstValidationError(toPorts, (rule) => portValidationError(rule, place)) ??
-    firstValidationError(element.cidrs ?? [], ({ path: at, text }) => cidrFault(at, text)) ??
-    firstValidationError(element.cidrSets ?? [], (rule) => cidrRuleFault(rule, settings)) ??
-    firstValidationError(element.entities ?? [], (entity) =>
+    firstDefined([...(element.endpoints ?? []), ...requires, ...nodes], selectorFault) ??
+    firstDefined(toPorts, (rule) => portValidationError(rule, place)) ??
+    firstDefined(element.cidrs ?? [], ({ path: at, text }) => cidrFault(at, text)) ??
+    firstDefined(element.cidrSets ?? [], (rule) => cidrRuleFault(rule, settings)) ??
+    firstDefined(element.entities ?? [], (entity) =>
       isEntity(entity.text) ? undefined : { path: entity.path, why: `unknown entity ${entity.text}` },
     )
   )
@@ -157,7 +154,7 @@ function cidrRuleFault(rule: CidrRule, settings: CiliumSettings): AgentValidatio
   if (cidr === undefined) return undefined
   const outer = parsePrefix(cidr)?.prefix
   if (outer === undefined) return { path: `${path}.cidr`, why: `"${cidr}" is not a CIDR: expected ADDRESS/LENGTH` }
-  return firstValidationError(rule.except, ({ path: at, text }) => {
+  return firstDefined(rule.except, ({ path: at, text }) => {
     const inner = parsePrefix(text)?.prefix
     if (inner === undefined) return { path: at, why: `"${text}" is not a CIDR: expected ADDRESS/LENGTH` }
     if (containsIp(outer, inner.ip) && inner.length >= outer.length) return undefined

@@ -11,7 +11,7 @@ import {
   type PolicyRule,
   type PortMatch,
 } from '#network/policy/rules/policy-rule'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type {
   NetworkPolicy,
   NetworkPolicyPeer,
@@ -38,7 +38,7 @@ function compileDirection(policy: NetworkPolicy, direction: Direction, settings:
   const selector = networkPolicyPods(podSelector, meta.namespace)
   const subject = { kind: 'endpoints' as const, selector, requires: [], requiresDeny: [] }
   return {
-    source: { object: refOf(meta), origin: meta.origin, path: 'spec' },
+    source: { ...locationOf(meta), path: 'spec' },
     tier: 'normal',
     priority: 0,
     direction,

@@ -11,7 +11,7 @@ import type { CompiledPolicy, Direction, PolicyRule, RuleAction } from '#network
 import type { CiliumPolicy, CiliumRuleEntry, CiliumSection, CiliumSpec } from '#objects/model/cilium-policy'
 import { ciliumSupports } from '#objects/model/cilium-version'
 import type { Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { locationOf } from '#objects/model/meta'
 import type { CiliumSettings } from '../options'
 import { compilePeers, type PeerContext } from './peers'
 import { compilePortGroups } from './ports'
@@ -51,7 +51,7 @@ function compileDirection(context: SpecContext, direction: Direction): readonly 
   const peers: PeerContext = { cluster, settings, scope }
   return [
     {
-      source: { object: refOf(policy.meta), origin: policy.meta.origin, path: spec.path },
+      source: { ...locationOf(policy.meta), path: spec.path },
       tier: 'normal',
       priority: 0,
       direction,

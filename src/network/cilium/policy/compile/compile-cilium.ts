@@ -12,7 +12,7 @@ import type { FqdnSelector } from '#objects/model/cilium-policy'
 import { ciliumCapabilities, ciliumSupports } from '#objects/model/cilium-version'
 import type { Cluster } from '#objects/model/cluster'
 import { serviceNameLabel } from '#objects/model/endpoint-slice'
-import { type Meta, refOf } from '#objects/model/meta'
+import { locationOf, type Meta } from '#objects/model/meta'
 import { matchesFqdnSelector } from '../dns-cache'
 import { clusterPortNames, explainPortNameConflict } from '../map/named-ports'
 import { type CiliumSettings, enforcesClusterPolicies } from '../options'
@@ -40,7 +40,7 @@ export function compileCilium(cluster: Cluster, settings: CiliumSettings): Ciliu
     findings.push(
       policyFinding('policy.agent-refuses', {
         message: `Cilium ${settings.version} rejects this policy, so none of its rules are enforced: ${fault.why}`,
-        ...placeOf(policy.meta),
+        ...locationOf(policy.meta),
         path: fault.path,
         ...(fault.hint !== undefined && { hint: fault.hint }),
       }),
@@ -59,10 +59,6 @@ export function compileCilium(cluster: Cluster, settings: CiliumSettings): Ciliu
 function byName<T extends { readonly meta: Meta }>(objects: Iterable<T>): readonly T[] {
   const name = ({ meta }: T): string => `${meta.kind} ${meta.namespace}/${meta.name}`
   return [...objects].sort((a, b) => compareText(name(a), name(b)))
-}
-
-function placeOf(meta: Meta): Pick<Finding, 'object' | 'origin'> {
-  return { object: refOf(meta), origin: meta.origin }
 }
 
 function disputedNames(policies: readonly CompiledPolicy[], cluster: Cluster): readonly Finding[] {
@@ -88,7 +84,7 @@ function ignoredTiers(cluster: Cluster, { version }: CiliumSettings): readonly F
     .map(({ meta }) =>
       policyFinding('policy.not-read', {
         message: `Cilium ${version} does not read ${meta.kind}, so the policy is not enforced`,
-        ...placeOf(meta),
+        ...locationOf(meta),
         hint:
           meta.kind === 'ClusterNetworkPolicy'
             ? `use Cilium ${ciliumCapabilities.clusterNetworkPolicy} with enable-k8s-cluster-network-policy, or write a CiliumClusterwideNetworkPolicy`

@@ -1,9 +1,10 @@
 /** Validates `toPorts` as the agent does: ports, L7 rules and listeners. Mirrors pkg/policy/api/rule_validation.go. */
 
+import { firstDefined } from '#base/first-defined'
 import { tunnelProtocols } from '#network/policy/rules/policy-rule'
 import type { CiliumPort, L7Rules, PortRule } from '#objects/model/cilium-policy'
 import { type CiliumCapability, ciliumCapabilities, ciliumSupports } from '#objects/model/cilium-version'
-import { type AgentValidationError, type FieldLocation, firstValidationError } from './validation-error'
+import type { AgentValidationError, FieldLocation } from './validation-error'
 
 const max = 40
 
@@ -34,7 +35,7 @@ function validationFault(rule: PortRule, place: FieldLocation): AgentValidationE
   }
   if (serverNames.includes('')) return { path, why: 'a server name is empty' }
   if (ports.length > max) return { path, why: `${ports.length} ports exceed the limit of ${max}` }
-  const fault = firstValidationError(
+  const fault = firstDefined(
     ports,
     (port) =>
       versionFault(port, place) ?? portFault(port, hasDns) ?? protocolFault(port, { hasRules, hasDns, serverNames }),

@@ -9,14 +9,3 @@ export type FieldLocation = {
   readonly isHost: boolean
   readonly settings: CiliumSettings
 }
-
-export function firstValidationError<T>(
-  items: readonly T[],
-  check: (item: T) => AgentValidationError | undefined,
-): AgentValidationError | undefined {
-  for (const item of items) {
-    const fault = check(item)
-    if (fault !== undefined) return fault
-  }
-  return undefined
-}

@@ -1,5 +1,7 @@
 /** Converts the rules that match a peer identity into policy map entries. */
 
+import { getOrAdd } from '#base/get-or-add'
+import { protocolNumbers } from '#base/ip-protocols'
 import { containsPrefix } from '#base/prefix'
 import { addRequirement, isWildcard, selectsLabels } from '#network/cilium/identities/endpoint-selector'
 import { isInCluster, reservedIdentityNumbers } from '#network/cilium/identities/numbers'
@@ -18,7 +20,7 @@ import { type CiliumPeer, ciliumPeerOf, ciliumRuleDetailOf, ciliumSubjectOf, exc
 import { matchesFqdnSelector } from '../dns-cache'
 import type { CiliumSettings } from '../options'
 import type { PeerIdentity } from '../peer-identities'
-import { noAuth, type PolicyEntry, type PolicyKey, protocolNumbers } from './policy-entry'
+import { noAuth, type PolicyEntry, type PolicyKey } from './policy-entry'
 import { portPrefixes } from './port-prefix'
 
 /** The inputs to one subject's policy map in one direction. */
@@ -91,16 +93,14 @@ type Demands = {
 
 /** One policy's fromRequires and toRequires constrain all other policies of the subject. */
 function demandsOf(policies: readonly CompiledPolicy[]): Demands {
-  const known = knownDemands.get(policies)
-  if (known !== undefined) return known
-  const subjects = policies.flatMap(({ subject }) => ciliumSubjectOf(subject) ?? [])
-  const demands = {
-    allow: subjects.flatMap(({ requires }) => requires),
-    deny: subjects.flatMap(({ requiresDeny }) => requiresDeny),
-    seenNames: policies.flatMap(({ rules }) => rules.flatMap((rule) => ciliumRuleDetailOf(rule).dnsNames ?? [])),
-  }
-  knownDemands.set(policies, demands)
-  return demands
+  return getOrAdd(knownDemands, policies, () => {
+    const subjects = policies.flatMap(({ subject }) => ciliumSubjectOf(subject) ?? [])
+    return {
+      allow: subjects.flatMap(({ requires }) => requires),
+      deny: subjects.flatMap(({ requiresDeny }) => requiresDeny),
+      seenNames: policies.flatMap(({ rules }) => rules.flatMap((rule) => ciliumRuleDetailOf(rule).dnsNames ?? [])),
+    }
+  })
 }
 
 /** Cached, because a subject has the same policy list for every peer. */

@@ -1,5 +1,5 @@
 /** Builds an endpoint's complete policy map, with entries for every identity in the input. */
-
+import { addToGroup } from '#base/group-by'
 import { selectsLabels } from '#network/cilium/identities/endpoint-selector'
 import { type LabelSet, namespaceLabelKey } from '#network/cilium/identities/label'
 import type { CompiledPolicy, Direction, PolicyRule } from '#network/policy/rules/policy-rule'
@@ -40,9 +40,7 @@ export function createPolicyMapBuilder(
   const byPlace = new Map<string, NumberedPolicy[]>()
   for (const [number, policy] of policies.entries()) {
     const key = `${policy.direction} ${namespaceOf(policy)}`
-    const there = byPlace.get(key)
-    if (there === undefined) byPlace.set(key, [{ policy, number }])
-    else there.push({ policy, number })
+    addToGroup(byPlace, key, { policy, number })
   }
   return { identities, policies: byPlace, peers: knownPeers(identities, isApiServerHost) }
 }

@@ -3,6 +3,9 @@
  * NamedPortMultiMap in pkg/types/portmap.go, Cilium 1.16 to 1.19. Since 1.20, the peer's own ports are used
  * (cilium#44429).
  */
+
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
@@ -17,15 +20,7 @@ export type ClusterPortNames = {
   readonly disputed: ReadonlyMap<string, ReadonlyMap<number, string>>
 }
 
-export function clusterPortNames(cluster: Cluster): ClusterPortNames {
-  const known = remembered.get(cluster)
-  if (known !== undefined) return known
-  const names = gatherNames(cluster)
-  remembered.set(cluster, names)
-  return names
-}
-
-const remembered = new WeakMap<Cluster, ClusterPortNames>()
+export const clusterPortNames = memoize(gatherNames)
 
 function gatherNames({ pods }: Cluster): ClusterPortNames {
   const byName = new Map<string, { readonly port: NamedPort; readonly numbers: Map<number, string> }>()
@@ -33,8 +28,10 @@ function gatherNames({ pods }: Cluster): ClusterPortNames {
     if (!isInIpcache(pod)) continue
     for (const port of namedPorts(pod)) {
       const key = namedPortKey(port)
-      const there = byName.get(key) ?? { port: { ...port, name: port.name.toLowerCase() }, numbers: new Map() }
-      byName.set(key, there)
+      const there = getOrAdd(byName, key, () => ({
+        port: { ...port, name: port.name.toLowerCase() },
+        numbers: new Map(),
+      }))
       if (!there.numbers.has(port.port)) there.numbers.set(port.port, keyOf(pod.meta))
     }
   }

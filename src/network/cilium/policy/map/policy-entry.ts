@@ -3,7 +3,7 @@
  * Cilium 1.16 to 1.19.
  */
 
-import type { Direction, PolicyRule, PolicySource, RuleProtocol } from '#network/policy/rules/policy-rule'
+import type { Direction, PolicyRule, PolicySource } from '#network/policy/rules/policy-rule'
 import { type CiliumVersion, ciliumSupports } from '#objects/model/cilium-version'
 
 /**
@@ -39,21 +39,6 @@ export type PolicyEntry = {
 }
 
 export const noAuth: AuthRequirement = { type: 0, isExplicit: false }
-
-export const protocolNumbers: Readonly<Record<RuleProtocol, number>> = {
-  TCP: 6,
-  UDP: 17,
-  SCTP: 132,
-  ICMP: 1,
-  ICMPv6: 58,
-  VRRP: 112,
-  IGMP: 2,
-  IPIP: 4,
-  IPV6: 41,
-  GRE: 47,
-  ESP: 50,
-  AH: 51,
-}
 
 /** The redirect priority of each parser, used if no listener sets one. */
 export const parserPriorities: Readonly<Record<string, number>> = {

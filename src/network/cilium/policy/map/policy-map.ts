@@ -2,6 +2,7 @@
  * Merges the desired entries into an endpoint's policy map. The result does not depend on their order. Mirrors
  * pkg/policy/mapstate.go, Cilium 1.16 to 1.19.
  */
+import { groupBy } from '#base/group-by'
 import { type CiliumVersion, ciliumSupports } from '#objects/model/cilium-version'
 import {
   type AuthRequirement,
@@ -165,11 +166,5 @@ function authenticatedPorts(entries: readonly PolicyEntry[], explicit: readonly 
 }
 
 export function groupByIdentity(entries: readonly PolicyEntry[]): ReadonlyMap<number, readonly PolicyEntry[]> {
-  const groups = new Map<number, PolicyEntry[]>()
-  for (const entry of entries) {
-    const group = groups.get(entry.key.identity)
-    if (group === undefined) groups.set(entry.key.identity, [entry])
-    else group.push(entry)
-  }
-  return groups
+  return groupBy(entries, (entry) => entry.key.identity)
 }

@@ -43,9 +43,7 @@ function natPriority(hook: Hook): number {
 }
 
 export function iptablesHookedChains(rulesets: readonly IptablesRuleset[]): readonly HookedChain[] {
-  return rulesets.flatMap((ruleset) => {
-    return getOrAdd(hung, ruleset, () => hangRuleset(ruleset))
-  })
+  return rulesets.flatMap((ruleset) => getOrAdd(hung, ruleset, () => hangRuleset(ruleset)))
 }
 
 /** Caches each ruleset's tables by hook, because many packets are traced through one ruleset. */

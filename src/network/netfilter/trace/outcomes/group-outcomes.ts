@@ -2,7 +2,6 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-
 import type { AssumedCondition } from '../condition'
 import { printTarget } from '../hooks/nat-range'
 import type { TraceOutcome } from '../hooks/trace-hooks'
