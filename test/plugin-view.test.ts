@@ -229,6 +229,15 @@ status: {phase: Running, podIP: 192.168.0.1, conditions: [{type: Ready, status: 
     expect((await run('explain', 'shop/web', `${host}:5432`)).code).toBe(0)
   })
 
+  test.each([
+    ['db', false],
+    ['db.shop.svc.cluster.local', true],
+  ])('of %s first tries a refused name: %s', async (host, isRefused) => {
+    const { allow, items } = platform('dns-list', withUrl(`postgres://${host}:5432/x`), onlyNames('*.example.net'))
+    await allow()
+    expect(JSON.stringify(await items('unseen')).includes('C library')).toBe(isRefused)
+  })
+
   test('of a Service that no setting names is unknown while the DNS proxy refuses it', async () => {
     const toDb = (text: string) =>
       `${onlyNames('*.example.net')(text).trimEnd().replace('  - {}', '  - fromEndpoints: [{}]')}\n  - toEndpoints: [{matchLabels: {app: db}}]\n`

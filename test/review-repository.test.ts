@@ -282,6 +282,53 @@ describe('a change beside the policies', () => {
     expect(await bare()).toEqual(['ready'])
   })
 
+  test('that declares a connection adds its need', async () => {
+    change('p/app.yaml', '{name: db, image', '{name: db, env: [{name: HOOK_URL, value: "http://web:8080"}], image')
+    change(
+      'p/app.yaml',
+      /$/,
+      '---\napiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: desk}\nspec: {selector: {app: web}, ports: [{port: 8080}]}\n',
+    )
+    expect((await review('p')).titles).toEqual(['denied desk/db → desk/web:8080'])
+  })
+
+  test.each([
+    ['argocd.argoproj.io/hook: PreSync', ['unseen Job desk/migrate']],
+    ['helm.sh/hook: test', []],
+  ])('that adds a Job with %s gives %j', async (annotation, titles) => {
+    const pod =
+      '{metadata: {labels: {app: migrate}}, spec: {restartPolicy: Never, containers: [{name: c, image: i, env: [{name: DB_URL, value: "postgres://db:5432/x"}]}]}}'
+    change(
+      'p/app.yaml',
+      /$/,
+      `---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate, namespace: desk, annotations: {${annotation}}}\nspec: {template: ${pod}}\n`,
+    )
+    const { items, titles: found } = await review('p')
+    expect(found).toEqual(titles)
+    expect((await review('p', ...items.flatMap(({ id }) => ['--allow', id]))).status).toBe('ready')
+    expect(readdirSync(path('p')).length > 2).toBe(titles.length > 0)
+  })
+
+  test('to a nameserver adds its need', async () => {
+    change('p/app.yaml', webSpec, withField('dnsPolicy: None, dnsConfig: {nameservers: [10.0.0.2]}'))
+    write('p/portolan-decisions.txt', 'direction desk egress\n')
+    expect((await review('p')).titles.join()).toContain('desk/web → its nameserver 10.0.0.2')
+  })
+
+  test('to the labels of both ends needs rules between old and new pods, which are not unused', async () => {
+    const rule = (server: string, client: string): string =>
+      `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: ${server}-${client}, namespace: desk}\nspec: {podSelector: {matchLabels: {app: ${server}}}, ingress: [{from: [{podSelector: {matchLabels: {app: ${client}}}}], ports: [{port: 5432}]}]}\n`
+    const withRules = async (...rules: string[]) => {
+      write('p/more.yaml', rules.join(''))
+      return (await review('p')).items
+        .map(({ kind, title }) => `${kind} ${title}`)
+        .filter((one) => !one.includes('gateway'))
+    }
+    change('p/app.yaml', /app: (web|db)\b/g, 'app: $1-next')
+    expect(await withRules(rule('db-next', 'web-next'))).toEqual([webToDb])
+    expect(await withRules(rule('db-next', 'web-next'), rule('db', 'web-next'), rule('db-next', 'web'))).toEqual([])
+  })
+
   test('is accepted only as it is', async () => {
     change('p/app.yaml', 'targetPort: sql', 'targetPort: 5433')
     expect((await review('p', '--allow', (await review('p')).items[0].id)).status).toBe('ready')

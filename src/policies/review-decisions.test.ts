@@ -358,6 +358,19 @@ describe('a declared name in a record without names', () => {
 })
 
 test.each([
+  ['[10.81.0.0/24]', '10.80.4.0/24, 10.81.0.0/24'],
+  ['[]', 'any client'],
+])('a second load balancer with the ranges %s widens the item to %s', (ranges, title) => {
+  const service = (name: string, own: string) =>
+    `---\napiVersion: v1\nkind: Service\nmetadata: {name: ${name}, namespace: pay}\nspec: {type: LoadBalancer, externalTrafficPolicy: Local, loadBalancerSourceRanges: ${own}, selector: {app: web}, ports: [{port: 8080}]}\n`
+  const review = reviewer({
+    objects: payObjects + service('a', '[10.80.4.0/24]') + service('b', ranges),
+    flows: [...routine, outside('web', 'INGRESS', '10.80.4.21', { port: 8080 })],
+  })
+  expect(denied(review.run({ allow: ['all'] }))).toEqual([`${title} → pay/web:8080`])
+})
+
+test.each([
   ['Local', '10.80.4.21', '10.80.4.0/24'],
   ['Cluster', '10.80.4.21', 'any client'],
   ['Local', '10.25.0.7', 'any client'],

@@ -129,14 +129,14 @@ export function isUnseenItemId(namespace: string, id: string): boolean {
   return kindNames.some((kind) => itemId('unseen', namespace, `record ${kind}`) === id)
 }
 
-/** A workload that the cluster's objects have gets an item of its own. A Job can be gone for good. */
+/** A workload that the cluster's objects have gets an item of its own. */
 function unrecorded({ parsed, inventory, namespace }: Assessed): readonly Lack[] {
   // Hubble can omit the StatefulSet of a pod.
   const known = new Set(
     inventory.byLabel.get(namespace)?.map(({ kind, name }) => (kind === 'Pod' ? name.replace(/-\d+$/, '') : name)),
   )
   return (parsed.deployed?.workloads ?? [])
-    .filter((one) => one.namespace === namespace && one.kind !== 'Job' && !one.isHostNetwork && !known.has(one.name))
+    .filter((one) => one.namespace === namespace && !one.isHostNetwork && !known.has(one.name))
     .map((one) => ({ subject: printOwner(one), name: one.name, details: [] }))
 }
 
@@ -146,8 +146,9 @@ function refusedSearches({ needs, policyIndex, endpointOf, namespace }: Assessed
     const proxy = owner?.namespace === namespace ? lookupsOfSubject(policyIndex, endpointOf(owner).of) : undefined
     if (!owner || !proxy?.limitedBy) return []
     const [query] = own
-      .flatMap(({ lookups = [], target }) => (target.kind === 'name' ? target.title : [...lookups]))
-      .filter(proxy.isSeen)
+      .filter(({ lookups, target }) => [...(lookups ?? [target.title])].every(proxy.isSeen))
+      .flatMap(({ hosts, target }) => [...(hosts ?? (target.kind === 'name' ? [target.title] : []))])
+      .filter((name) => !name.endsWith('.'))
       .map((name) => `${name}.${namespace}.svc.${clusterDomainOf(policyIndex).domain}`)
       .filter((name) => !proxy.isSeen(name))
     return query ? lackOf(owner, [`the DNS proxy refuses queries of the search list, such as ${query}`]) : []

@@ -22,6 +22,8 @@ export type RenderedPolicy = {
 export type Deployed = Pick<Directory, 'services'> &
   Pick<Cluster, 'namespaces'> & {
     readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string })[]
+    /** The objects that can declare a connection. */
+    readonly objects: readonly RawObject[]
     /** Each has one policy of another namespace, from outside the directory. */
     readonly neighbors: readonly Cluster[]
   }

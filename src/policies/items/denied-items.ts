@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { containsIp } from '#base/prefix'
 import { joinWithLimit, pluralize } from '#base/text'
+import { podsByAddress } from '#network/policy/audit/pod-range'
 import { calicoAdvice } from '#policies/files/calico-advice'
 import { jobNameLabel } from '#policies/needs/lasting-selectors'
 import {
@@ -231,8 +232,14 @@ export function sideEffectsOf(assessed: Assessed, need: Need): readonly string[]
   const { source, target } = need
   const { hasEntities, view } = assessed.policyIndex.semantics
   // Only a Cilium policy can name all nodes.
-  const admitted = (title: string): string =>
-    title === 'any node' && (!hasEntities || view?.lacksEntityRules) ? 'everyone' : title
+  const admitted = (title: string): string => {
+    if (title === 'any node' && (!hasEntities || view?.lacksEntityRules)) return 'everyone'
+    const peer = need.uses[0]?.rules()[0]?.peer
+    const pods = peer?.kind === 'ranges' ? podsByAddress(assessed.policyIndex, assessed.inventory.index) : []
+    const hasPods =
+      peer?.kind === 'ranges' && pods.some(({ ip }) => ip && peer.blocks.some(({ cidr }) => containsIp(cidr, ip)))
+    return hasPods ? `${title}, which includes the pods of the cluster` : title
+  }
   return [
     ...twinsOf(assessed, need),
     ...(source.title === forwardedClients

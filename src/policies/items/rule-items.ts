@@ -124,7 +124,11 @@ export function unusedItems(
   const past = new Map<string, Need[]>()
   const calledFromOutside = [...assessed.needs.values()].filter((one) => one.source.owner === undefined && needed(one))
   for (const connection of assessed.needs.values())
-    for (const { policy, rule, peers, ports } of allowingRules(assessed, connection).flatMap(({ matched }) => matched))
+    for (const { policy, rule, peers, ports } of allowingRules(
+      assessed,
+      connection,
+      assessed.laterUsesOf(connection),
+    ).flatMap(({ matched }) => matched))
       for (const key of [...peerParts(policy, rule, peers), ...ports.map(({ path }) => ({ policy, path }))].map(
         keyOfPart,
       ))

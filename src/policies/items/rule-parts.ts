@@ -11,7 +11,7 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
-import type { Need } from '#policies/needs/need'
+import type { Need, Use } from '#policies/needs/need'
 import { ownersOf } from '#policies/needs/need'
 import { type Assessed, ownDirections } from '#policies/standing/assess-files'
 
@@ -22,10 +22,13 @@ import type { RulePart } from './item'
 export type AllowingRules = { readonly direction: Direction; readonly matched: readonly RuleAtPort[] }
 
 /** The allow rules that match a need at the pods of this namespace. */
-export function allowingRules(assessed: Assessed, need: Need): readonly AllowingRules[] {
-  const uses = need.uses.filter(({ isProbe }) => !isProbe || assessed.standingOf(need).kind !== 'exempt')
+export function allowingRules(assessed: Assessed, need: Need, more: readonly Use[] = []): readonly AllowingRules[] {
+  const uses = [...need.uses, ...more].filter(({ isProbe }) => !isProbe || assessed.standingOf(need).kind !== 'exempt')
   return ownDirections(assessed, need).map((direction) => {
-    const classes = groupBy(uses, ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address}`)
+    const classes = groupBy(
+      uses,
+      ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`,
+    )
     const matched = [...classes.values()].flatMap(([use]) => {
       const at = (pair: EndpointPair): readonly RuleAtPort[] => {
         const hop = hopOf(assessed.policyIndex, need, pair, direction)

@@ -2,16 +2,25 @@
 
 import type { Context } from '#diagnosis/context/context'
 import { unverifiedNamespace } from '#flows/capture-gaps'
-import { type Directory, joinDirectories, joinWorkloads, type KnownPod, type Period } from '#flows/directory'
+import {
+  type Directory,
+  joinDirectories,
+  joinWorkloads,
+  type KnownPod,
+  type KnownWorkload,
+  type Period,
+} from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Instant } from '#flows/instant'
 import { type LocalEndpoint, localEndpointOf, type PeerEndpoint, peerEndpointOf } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createRecordedPeriod, describeOneDirection, extendRecordedPeriod } from '#flows/recorded-period'
+import { applyObjects } from '#objects/manifests/apply-objects'
 import { emptyCluster } from '#objects/model/cluster'
 import { measureCoverage } from '#policies/coverage/measure-coverage'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
+import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { Evidence } from '#policies/standing/assess-files'
 import { declaredTraffic } from './declared-traffic'
 import { markDroppedDatagrams } from './dropped-datagrams'
@@ -50,9 +59,11 @@ export function collectEvidence(
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
   // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
   const added = known.workloads.some((one) => one.namespace === namespace)
-    ? (rendering?.deployed?.workloads ?? []).filter((one) => one.namespace === namespace && one.kind !== 'Job')
+    ? (rendering?.deployed?.workloads ?? []).filter((one) => one.namespace === namespace)
     : []
-  const record = createTrafficRecord(withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }))
+  const record = createTrafficRecord(
+    withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
+  )
   const { collector } = record
   const { ends } = collector
   const recorded = createRecordedPeriod()
@@ -98,10 +109,15 @@ export function collectEvidence(
         lastRecorded.set(owner, Math.max(lastRecorded.get(owner) ?? 0, until))
       }
       const since = given ?? (now ?? recorded.period?.until ?? 0) - defaultWindow
+      const objects = context.hasObjects ? (rendering?.deployed?.objects ?? []) : []
+      const later =
+        objects.length === 0 ? [] : [applyObjects(context.cluster, { value: objects, findings: [] }, namespace).value]
       // The files decide what is allowed, so the applied policies must not shape the dependencies.
-      const declared = context.hasObjects
-        ? declaredTraffic(withOnlyPolicies(context, emptyCluster), { usesFqdns: true, hasFlows: true })
-        : []
+      const [present = [], next = []] = (context.hasObjects ? [context.cluster, ...later] : []).map((cluster) =>
+        declaredTraffic(withOnlyPolicies({ ...context, cluster }, emptyCluster), { usesFqdns: true, hasFlows: true }),
+      )
+      const keys = new Set(next.length === 0 ? [] : present.map(keyOfDeclared))
+      const declared = [...present, ...next.filter((one) => !keys.has(keyOfDeclared(one)))]
       const evidence: Evidence = {
         context,
         namespace,
@@ -115,6 +131,7 @@ export function collectEvidence(
         period: recorded.period,
         declared: [...declared, ...sidecarTraffic(inventory, namespace), ...replicaTraffic(context, namespace)],
         lastRecorded,
+        later,
         coverage: measureCoverage({
           context,
           namespace,
@@ -144,18 +161,23 @@ export function collectEvidence(
   }
 }
 
-/** A workload without replicas is a backend of its Services as soon as it has one, so it gets a pod without an address. */
-function withIdlePods(directory: Directory): Directory {
+function keyOfDeclared({ comment, port, sourceRanges, source, target }: DeclaredTraffic): string {
+  const ends = [source, target].map((end) => (end.kind === 'pod' ? [end.pod.namespace, end.pod.workload] : end))
+  return JSON.stringify([comment, port, sourceRanges, ends])
+}
+
+/** A workload without replicas is a backend of its Services as soon as it has one, and a Job of the repository runs again. Each gets a pod without an address. */
+function withIdlePods(directory: Directory, deployed: readonly KnownWorkload[]): Directory {
   const running = new Set(
     directory.pods.flatMap(({ namespace, workload, isDead }) =>
       isDead ? [] : `${namespace} ${workload?.kind} ${workload?.name}`,
     ),
   )
-  const idle = directory.workloads
-    .filter(
-      ({ namespace, kind, name }) =>
-        (kind === 'Deployment' || kind === 'StatefulSet') && !running.has(`${namespace} ${kind} ${name}`),
-    )
+  const idle = [
+    ...directory.workloads.filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet'),
+    ...deployed.filter(({ kind }) => kind === 'Job'),
+  ]
+    .filter(({ namespace, kind, name }) => !running.has(`${namespace} ${kind} ${name}`))
     .map(
       ({ namespace, kind, name, labels, isHostNetwork, ports }): KnownPod => ({
         ...{ namespace, name: `${name}-idle`, workload: { kind, name }, labels, isHostNetwork, ports, addresses: [] },

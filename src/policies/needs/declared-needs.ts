@@ -31,13 +31,14 @@ export function addDeclaredNeeds(
     ),
   )
   const bySetting = groupBy(declared, ({ comment }) => comment)
-  for (const traffic of declared.map((one) => withSourceRanges(needs, sources, one))) {
+  for (const traffic of withSourceRanges(needs, sources, declared)) {
     // Another setting has the port of this host.
     if (traffic.omitted && withPort.has(JSON.stringify([traffic.source, traffic.omitted.host]))) continue
-    const { target: server, comment, omitted, lookup } = traffic
+    const { target: server, comment, omitted, lookup, host } = traffic
     const declare = (need: Need): void => {
       need.reasons.add(comment)
       if (lookup !== undefined) need.lookups = (need.lookups ?? new Set()).add(lookup)
+      if (lookup !== undefined && host !== undefined) need.hosts = (need.hosts ?? new Set()).add(host)
     }
     const { protocol = 'TCP', port: given = 0 } = traffic.port ?? {}
     const at = { protocol, port: typeof given === 'number' ? given : 0 }
@@ -90,21 +91,35 @@ export function addDeclaredNeeds(
   }
 }
 
-/** Some load balancers connect from addresses of their own, so only a recorded client shows that the ranges reach the pod. */
-function withSourceRanges(needs: Map<string, Need>, sources: NeedSources, traffic: DeclaredTraffic): DeclaredTraffic {
-  const ranges = traffic.sourceRanges?.flatMap((text) => parsePrefix(text.trim())?.prefix ?? []) ?? []
-  if (ranges.length === 0 || traffic.target.kind !== 'pod') return traffic
-  const owner = ownerOfPod(sources.inventory, traffic.target.pod)
-  const isInRange = ({ pair: { source } }: Use): boolean =>
-    ranges.some((range) => source.endpoint.kind === 'address' && containsIp(range, source.endpoint.ip))
-  const isShown = [...needs.values()].some(
-    ({ target, port, uses }) =>
-      target.owner === owner && port === traffic.port?.port && uses.some((use) => use.fact && isInRange(use)),
-  )
-  if (!isShown) return traffic
-  const blocks = ranges.map((cidr) => ({ kind: 'ipBlock', path: '', cidr, except: [] }) as const)
-  const comment = traffic.comment.replace(/any client$/, 'its loadBalancerSourceRanges')
-  return { ...traffic, comment, source: { kind: 'peer', peer: { kind: 'ranges', blocks } } }
+/**
+ * Narrows "any client" of a port if each of its Services has source ranges. Some load balancers connect from addresses
+ * of their own, so only a recorded client shows that the ranges reach the pod.
+ */
+function withSourceRanges(
+  needs: Map<string, Need>,
+  { inventory }: NeedSources,
+  declared: readonly DeclaredTraffic[],
+): readonly DeclaredTraffic[] {
+  const serverOf = ({ source, target, port }: DeclaredTraffic): string | undefined =>
+    source.kind === 'peer' && source.peer.kind === 'anywhere' && target.kind === 'pod'
+      ? `${ownerOfPod(inventory, target.pod).key} ${port?.port}`
+      : undefined
+  const byServer = groupBy(declared, serverOf)
+  return declared.map((traffic) => {
+    const same = traffic.sourceRanges?.length ? (byServer.get(serverOf(traffic)) ?? []) : []
+    if (same.length === 0 || !same.every(({ sourceRanges }) => sourceRanges?.length)) return traffic
+    const texts = new Set(same.flatMap(({ sourceRanges = [] }) => sourceRanges))
+    const ranges = [...texts].flatMap((text) => parsePrefix(text.trim())?.prefix ?? [])
+    const isInRange = ({ fact, pair: { source } }: Use): boolean =>
+      ranges.some((range) => fact && source.endpoint.kind === 'address' && containsIp(range, source.endpoint.ip))
+    const isShown = [...needs.values()].some(
+      ({ target, port, uses }) => `${target.key} ${port}` === serverOf(traffic) && uses.some(isInRange),
+    )
+    if (!isShown) return traffic
+    const blocks = ranges.map((cidr) => ({ kind: 'ipBlock', path: '', cidr, except: [] }) as const)
+    const comment = traffic.comment.replace(/any client$/, 'its loadBalancerSourceRanges')
+    return { ...traffic, comment, source: { kind: 'peer', peer: { kind: 'ranges', blocks } } }
+  })
 }
 
 function unplacedEnd({ target, omitted }: DeclaredTraffic): End {

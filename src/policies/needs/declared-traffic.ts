@@ -102,6 +102,7 @@ export function trafficOfDeclared(
       ...(caller.kind === 'external' &&
         caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
       lookup,
+      host: typeof dependency.target === 'string' ? dependency.target : undefined,
       ...(warning && { warning }),
       ...(port !== undefined && keptRule(context, { source, target, port: { protocol, port } }, origin, server)),
     }))

@@ -55,9 +55,12 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
   const { cluster, semantics } = sources.evaluator.policyIndex
   // Unless the record shows otherwise, pods query the resolver that the kubelet gives them.
   const onNode = recent.length === 0 && semantics.view?.resolver?.isCertain ? semantics.view.resolver.addresses : []
-  for (const owner of sources.inventory.byLabel.get(namespace) ?? []) {
-    if (owner.running.size === 0) continue
-    const spec = owner.isHostNetwork ? undefined : dnsSpecsOf(cluster).get(owner.key)
+  const owners = (sources.inventory.byLabel.get(namespace) ?? []).filter(({ running }) => running.size > 0)
+  const states = [cluster, ...(sources.later ?? [])].flatMap((one) =>
+    owners.map((owner) => ({ owner, specs: dnsSpecsOf(one) })),
+  )
+  for (const { owner, specs } of states) {
+    const spec = owner.isHostNetwork ? undefined : specs.get(owner.key)
     const first = firstNameserverOf(spec)
     const addresses = [...(first === undefined ? onNode : []), ...(spec?.dnsConfig?.nameservers ?? [])]
     for (const address of addresses.slice(0, maxNameservers)) addNameserver(needs, sources, owner, address)
@@ -69,7 +72,12 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
         why: 'only the resolv.conf of the node has its address, and no query was recorded',
       }
     }
-    if (first !== undefined || asking.has(owner) || onNode.length > 0) continue
+    if (
+      first !== undefined ||
+      (asking.has(owner) && firstNameserverOf(dnsSpecsOf(cluster).get(owner.key)) === undefined) ||
+      onNode.length > 0
+    )
+      continue
     for (const resolver of resolvers.values())
       if (owner !== resolver.target.owner) for (const protocol of protocols) add(owner, resolver, protocol)
   }

@@ -60,6 +60,8 @@ export type Need = {
   readonly reasons: Set<string>
   /** The names of Services under which those fields call the server. */
   lookups?: Set<string>
+  /** The same names as the settings have them, before the search list. */
+  hosts?: Set<string>
   /** Zero if it was not recorded. */
   lastSeen: Instant
   unevaluated?: Unevaluated

@@ -1,4 +1,5 @@
 /** Joins the flows of both ends into needs between workloads, whatever their pods were. */
+
 import { classifyAddress, worldAddress } from '#flows/address'
 import { unverifiedNamespace } from '#flows/capture-gaps'
 import { isLinkLocal, type PeerIdentity } from '#flows/identify-peer'
@@ -6,6 +7,7 @@ import type { Instant } from '#flows/instant'
 import { connectedPort, type LocalEndpoint } from '#flows/intern-endpoints'
 import { endpointPairsOfConnection, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import type { Cluster } from '#objects/model/cluster'
 import { peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from '#policies/rules/peer-rules'
 import { collectedConnections, type ObservedConnection } from './gather-flows'
 import {
@@ -33,6 +35,8 @@ export type NeedSources = {
   readonly probePortsOf: (owner: PodOwner) => readonly number[] | undefined
   /** The addresses and labels of an older connection do not matter if it has newer ones. */
   readonly since: Instant
+  /** The cluster after the repository's workloads are applied. */
+  readonly later?: readonly Cluster[]
 }
 
 export function addRecordedNeeds(needs: Map<string, Need>, sources: NeedSources): void {

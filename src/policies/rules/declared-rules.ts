@@ -46,6 +46,7 @@ export type DeclaredTraffic = {
   readonly sourceRanges?: readonly string[]
   /** The name of the Service that the client looks up. */
   readonly lookup?: string | undefined
+  readonly host?: string | undefined
   /** The rule at one end would be wider than that of the current policy, whose peers it gets instead. */
   readonly kept?: { readonly at: 'source' | 'target'; readonly peers: readonly RulePeer[]; readonly comment: string }
   /** What the policies at one end must warn about. */

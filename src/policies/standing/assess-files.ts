@@ -13,6 +13,7 @@ import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endp
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import type { Cluster } from '#objects/model/cluster'
 import type { Coverage } from '#policies/coverage/measure-coverage'
 import { deployedState, type LeftOutPolicy } from '#policies/files/deployed-state'
 import { type ParsedFiles, type PolicyFiles, parsePolicyFiles, rejectErrors } from '#policies/files/policy-files'
@@ -45,6 +46,7 @@ export type Evidence = {
   /** The times of the first and the last flow. */
   readonly period: Period | undefined
   readonly declared: readonly DeclaredTraffic[]
+  readonly later: readonly Cluster[]
   /** When each workload last recorded a flow of its own. */
   readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
   readonly coverage: Coverage

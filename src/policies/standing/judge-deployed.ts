@@ -10,20 +10,24 @@ import type { Deployed } from '#policies/files/rendering'
 import type { Need, Use } from '#policies/needs/need'
 import { printOwner } from '#policies/needs/pod-owners'
 import type { NeedSources } from '#policies/needs/recorded-needs'
-import { createRevisions, endpointOfOwner, isSetLater } from '#policies/needs/revisions'
+import { createRevisions, endpointOfOwner, isSetLater, type Revisions } from '#policies/needs/revisions'
 import { judgeNeed, type Standing } from './judge-need'
 
-/** Returns why an allowed need may fail after the deployment. The present pods run until they are replaced, so both must pass. */
-export function judgeDeployed(
-  sources: NeedSources,
-  deployed: Deployed,
-  needs: readonly Need[],
-): (need: Need) => Pick<Standing, 'why' | 'change'> | undefined {
+/** `why` says why an allowed need may fail after the deployment, and `uses` are its connections then. */
+type Later = Pick<Standing, 'why' | 'change'> & { readonly uses: readonly Use[] }
+
+/** The present pods run until they are replaced, so each pair of old and new pods must pass. */
+export function judgeDeployed(sources: NeedSources, deployed: Deployed, needs: readonly Need[]): (need: Need) => Later {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
   const templates = new Map(deployed.workloads.map((one) => [printOwner(one), one]))
   const workloadsByName = new Map([...index.workloadsByName, ...templates])
-  const revisions = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
+  const ofTemplates = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
+  const replaced = new Set<AuditEndpoint>()
+  const revisions: Revisions = {
+    ...present,
+    nextPod: (end, side) => (replaced.has(end) ? ofTemplates : present).nextPod(end, side),
+  }
   const templatesOf = (
     end: AuditEndpoint,
   ): readonly [KnownWorkload | undefined, Deployed['workloads'][number] | undefined] => {
@@ -48,11 +52,13 @@ export function judgeDeployed(
       value.includes('${') ? (end.of.labels[key] ?? '') : value,
     ])
     const endpoint = withPorts({ kind: 'pod', pod }, old ? ports : null)
-    return podAuditEndpoint(
+    const successor = podAuditEndpoint(
       evaluator.policyIndex,
       { ...end, endpoint, isOnHost },
       Object.fromEntries([...kept, ...set]),
     )
+    replaced.add(successor)
+    return successor
   })
   const selects = ({ selector }: KnownService, end: AuditEndpoint): boolean =>
     selector !== null && labelsMatchSelector(selector, end.of.labels)
@@ -103,28 +109,40 @@ export function judgeDeployed(
       )
       .flatMap((pair) => (pair.target === target && pair.port === port ? [] : { ...use, pair }))
   }
-  return (need) => {
+  /** A use with an unknown port would be judged by its flow, which has the old labels. */
+  const between = (use: Use, sources: readonly AuditEndpoint[], targets: readonly AuditEndpoint[]): readonly Use[] =>
+    [...new Set(sources)].flatMap((source) =>
+      [...new Set(targets)].map((target) => ({ ...use, pair: { ...use.pair, source, target, isPortUnknown: false } })),
+    )
+  const both = (end: AuditEndpoint): readonly AuditEndpoint[] => [end, next(end)]
+  const replacing = (use: Use, isServer: boolean): readonly Use[] => {
+    const { source, target } = use.pair
+    if (isServer) return next(target) === target ? [] : between(use, both(source), [next(target)])
+    return next(source) === source ? [] : between(use, [next(source)], both(target))
+  }
+  return memoize((need: Need): Later => {
     const changes = [
       ...[need.source, need.target].map(({ owner }, at) => ({
         what: owner && `the pods of ${printOwner(owner)}`,
         to: owner && templates.get(printOwner(owner)),
-        uses: need.uses.filter(({ pair: { source, target } }) => next(at ? target : source) !== (at ? target : source)),
+        uses: need.uses.flatMap((use) => replacing(use, at === 1)),
       })),
       ...[...new Set(need.target.owner ? need.uses.flatMap(({ pair }) => servicesOf(pair.target)) : [])].map((one) => ({
         what: `Service ${one.namespace}/${one.name}`,
         to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
-        uses: need.uses.flatMap((use) => moved(use, one)),
+        uses: need.uses
+          .flatMap((use) => moved(use, one))
+          .flatMap((use) => between(use, both(use.pair.source), [next(use.pair.target)])),
       })),
     ]
-    const failing = changes.filter(({ uses }) => {
-      if (uses.length === 0) return false
-      // A use with an unknown port would be judged by its flow, which has the old labels.
-      const own = uses.map((use) => ({ ...use, pair: { ...use.pair, isPortUnknown: false } }))
-      return /denied|unknown/.test(judgeNeed({ ...sources, revisions }, { ...need, uses: own }, next).kind)
-    })
-    const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards; add one, and keep the old rule until the rollout ends`
-    return failing.length === 0 ? undefined : { why, change: sortedJson(failing.map(({ to }) => to)) }
-  }
+    const failing = changes.filter(
+      ({ uses }) =>
+        uses.length > 0 && /denied|unknown/.test(judgeNeed({ ...sources, revisions }, { ...need, uses }).kind),
+    )
+    const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards, or between old and new pods; allow both versions until the rollout ends`
+    const uses = changes.flatMap((one) => one.uses)
+    return failing.length === 0 ? { uses } : { uses, why, change: sortedJson(failing.map(({ to }) => to)) }
+  })
 }
 
 function isSame(first: unknown, second: unknown): boolean {

@@ -11,7 +11,7 @@ import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { addDnsNeeds } from '#policies/needs/dns-needs'
 import { addFutureNeeds } from '#policies/needs/future-needs'
 import { addMergedNeeds } from '#policies/needs/merged-needs'
-import { type Need, ownersOf } from '#policies/needs/need'
+import { type Need, ownersOf, type Use } from '#policies/needs/need'
 import { addRecordedNeeds, type NeedSources } from '#policies/needs/recorded-needs'
 import { createRevisions } from '#policies/needs/revisions'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
@@ -30,6 +30,8 @@ export type LedgerSources = NeedSources & {
 export type Ledger = {
   readonly needs: ReadonlyMap<string, Need>
   readonly standingOf: (need: Need) => Standing
+  /** Its connections once the repository's workloads run. */
+  readonly laterUsesOf: (need: Need) => readonly Use[]
 }
 
 export function createLedger(sources: LedgerSources): Ledger {
@@ -53,14 +55,15 @@ export function createLedger(sources: LedgerSources): Ledger {
     const relabel = memoize((end: AuditEndpoint) => ({ ...end, of: classOf(policies, end.endpoint) }))
     return (need: Need) => judgeNeed(own, need, relabel)
   })
-  const whyLater = sources.deployed && judgeDeployed(sources, sources.deployed, [...all.values()])
+  const later = sources.deployed && judgeDeployed(sources, sources.deployed, [...all.values()])
   return {
     needs: new Map([...all].sort(([a], [b]) => compareText(a, b))),
     standingOf: memoize((need: Need): Standing => {
       const standing = others.map((judge) => judge(need)).reduce(worse, judgeNeed(sources, need))
-      const later = standing.kind === 'allowed' ? whyLater?.(need) : undefined
-      return later === undefined ? standing : { ...standing, kind: 'unknown', ...later }
+      const { uses: _, ...doubt } = (standing.kind === 'allowed' && later?.(need)) || { uses: [], why: undefined }
+      return doubt.why === undefined ? standing : { ...standing, kind: 'unknown', ...doubt }
     }),
+    laterUsesOf: (need) => later?.(need).uses ?? [],
   }
 }
 

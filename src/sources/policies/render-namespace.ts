@@ -3,6 +3,7 @@
 import { basename, dirname, join, relative } from 'node:path'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { buildCluster } from '#objects/manifests/build-cluster'
@@ -151,12 +152,16 @@ function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Sco
   const objects = pieces.flatMap((piece) =>
     piece.objects.flatMap(
       (one) =>
-        (deployedKind.test(one.kind) && (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) || [],
+        (deployedKind.test(one.kind) &&
+          !isHelmTest(one) &&
+          (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) ||
+        [],
     ),
   )
   const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
     [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
-  const found = firstOf(objects).map(directoryOf)
+  const first = firstOf(objects)
+  const found = first.map(directoryOf)
   const isNeighbor = (one: RawObject): boolean =>
     (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
   // A policy without a namespace goes to the one that its folder names.
@@ -168,11 +173,15 @@ function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Sco
     workloads: found.flatMap((one) => one.workloads),
     services: found.flatMap((one) => one.services),
     namespaces,
+    objects: first.filter(({ kind }) => kind !== 'Namespace'),
     neighbors: neighbors.flatMap((one) => (!isTemplate(one) && validCluster(one)) || []),
   }
 }
 
-const deployedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service|Namespace)$/
+const deployedKind =
+  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service|Namespace|ConfigMap|Ingress|HTTPRoute|(?:Pod|Service)Monitor)$/
+const isHelmTest = ({ value }: RawObject): boolean =>
+  /test/.test(String(recordOf(recordOf(value.metadata).annotations)['helm.sh/hook']))
 const directoryOf = memoize((object: RawObject) => {
   const cluster = buildCluster([object]).value
   const { workloads, services } = directoryOfCluster(cluster)
