@@ -193,6 +193,22 @@ test('a job that declares nothing is left open and listed until its first run', 
   expect(review.list()).toContainEqual(expect.stringMatching(/^open pay\/settle → everyone/))
 })
 
+test('leaving a job open does not loosen the policies that the user wrote', () => {
+  const files = {
+    'settle.yaml': policy('settle', 'podSelector: {matchLabels: {app: settle}}\ningress: []'),
+    'db.yaml': policy(
+      'db',
+      'podSelector: {matchLabels: {app: db}}\ningress: [{from: [{podSelector: {matchLabels: {app: web}}}]}]',
+    ),
+  }
+  const review = reviewer({ flows: daily((words) => call('web', 'db', 5432, words)), files })
+  review.run({ allow: ['usual', review.id('CronJob pay/settle')] })
+  expect(review.files.get('db.yaml')).toBe(files['db.yaml'])
+  expect(review.list().filter((one) => one.includes('settle'))).toEqual([
+    expect.stringMatching(/^fragile pay\/settle → everyone/),
+  ])
+})
+
 test('a monthly task in pods without an owner is an item', () => {
   const run = (time: string) =>
     observed({

@@ -12,7 +12,7 @@ export const reviewSections = [
   {
     name: 'unseen',
     heading: 'Not seen',
-    help: '--allow admits what is declared; the rest is cut off',
+    help: '--allow admits what is declared, and accepts the risk',
   },
   { name: 'usual', heading: 'Usual', help: '--allow usual takes them all' },
   { name: 'unused', heading: 'Unused', help: '--remove deletes the rule, --allow keeps it' },

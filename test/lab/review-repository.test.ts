@@ -83,6 +83,14 @@ describeLab('a Kustomize tree', () => {
     expect((await review('generator', ...applied)).status).toBe('ready')
   })
 
+  test('gets selectors that its common labels do not change', async () => {
+    write('labeled/kustomization.yaml', 'namespace: desk\ncommonLabels: {env: prod}\nresources: [settings.yaml]\n')
+    write('labeled/settings.yaml', 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings}\n')
+    expect((await review('labeled', ...allowAll)).status).toBe('ready')
+    expect(kustomize('labeled')).toMatch(/key: app\s+operator: In\s+values:\s+- gateway/)
+    expect((await review('labeled')).status).toBe('ready')
+  })
+
   test('is not changed if a patch would replace the new rule', async () => {
     const patch =
       'patches:\n- target: {kind: NetworkPolicy, name: db-deployment}\n  patch: \'[{"op": "remove", "path": "/spec/ingress"}]\'\n'

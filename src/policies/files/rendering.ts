@@ -8,7 +8,12 @@ import type { Cluster } from '#objects/model/cluster'
 import { contentOf, isKustomization, mayHavePolicy, refOfManifest } from './policy-manifest'
 
 /** Where a new file goes, and the kustomization that must list it. `directory` is empty or ends with a slash. */
-export type Home = { readonly directory: string; readonly kustomization?: string | undefined }
+export type Home = {
+  readonly directory: string
+  readonly kustomization?: string | undefined
+  /** Set if Kustomize adds labels to the `matchLabels` of each pod selector. */
+  readonly addsLabels?: boolean
+}
 export type Homes = Readonly<Record<'namespace' | 'workloads', Home>>
 
 /** `object` is as it is deployed, and `source` as it is written. `lock` is the reason why the text must not be edited. */

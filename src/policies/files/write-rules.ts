@@ -108,11 +108,20 @@ function render(kind: PolicyKind, drafts: WorkloadRuleDrafts): CommentedPolicy {
   return withoutRepetition(kind === 'networkpolicy' ? renderNetworkPolicy(drafts) : renderCiliumPolicy(drafts))
 }
 
+/** Kustomize leaves `matchExpressions` as they are. */
+function withExpressions(policy: CommentedPolicy): CommentedPolicy {
+  return JSON.parse(JSON.stringify(policy), (name, value) => {
+    if (name !== 'podSelector' || value.matchLabels === undefined) return value
+    const labels = Object.entries(value.matchLabels).map(([key, one]) => ({ key, operator: 'In', values: [one] }))
+    return { matchExpressions: [...labels, ...(value.matchExpressions ?? [])] }
+  })
+}
+
 /** Takes a free name, because a policy with the name of an applied one would replace it. */
 function createPolicy(assessment: Assessment, edits: Edits, policy: NewPolicy): void {
   const { namespace, files, context, parsed, leftOut } = assessment
   const { kind, drafts, closed, header = [], annotations, prefix = '' } = policy
-  const { directory } = parsed.homes[prefix === '' ? 'workloads' : 'namespace']
+  const { directory, addsLabels } = parsed.homes[prefix === '' ? 'workloads' : 'namespace']
   const fileOf = (name: string): string => `${directory}${prefix}${namespace}.${name.slice(prefix.length)}.${kind}.yaml`
   const taken = kind === 'networkpolicy' ? context.cluster.networkPolicies : context.cluster.ciliumPolicies
   const isTaken = (name: string): boolean =>
@@ -122,7 +131,7 @@ function createPolicy(assessment: Assessment, edits: Edits, policy: NewPolicy): 
   for (let count = 2; files.has(fileOf(name)) || edits.has(fileOf(name)) || isTaken(name); count++)
     name = `${policy.name}-${count}`
   const labels = { 'app.kubernetes.io/managed-by': 'portolan', ...(prefix !== '' && { [defaultDenyLabel]: 'true' }) }
-  const { ingress, egress, spec, ...whole } = render(kind, drafts)
+  const { ingress, egress, spec, ...whole } = addsLabels ? withExpressions(render(kind, drafts)) : render(kind, drafts)
   const selector = Object.entries(spec).filter(([key]) => key.endsWith('Selector'))
   const text = printPolicy(
     {

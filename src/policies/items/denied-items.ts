@@ -67,7 +67,7 @@ export function deniedAndUnseenItems(assessed: Assessed, unseen: ReadonlyMap<Pod
         ? [...needs, ...new Set(declared.flatMap((need) => sideEffectsOf(assessed, need)))]
         : [
             isBlank
-              ? 'it declares nothing: --allow leaves it open until its first run, and --deny cuts it off from everything but DNS'
+              ? 'it declares nothing: --allow leaves it open until its first run, unless a policy of yours restricts it, and --deny cuts it off from everything but DNS'
               : known.some(({ source }) => source.owner === owner)
                 ? 'the files allow what it declares, and cut off whatever else it calls'
                 : 'it declares nothing, so the files cut off whatever it calls',

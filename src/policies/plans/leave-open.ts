@@ -1,4 +1,8 @@
 /** The rules that leave a workload as open as it was before the default deny, until its first run shows what it needs. */
+import { printRef } from '#base/finding'
+import { recordOf } from '#base/json'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { selectTarget } from '#policies/files/write-rules'
 import type { Item } from '#policies/items/item'
 import { namedEnd, workloadEnd } from '#policies/needs/need'
@@ -9,7 +13,18 @@ import { type Assessed, directions, hasDefaultDeny } from '#policies/standing/as
 import type { ChosenRules } from './check-plan'
 
 export function leaveOpen(assessed: Assessed, item: Item, owner: PodOwner): readonly ChosenRules[] {
-  const closed = directions.filter((direction) => hasDefaultDeny(assessed, direction))
+  const { policyIndex, endpointOf, newcomer, parsed } = assessed
+  // A policy that the user wrote for a workload keeps its effect.
+  const isUnrestricted = (one: PodOwner, direction: Direction): boolean =>
+    hasDefaultDeny(assessed, direction) &&
+    policiesSelecting(policyIndex, direction, endpointOf(one).of).policies.every(
+      ({ subject, source }) =>
+        policyIndex.semantics.matchSubject(subject, newcomer.of) ||
+        recordOf(recordOf(parsed.manifests.get(printRef(source.object))?.value.metadata).labels)[
+          'app.kubernetes.io/managed-by'
+        ] === 'portolan',
+    )
+  const closed = directions.filter((direction) => isUnrestricted(owner, direction))
   const comments = [`${owner.name} is left open until its first run [review ${item.id}]`]
   const ports = ['TCP', 'UDP'].map((protocol) => ({ protocol, port: 1, endPort: 65_535 }))
   const rulesFor = (peer: RulePeer | undefined): Pick<ChosenRules, 'rules' | 'item' | 'needsCilium'> => ({
@@ -19,7 +34,9 @@ export function leaveOpen(assessed: Assessed, item: Item, owner: PodOwner): read
   })
   selectTarget(assessed, owner)
   const servers = [...assessed.needs.values()].flatMap(({ target }) =>
-    target.owner?.namespace === owner.namespace && target.owner.running.size > 0 && closed.includes('ingress')
+    target.owner?.namespace === owner.namespace &&
+    target.owner.running.size > 0 &&
+    isUnrestricted(target.owner, 'ingress')
       ? target.owner
       : [],
   )

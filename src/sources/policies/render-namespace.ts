@@ -108,7 +108,7 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
     const inside =
       wanted.find((one) => one && slot?.kind === 'kustomization' && isWithin(slot.directory, one)) || undefined
     const path = slot?.kind === 'chart' ? join(slot.directory, 'templates') : (inside ?? slot?.directory ?? directory)
-    return { directory: join(path, 'x').slice(0, -1), kustomization: slot?.kustomization }
+    return { directory: join(path, 'x').slice(0, -1), kustomization: slot?.kustomization, addsLabels: addsLabels(slot) }
   }
   const homes = { namespace: homeOf(top), workloads: homeOf(best) }
   const paths = [
@@ -192,6 +192,12 @@ const directoryOf = memoize((object: RawObject) => {
     namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [],
   }
 })
+
+function addsLabels(slot: Slot | undefined): boolean {
+  const { commonLabels, labels } = slot?.spec ?? {}
+  const isOwn = commonLabels !== undefined || [labels].flat().some((one) => recordOf(one).includeSelectors === true)
+  return isOwn || (slot?.parent !== undefined && addsLabels(slot.parent))
+}
 
 function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
   const isPlainKey = (key: string): boolean => /^(?:apiVersion|kind|resources|namespace)$/.test(key)
