@@ -147,11 +147,19 @@ function reachesDns(policyIndex: PolicyIndex, { subject, policies, targets, prot
       )
     })
   }
+  return hasDnsRule(policies, protocol, mayBeDns)
+}
+
+export function hasDnsRule(
+  policies: readonly CompiledPolicy[],
+  protocol: 'UDP' | 'TCP',
+  mayBeServer: (peer: PeerMatch) => boolean,
+): boolean {
   return policies.some(({ rules }) =>
     rules.some(
       ({ action, ports, peers }) =>
         action === 'allow' &&
-        (peers === 'any' || peers.some(mayBeDns)) &&
+        (peers === 'any' || peers.some(mayBeServer)) &&
         (ports === 'any' ||
           ports.some(
             (port) =>

@@ -7,6 +7,8 @@ const toApi = toApp('api')
 const toServers = (label: string) => ({
   to: [{ namespaceSelector: {}, podSelector: { matchLabels: { 'k8s-app': label } } }],
 })
+const toBlock = (cidr: string) => ({ to: [{ ipBlock: { cidr } }] })
+const onNode = { pod: { dnsPolicy: 'Default' } }
 
 test.each<[string, unknown[], string | undefined, object?]>([
   ['no policy', [], undefined],
@@ -24,10 +26,30 @@ test.each<[string, unknown[], string | undefined, object?]>([
   ],
   [
     'a client with its own nameserver',
-    [egress('web', toApi)],
+    [egress('web', toApi, toBlock('10.0.0.2/32'))],
     undefined,
     { pod: { dnsConfig: { nameservers: ['10.0.0.2'] } } },
   ],
+  [
+    'a client whose own nameserver is blocked too',
+    [egress('web', toApi)],
+    'egress web-out omitted',
+    { pod: { dnsConfig: { nameservers: ['10.0.0.2'] } } },
+  ],
+  [
+    'the node’s resolver without a rule for port 53',
+    [egress('web', { ports: [{ port: 443 }] })],
+    'egress web-out omitted',
+    onNode,
+  ],
+  [
+    'the node’s resolver with a rule for the DNS pods',
+    [clusterDns(), egress('web', toServers('kube-dns'))],
+    'egress web-out omitted',
+    onNode,
+  ],
+  ['the node’s resolver with a rule for addresses', [egress('web', toBlock('10.0.0.0/8'))], undefined, onNode],
+  ['the node’s resolver with a policy for other pods', [egress('api', toApi)], undefined, onNode],
   [
     'a client on the host network',
     [egress('web', toApi)],
@@ -39,4 +61,13 @@ test.each<[string, unknown[], string | undefined, object?]>([
     const { blockedQuery: one } = resolveAddress(url, [api, objects], client)
     expect(one && `${one.direction} ${one.policy.name} ${one.isOnlyOmitted ? 'omitted' : 'closed'}`).toBe(expected)
   }
+})
+
+test('a public nameserver stands in for a blocked private one only for an external name', () => {
+  const objects = [api, egress('web', toApi, toBlock('8.8.8.8/32'))]
+  const client = { pod: { dnsPolicy: 'None', dnsConfig: { nameservers: ['10.96.0.10', '8.8.8.8'] } } }
+  expect(resolveAddress('http://api.shop.svc.cluster.local', objects, client).blockedQuery?.reason).toMatch(
+    /its nameserver 10.96.0.10$/,
+  )
+  expect(resolveAddress('https://pay.example.com', objects, client).blockedQuery).toBeUndefined()
 })

@@ -10,7 +10,7 @@ import type { Dependency, Progress } from '#diagnosis/dependencies/dependency'
 import { privateAddress, queriedName } from '#diagnosis/dependencies/look-up'
 import { type PodSet, podOfSet } from '#diagnosis/dependencies/pod-sets'
 import { isLoopback } from '#flows/identify-peer'
-import { clusterDnsAccess, dnsServersOf } from '#network/policy/cluster-dns-access'
+import { clusterDnsAccess, dnsServersOf, hasDnsRule } from '#network/policy/cluster-dns-access'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { lookupsOfSubject, policiesSelecting } from '#network/policy/evaluate/select-rules'
@@ -22,14 +22,28 @@ export function resolveDnsQuery(given: Context, progress: Progress): Progress {
   if (hostNetwork || preparedPoliciesOf(given).base.policies.length === 0) return progress
   const nameservers = dnsConfig?.nameservers ?? []
   // A further nameserver can answer for an external name, and a private one for a Service too.
-  const hasFallback = nameservers.some((address) => progress.name === undefined || privateAddress.test(address))
-  const usesClusterDns = dnsPolicy.startsWith('ClusterFirst') && !hasFallback
+  const able = nameservers.filter((address) => progress.name === undefined || privateAddress.test(address))
+  const blockedOwn = blockedNameservers(given, client.workload, able.length > 0 ? able : nameservers)
+  const blockedFirst = (dnsPolicy === 'Default' ? blockedNodeResolverOf : blockedQueryOf)(given)
   const blockedQuery =
-    (usesClusterDns && blockedQueryOf(given)(client.workload)) ||
-    (dnsPolicy === 'None' && blockedNameservers(given, client.workload, nameservers)) ||
+    (dnsPolicy === 'None' ? blockedOwn : (able.length === 0 || blockedOwn) && blockedFirst(client.workload)) ||
     refusedService(given, client.workload, progress)
   return blockedQuery ? { ...progress, blockedQuery } : progress
 }
+
+/** Only the node's resolv.conf has the address, so any rule for port 53 of something other than pods can allow it. */
+const blockedNodeResolverOf =
+  (context: Context) =>
+  (workload: PodSet): Progress['blockedQuery'] => {
+    const { policyIndex } = preparedPoliciesOf(context)
+    const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(workload) })
+    const { policies } = policiesSelecting(policyIndex, 'egress', subject)
+    const policy = policies.find(({ isolates }) => isolates)?.source.object
+    if (policy === undefined || hasDnsRule(policies, 'UDP', ({ kind }) => kind !== 'pods')) return undefined
+    const reason = `${printRef(policy)} does not allow queries to the node's resolver (dnsPolicy: Default)`
+    const fix = "allow egress to the nameservers in the node's resolv.conf on port 53, UDP and TCP"
+    return { kind: 'denied', direction: 'egress', policy, reason, fix, isOnlyOmitted: true }
+  }
 
 function blockedNameservers(
   context: Context,
