@@ -2,6 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { beforeEach, expect, test } from 'vitest'
+import { parsePolicyFiles } from '#policies/files/policy-files'
+import { openPolicies } from '#sources/policies/open-policies'
 import {
   allowAll,
   applied,
@@ -29,6 +31,32 @@ describeLab('a Kustomize tree', () => {
     const { titles } = await review('two-apps', ...applied, ...newClient)
     expect(titles).toEqual(['denied finance/export → desk/db:5432'])
     expect((await run('two-apps', ...applied, '--remove', 'c3667d4f')).code).toBe(2)
+  })
+
+  test('edits with -A two namespaces whose policies have the same name, and counts each as its own', async () => {
+    for (const name of ['desk', 'finance']) {
+      write(`apart/${name}/policy.yaml`, read('applied.yaml').replaceAll('  namespace: desk\n', ''))
+      write(`apart/${name}/kustomization.yaml`, `namespace: ${name}\nresources: [policy.yaml]\n`)
+    }
+    const store = await openPolicies(path('apart'), {}, false)
+    const ports = { desk: '1111', finance: '2222' }
+    for (const [name, port] of Object.entries(ports)) {
+      const file = `apart/${name}/policy.yaml`
+      store.edit(name, new Map([[path(file), read(file).replace('5432', port)]]))
+    }
+    for (const namespace of ['desk', 'finance', 'edge']) {
+      const { files, rendering } = store.filesOf(namespace)
+      const { manifests } = parsePolicyFiles(files, namespace, '', rendering)
+      expect([...manifests.keys()].sort()).toEqual(
+        Object.keys(ports).flatMap((name) =>
+          ['db', 'default-deny', 'web'].map((one) => `NetworkPolicy ${name}/${one}`),
+        ),
+      )
+      for (const [name, port] of Object.entries(ports))
+        expect(JSON.stringify(manifests.get(`NetworkPolicy ${name}/db`).value)).toContain(port)
+    }
+    await store.write()
+    for (const [name, port] of Object.entries(ports)) expect(kustomize(`apart/${name}`)).toContain(port)
   })
 
   test('gets new rules in the overlay, and not in a shared base', async () => {

@@ -3,9 +3,11 @@
 import { cpSync, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
 import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
+import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { type PolicyFiles, parsePolicyFiles } from '#policies/files/policy-files'
-import { contentOf } from '#policies/files/policy-manifest'
+import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { decisionsFile } from '#policies/plans/decisions'
@@ -58,6 +60,9 @@ export async function openPolicies(
   )
   const [read, edits] = [new Map<string, string>(), new Map<string, string>()]
   const [views, edited] = [new Map<string, NamespaceFiles>(), new Set<string>()]
+  /** The policies of each edited namespace as they are deployed, and the path of each. */
+  const placed = new Map<string, readonly (readonly [string, RawObject])[]>()
+  const editors = new Map<string, string>()
   const readView = (scope: Scope): NamespaceFiles => {
     const found = renderNamespace(repository, scope)
     const isPlain = !('rendering' in found)
@@ -90,36 +95,55 @@ export async function openPolicies(
     const view = views.get(namespace) ?? readView({ namespace, isOnly })
     views.set(namespace, view)
     const files = new Map(view.files)
+    const keyOf = (path: string): string =>
+      view.directory === undefined ? join(root, relative(top, path)) : relative(given, path).replaceAll(sep, '/')
+    const isApart = (other = namespace): boolean => other !== namespace && (edited.has(other) || !view.directory)
     for (const [path, text] of edits) {
-      const key =
-        view.directory === undefined ? join(root, relative(top, path)) : relative(given, path).replaceAll(sep, '/')
-      if (basename(path) !== decisionsFile) files.set(key, text)
-      else if (path === resolve(view.pathOf(decisionsFile))) files.set(decisionsFile, text)
+      if (path === resolve(view.pathOf(decisionsFile))) files.set(decisionsFile, text)
+      else if (basename(path) !== decisionsFile && (files.has(keyOf(path)) || !isApart(editors.get(path))))
+        files.set(keyOf(path), text)
     }
+    // Only its own rendering shows what a file of another namespace becomes, so this view gets the result.
+    const known = new Set(
+      'policies' in view.rendering ? view.rendering.policies.map(({ object }) => nameOf(object)) : [],
+    )
+    for (const [path, object] of [...placed].flatMap(([other, policies]) => (isApart(other) ? policies : [])))
+      if (!view.files.has(keyOf(path)) && !known.has(nameOf(object)))
+        files.set(keyOf(path), `${files.get(keyOf(path)) ?? ''}---\n${JSON.stringify(object.value)}\n`)
     return { ...view, files }
   }
   return {
     filesOf,
     edit(namespace, changed) {
-      const { pathOf, directory: isPlain, files, hasHome } = filesOf(namespace)
+      const { pathOf, directory: isPlain, files, hasHome, rendering } = filesOf(namespace)
       const added = [...changed].flatMap(([key, text]) => (files.has(key) || key === decisionsFile ? [] : text))
       if (hasHome === false && added.length > 0)
         throw refusal(`no kustomization or chart of ${given} deploys only to ${namespace} in one cluster`, added)
       for (const [key, text] of changed) {
         if (!mayRead(pathOf(key))) throw new Failure('usage.bad-argument', boundary.describe(pathOf(key)))
         edits.set(resolve(pathOf(key)), text)
+        editors.set(resolve(pathOf(key)), namespace)
         if (key !== decisionsFile && !isPlain) edited.add(namespace)
       }
+      if ([...changed.keys()].every((key) => key === decisionsFile)) return
+      const { manifests } = parsePolicyFiles(filesOf(namespace).files, namespace, '', rendering)
+      const own = [...manifests.values()].filter((one) => namespaceOf(one) === namespace)
+      placed.set(
+        namespace,
+        own.map((one) => [resolve(pathOf(one.origin.file)), one]),
+      )
     },
     async write() {
       if (edits.size === 0) return
       const expected = [...edited].map((namespace) => ({ scope: { namespace, isOnly }, ...filesOf(namespace) }))
-      if (expected.length > 0) await proveEdits(repository, edits, expected, options)
+      if (expected.length > 0) await proveEdits(repository, edits, expected, options, new Set(placed.keys()))
       rejectChangedFiles(read, [...edits.keys()])
       writeFiles(given, new Map([...edits].map(([path, text]) => [relative(given, path), text])))
     },
   }
 }
+
+const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
 
 async function readRepository(root: string, directory: string, options: ReadOptions): Promise<Repository> {
   const traced = existsSync(root) ? await tracePolicies(root, options) : { pieces: [], textOf: () => undefined }
@@ -132,6 +156,7 @@ function proveEdits(
   edits: PolicyFiles,
   expected: readonly (NamespaceFiles & { readonly scope: Scope })[],
   options: ReadOptions,
+  edited: ReadonlySet<string | undefined>,
 ): Promise<void> {
   return withScratchDirectory(async (scratch) => {
     const [real, copy] = [realPathOf(root), join(scratch, basename(resolve(root)))]
@@ -147,9 +172,11 @@ function proveEdits(
     const after = await readRepository(copy, inCopy(directory), { ...options, values: options.values?.map(inCopy) })
     for (const { scope, files, rendering } of expected) {
       const found = renderNamespace(after, scope)
-      const judged = [...parsePolicyFiles(files, scope.namespace, '', rendering).manifests.values()]
+      // Another edited namespace is compared with its own review.
+      const counts = (one: RawObject): boolean => namespaceOf(one) === scope.namespace || !edited.has(namespaceOf(one))
+      const judged = [...parsePolicyFiles(files, scope.namespace, '', rendering).manifests.values()].filter(counts)
       const actual = 'rendering' in found ? found.rendering : { ...found, policies: [] }
-      const contents = actual.policies.map(({ object }) => contentOf(object))
+      const contents = actual.policies.flatMap(({ object }) => (counts(object) ? contentOf(object) : []))
       const known = new Set(contents)
       const wrong = judged.filter((object) => !known.has(contentOf(object)))
       const doubt = actual.doubts.length > rendering.doubts.length ? actual.doubts.at(-1) : undefined
