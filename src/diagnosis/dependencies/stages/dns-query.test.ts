@@ -8,7 +8,6 @@ const toServers = (label: string) => ({
   to: [{ namespaceSelector: {}, podSelector: { matchLabels: { 'k8s-app': label } } }],
 })
 const toBlock = (cidr: string) => ({ to: [{ ipBlock: { cidr } }] })
-const onNode = { pod: { dnsPolicy: 'Default' } }
 
 test.each<[string, unknown[], string | undefined, object?]>([
   ['no policy', [], undefined],
@@ -37,20 +36,6 @@ test.each<[string, unknown[], string | undefined, object?]>([
     { pod: { dnsConfig: { nameservers: ['10.0.0.2'] } } },
   ],
   [
-    'the node’s resolver without a rule for port 53',
-    [egress('web', { ports: [{ port: 443 }] })],
-    'egress web-out omitted',
-    onNode,
-  ],
-  [
-    'the node’s resolver with a rule for the DNS pods',
-    [clusterDns(), egress('web', toServers('kube-dns'))],
-    'egress web-out omitted',
-    onNode,
-  ],
-  ['the node’s resolver with a rule for addresses', [egress('web', toBlock('10.0.0.0/8'))], undefined, onNode],
-  ['the node’s resolver with a policy for other pods', [egress('api', toApi)], undefined, onNode],
-  [
     'a client on the host network',
     [egress('web', toApi)],
     undefined,
@@ -70,4 +55,15 @@ test('a public nameserver stands in for a blocked private one only for an extern
     /its nameserver 10.96.0.10$/,
   )
   expect(resolveAddress('https://pay.example.com', objects, client).blockedQuery).toBeUndefined()
+})
+
+test.each<[string, unknown[], string | undefined]>([
+  ['the node’s resolver without a rule for port 53', [egress('web', { ports: [{ port: 443 }] })], 'web-out'],
+  ['the node’s resolver with a rule for the DNS pods', [clusterDns(), egress('web', toServers('kube-dns'))], 'web-out'],
+  ['the node’s resolver with a rule for addresses', [egress('web', toBlock('10.0.0.0/8'))], undefined],
+  ['the node’s resolver with a policy for other pods', [egress('api', toApi)], undefined],
+])('%s', (_title, objects, expected) => {
+  const client = { pod: { dnsPolicy: 'Default' } }
+  expect(resolveAddress('https://pay.example.com', [api, objects], client).blockedQuery?.policy.name).toBe(expected)
+  expect(resolveAddress('http://api:80', [api, objects], client).outcome.kind).toBe('no-cluster-dns')
 })
