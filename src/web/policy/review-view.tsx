@@ -93,7 +93,7 @@ export function ReviewView({ namespace }: { readonly namespace: string }): React
               <ReviewItems items={result.items} period={result.period} decide={change.mutate} />
               {result.findings.length > 0 && <FindingList findings={result.findings} showsObject />}
             </div>
-            <Files result={result} loaded={session.loaded} name={`${namespace}-policies.tar.gz`} />
+            <Files result={result} loaded={session.loaded} namespace={namespace} />
           </div>
         )}
       </QueryResultView>
@@ -150,11 +150,16 @@ function Summary({ result: { status, period, items, needs }, hasFlows, decide }:
   )
 }
 
-type FilesProps = { readonly result: NamespaceReview; readonly loaded: NamespaceReview['files']; readonly name: string }
+type FilesProps = {
+  readonly result: NamespaceReview
+  readonly loaded: NamespaceReview['files']
+  readonly namespace: string
+}
 
-function Files({ result: { files, archive, namespace }, loaded, name }: FilesProps): ReactNode {
+function Files({ result: { files, archive }, loaded, namespace }: FilesProps): ReactNode {
   const before = new Map(loaded.map(({ path, text }) => [path, text]))
-  const save = (): void => download(name, new Blob([Uint8Array.from(atob(archive), (one) => one.charCodeAt(0))]))
+  const save = (): void =>
+    download(`${namespace}-policies.tar.gz`, new Blob([Uint8Array.from(atob(archive), (one) => one.charCodeAt(0))]))
   return (
     <section className="box review-items stack tight" aria-label="Files">
       <div className="row">
