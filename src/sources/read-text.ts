@@ -12,7 +12,14 @@ import { explainFileError } from './explain-file-error'
 import { type Progress, startProgress } from './progress'
 import { type ArchiveFile, archiveFiles } from './read-archive'
 
+/** A release of Helm or Argo CD. `charts` are the names in its labels, and `objects` have the form `Kind name`. */
+export type InstalledRelease = Readonly<
+  Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>
+>
+
 export type ReadOptions = {
+  /** A chart that nothing in the repository deploys is rendered as those of these releases that come from it. */
+  readonly releases?: readonly InstalledRelease[]
   /** In a repository with alternatives, also leaves out examples, and copies of the application in other namespaces. */
   readonly skipsCopies?: boolean
   /** Values files for the charts in a directory. */

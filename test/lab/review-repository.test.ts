@@ -277,3 +277,66 @@ describeLab('an Argo CD repository', () => {
     expect((await review('argo', ...applied)).status).toBe('unknown')
   })
 })
+
+describeLab('the marks in the cluster', () => {
+  useRenderTools()
+  const deployment = (name: string): string =>
+    `{apiVersion: apps/v1, kind: Deployment, metadata: {name: ${name}}, spec: {selector: {matchLabels: {app: db}}, template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: db}]}}}}`
+  const mark = (annotation: string): void => {
+    change('applied.yaml', '  name: db\n', '  name: prod-db\n')
+    change('applied.yaml', /^ {2}namespace: desk$/gm, `$&\n  annotations: {${annotation}}`)
+  }
+
+  beforeEach(() => {
+    mkdirSync(path('both/.git'), { recursive: true })
+    cpSync(path('chart'), path('both/prod'), { recursive: true })
+    change('both/prod/templates/policy.yaml', 'name: db', 'name: {{ .Release.Name }}-db')
+    write('both/k8s/kustomization.yaml', 'namespace: desk\nresources: [db.yaml]\n')
+    write('both/k8s/db.yaml', deployment('other-db'))
+  })
+
+  test.each([
+    ['meta.helm.sh/release-name: prod', 'both', 'helm upgrade prod '],
+    ['meta.helm.sh/release-name: prod', 'both/prod', 'helm upgrade prod '],
+    ["argocd.argoproj.io/tracking-id: 'prod:networking.k8s.io/NetworkPolicy:desk/prod-db'", 'both', 'Application prod'],
+  ])('choose the chart with %s from %s', async (annotation, directory, next) => {
+    mark(annotation)
+    const { items } = await review(directory, ...applied, ...newClient)
+    const allows = items.flatMap(({ id }) => ['--allow', id])
+    const { status, written, deployment } = await review(directory, ...applied, ...newClient, ...allows)
+    expect([status, written.filter((one) => !one.startsWith('both/prod/'))]).toEqual(['ready', []])
+    expect([...deployment.by, ...deployment.apply][0]).toContain(next)
+  })
+
+  test('name the release of a chart', async () => {
+    change('chart/templates/policy.yaml', 'name: db', 'name: {{ .Release.Name }}-db')
+    mark('meta.helm.sh/release-name: prod')
+    const { leftOut, unapplied } = (await review('chart', ...applied)).deployment
+    expect([leftOut.map(({ policy }) => policy), unapplied]).toEqual([
+      ['NetworkPolicy desk/default-deny', 'NetworkPolicy desk/web'],
+      [],
+    ])
+  })
+
+  test('forbid an edit of the alternative that is not installed', async () => {
+    mark('meta.helm.sh/release-name: prod')
+    const reason = 'desk is deployed by Release prod, and not from k8s'
+    expect((await review('both/k8s', ...applied)).warnings).toContain(reason)
+    expect((await review('both/k8s', ...applied, ...allowAll)).status).toContain(reason)
+    expect(read('both/k8s/kustomization.yaml')).toBe('namespace: desk\nresources: [db.yaml]\n')
+  })
+
+  test('are not needed to pass over a kustomization that only collects what Flux deploys', async () => {
+    const target = (name: string): string =>
+      `{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: ${name}, namespace: flux-system}, spec: {path: ./${name}, sourceRef: {kind: GitRepository, name: flux-system}}}`
+    mkdirSync(path('all/.git'), { recursive: true })
+    write('all/kustomization.yaml', 'resources: [flux, apps]\n')
+    write('all/flux/kustomization.yaml', 'resources: [sync.yaml]\n')
+    write('all/flux/sync.yaml', `${target('flux')}\n---\n${target('apps')}\n`)
+    write('all/apps/kustomization.yaml', 'resources: [policy.yaml]\n')
+    write('all/apps/policy.yaml', read('applied.yaml'))
+    const { status, written } = await review('all', ...newClient, ...allowAll)
+    expect([status, written.filter((one) => !one.startsWith('all/apps/'))]).toEqual(['ready', []])
+    expect(read('all/apps/policy.yaml')).toContain('export')
+  })
+})

@@ -70,20 +70,25 @@ export function describeDeployment(
       (key) => key === decisionsFile || (!key.includes('/') && own.some(({ origin }) => origin.file === key)),
     ) && closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
-  const tops = view.pieces.flatMap(({ slots }) => slots[0] ?? [])
-  const whole = { kind: isListed ? 'plain' : 'kustomization', directory: view.directory ?? '' }
+  const tops = view.pieces.flatMap(({ slots: [top], installed }) =>
+    top ? { ...top, release: installed?.name ?? 'RELEASE' } : [],
+  )
+  const whole = { kind: isListed ? 'plain' : 'kustomization', directory: view.directory ?? '', release: '' }
   const apply =
     isListed && !isWhole
       ? steps(pathsOf(own), pathsOf(others))
-      : (view.directory === undefined ? tops : [whole]).flatMap(({ kind, directory }) =>
+      : (view.directory === undefined ? tops : [whole]).flatMap(({ kind, directory, release }) =>
           kind === 'chart'
             ? [' --dry-run=server', ''].map(
                 (flag) =>
-                  shellCommand`helm upgrade RELEASE ${directory} -n ${namespace} --reuse-values` + helmOptions + flag,
+                  shellCommand`helm upgrade ${release} ${directory} -n ${namespace} --reuse-values` +
+                  helmOptions +
+                  flag,
               )
             : steps(shellCommand` ${kind === 'plain' ? '-f' : '-k'} ${directory}`),
         )
-  const by = [...new Set(view.pieces.flatMap(({ by }) => by?.owner ?? []))]
+  const owners = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
+  const by = [...new Set(owners)].filter((owner) => !owner.startsWith('Release '))
   // Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).
   const orderOf = ({ kind, origin }: RawObject): string => `${kind === 'NetworkPolicy' ? '' : kind} ${origin.file}`
   const isEarly = (deny: RawObject): boolean =>

@@ -60,16 +60,18 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   const { namespace, charts, download, values, output } = flags
   if (namespace === undefined && !flags.allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
   // Import lazily, because no other command needs the YAML editor.
-  const [{ openPolicies }, { parseFlowQuery }] = await Promise.all([
+  const [{ openPolicies }, { readMarks }, { parseFlowQuery }] = await Promise.all([
     import('#sources/policies/open-policies'),
+    import('#sources/policies/applied-marks'),
     import('#wire/flow-query'),
   ])
   const { since: _, ...unlimited } = flags
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
+  const objects = await readReviewObjects(io, flags)
   const store = await openPolicies(
     directory,
-    { charts, download, values, ...(tree && { meantFor: tree }) },
+    { charts, download, values, ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)) },
     namespace !== undefined,
   )
   if (namespace !== undefined) store.filesOf(namespace)
@@ -86,7 +88,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   } = parseFlowQuery(flags.since === undefined ? {} : { since: flags.since }, source.now ?? Date.now() * 1000)
   if (error !== undefined) throw badArgument(`--since ${error.message}`)
   const now = flags.until === undefined ? source.now : undefined
-  const context = await buildQueryContext(io, flags, { objects: await readReviewObjects(io, flags) })
+  const context = await buildQueryContext(io, flags, { objects })
   const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' }
   const readReports = async (): Promise<readonly ReviewReport[]> => {
     if (namespace === undefined) {

@@ -46,7 +46,7 @@ export function deployedState(
     const isWide = meta.namespace === ''
     if (meta.ownerReferences.length > 0 || (kind === 'calicoObjects' && policy.kind !== 'set')) return 'stays'
     const owner = ownerOf(meta)
-    const chart = `Chart ${meta.labels['helm.sh/chart']?.replace(/-v?\d+\.\d+.*/, '')}`
+    const chart = `Chart ${chartOf(meta)}`
     const isRendered = rendering?.owners.get(owner ?? chart) ?? rendering?.owners.get(chart)
     if (isRendered ?? (owner !== undefined && ours.has(owner))) return 'pruned'
     const manager = meta.labels[managedBy]
@@ -152,8 +152,10 @@ function contentOf(policy: Policy | undefined): string {
   return sortedJson({ ...policy, meta: undefined }, ['assumesProtocol', 'hasPolicyTypes'])
 }
 
-/** The release, Flux Kustomization or Application that applied a policy. */
-function ownerOf({ labels, annotations }: Meta): string | undefined {
+export const chartOf = ({ labels }: Meta): string | undefined => labels['helm.sh/chart']?.replace(/-v?\d+\.\d+.*/, '')
+
+/** The release, Flux Kustomization or Application that applied an object. */
+export function ownerOf({ labels, annotations }: Meta): string | undefined {
   const [release, flux] = [annotations['meta.helm.sh/release-name'], labels['kustomize.toolkit.fluxcd.io/name']]
   if (release !== undefined || flux !== undefined)
     return release === undefined ? `Kustomization ${flux}` : `Release ${release}`

@@ -10,6 +10,7 @@ import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import type { Meta } from '#objects/model/meta'
 import { type TargetWorkload, targetOf } from '#policies/generate/choose-targets'
 import { emptyRuleDrafts, type WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
 import type { RulePart } from '#policies/items/item'
@@ -74,7 +75,11 @@ export function writeDefaultDeny(assessment: Assessment, direction: Direction, e
   })
 }
 
-function usualKind({ context, parsed: { cluster } }: Assessment): PolicyKind {
+/** The kind of the namespace's own policies counts before that of the other files. */
+function usualKind({ context, namespace, parsed: { cluster } }: Assessment): PolicyKind {
+  const isOwn = ({ meta }: { readonly meta: Meta }): boolean => meta.namespace === namespace
+  if ([...cluster.networkPolicies.values()].some(isOwn) && ![...cluster.ciliumPolicies.values()].some(isOwn))
+    return 'networkpolicy'
   const isCilium =
     policySupportOf(context).hasCiliumPolicies &&
     (cluster.ciliumPolicies.size > 0 || cluster.networkPolicies.size === 0)

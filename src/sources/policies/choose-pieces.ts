@@ -8,6 +8,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { contentOf, inNamespace, isClusterWide, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
+import { type Marks, markOfPiece } from './applied-marks'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
 /** How sure it is that something deploys an entry point. An `unlisted` one is below a kustomization that omits it. */
@@ -28,6 +29,7 @@ export type Repository = Traced & {
   readonly root: string
   readonly directory: string
   readonly deployments: readonly Deployment[]
+  readonly marks: Marks
 }
 
 /** With `isOnly`, the user has named the namespace, so objects without one can belong to it. */
@@ -36,23 +38,30 @@ export type Scope = { readonly namespace: string; readonly isOnly: boolean }
 export const slotsIn = ({ pieces }: Deployment): readonly Slot[] => pieces.flatMap(({ slots }) => slots)
 const isRendered = ({ slots }: Piece): boolean => slots.some(({ kind }) => kind !== 'plain')
 
-export function groupPieces(traced: Traced, root: string, directory: string): Repository {
+export function groupPieces(traced: Traced, root: string, directory: string, marks: Marks): Repository {
   const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, together]) => {
     const start = together.find(({ by }) => by === undefined)
     const isGitOps = together.some(({ by, objects }) => by?.path !== undefined && objects.length > 0)
     const isSample =
       start?.isSample === true || isSideline(start?.slots[0] ? relative(root, start.slots[0].directory) : entry)
-    return [...groupBy(together, ({ by }) => by?.cluster ?? '')].map(([cluster, pieces]) => ({
-      name: cluster === '' ? entry : `${entry} on ${cluster}`,
-      cluster,
-      pieces,
-      start: start?.slots[0]?.directory,
-      rank: isSample ? ranks.sample : isGitOps ? ranks.gitOps : ranks.standalone,
-      isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
-      isRelated: pieces.some(({ slots }) =>
-        slots.some((slot) => [slot.directory, ...slot.files].some((one) => isWithin(directory, one))),
-      ),
-    }))
+    // A kustomization that includes what its own targets deploy only collects them, such as for a test.
+    const targets = new Set(
+      together.flatMap(({ by, slots, objects }) => (by && objects.length > 0 && slots[0]?.kustomization) || []),
+    )
+    const isCollection = start?.slots.slice(1).some(({ kustomization = '' }) => targets.has(kustomization))
+    return [...groupBy(together, ({ by }) => by?.cluster ?? (isCollection ? undefined : ''))].map(
+      ([cluster, pieces]) => ({
+        name: cluster ? `${entry} on ${cluster}` : entry,
+        cluster: cluster ?? '',
+        pieces,
+        start: start?.slots[0]?.directory,
+        rank: isSample ? ranks.sample : isGitOps && cluster !== undefined ? ranks.gitOps : ranks.standalone,
+        isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
+        isRelated: pieces.some(({ slots }) =>
+          slots.some((slot) => [slot.directory, ...slot.files].some((one) => isWithin(directory, one))),
+        ),
+      }),
+    )
   })
   const listers = all
     .filter(({ pieces }) => pieces.some(({ policies }) => policies.length > 0))
@@ -70,7 +79,7 @@ export function groupPieces(traced: Traced, root: string, directory: string): Re
     )
     return { ...one, rank: isUnlisted ? Math.max(ranks.unlisted, one.rank) : one.rank }
   })
-  return { ...traced, root, directory, deployments }
+  return { ...traced, root, directory, deployments, marks }
 }
 
 const namespacesIn = memoize(({ objects }: Piece) => new Set(objects.flatMap((one) => namespaceOf(one) ?? [])))
@@ -80,8 +89,8 @@ export const isUnplaced = (object: RawObject): boolean =>
 /** Whether the objects of a piece that name no namespace go to this one. */
 export function claims({ directory, root, pieces }: Repository, piece: Piece, { namespace, isOnly }: Scope): boolean {
   const [top] = piece.slots
-  if (top === undefined || (top.namespace ?? piece.by?.namespace) !== undefined)
-    return (top?.namespace ?? piece.by?.namespace) === namespace
+  const given = top?.namespace ?? (piece.by ?? piece.installed)?.namespace
+  if (top === undefined || given !== undefined) return given === namespace
   const [named, second] = namespacesIn(piece)
   if (isOnly && piece.by === undefined && isWithin(top.directory, directory) && piece.objects.some(isUnplaced))
     return true
@@ -135,31 +144,94 @@ const keysOf = memoize(({ pieces }: Deployment) => [
   ),
 ])
 
-/** `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories, the nearest first. */
+/**
+ * What the cluster shows of each deployment: it is `shown` by a mark, its objects are `foreign` because something else has applied
+ * them, or it is an application that is `absent`. A mark whose owner is not in the repository shows whatever has the object.
+ */
+function compareWithCluster(
+  repository: Repository,
+  deployments: readonly Deployment[],
+  scope: Scope,
+): ReadonlyMap<Deployment, 'shown' | 'foreign' | 'absent' | undefined> {
+  const applied = repository.marks.get(scope.namespace)
+  if (applied === undefined) return new Map()
+  const marksIn = ({ pieces }: Deployment): readonly string[] =>
+    pieces.flatMap((piece) => (holds(repository, piece, scope) && markOfPiece(piece)) || [])
+  const [known, found] = [new Set(deployments.flatMap(marksIn)), new Set(applied.values())]
+  const stateOf = (one: Deployment): 'shown' | 'foreign' | 'absent' | undefined => {
+    if (marksIn(one).some((mark) => found.has(mark))) return 'shown'
+    const keys = one.pieces
+      .flatMap((piece) =>
+        piece.objects.flatMap(
+          (object) => (exclusiveKind.test(object.kind) && place(repository, piece, object, scope)) || [],
+        ),
+      )
+      .flatMap((object) => (namespaceOf(object) === scope.namespace ? printRef(refOfManifest(object)) : []))
+    const isChart = slotsIn(one).some(({ kind }) => kind === 'chart')
+    const marks = keys.filter((key) => applied.has(key)).map((key) => applied.get(key) ?? '')
+    if (marks.length === 0)
+      return one.rank !== ranks.gitOps && (isChart || keys.some((key) => /^(?:Deployment|\w+Set) /.test(key)))
+        ? 'absent'
+        : undefined
+    const own = marks.filter((mark) => !known.has(mark) && (isChart || !mark.startsWith('Release')))
+    return own.length === 0 ? 'foreign' : own.some(Boolean) ? 'shown' : undefined
+  }
+  return new Map(deployments.map((one) => [one, stateOf(one)]))
+}
+
+/**
+ * `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories, the nearest first.
+ * `obstacle` is the doubt that forbids an edit, because the edit might never be deployed.
+ */
 export function chooseDeployments(
   repository: Repository,
   scope: Scope,
-): Readonly<Record<'taken' | 'beside', readonly Deployment[]>> & { readonly doubts: readonly string[] } {
+): Readonly<Record<'taken' | 'beside' | 'shown', readonly Deployment[]>> & {
+  readonly doubts: readonly string[]
+  readonly obstacle: string | undefined
+} {
   const { deployments, directory, root } = repository
   const isAside = isSideline(relative(root, directory))
-  const all = deployments.filter(({ rank, isRelated }) => (isAside ? isRelated : rank !== ranks.sample))
-  const holding = all.filter(({ pieces }) => pieces.some((piece) => holds(repository, piece, scope)))
+  const candidates = deployments.filter(({ rank, isRelated }) => (isAside ? isRelated : rank !== ranks.sample))
+  const holding = candidates.filter(({ pieces }) => pieces.some((piece) => holds(repository, piece, scope)))
   // A new directory belongs to the kustomization around it.
   const surrounds = (one: Deployment): boolean =>
     !one.isPlain &&
     slotsIn(one).some(
       (slot) => isWithin(slot.directory, directory) && (slot.namespace ?? scope.namespace) === scope.namespace,
     )
-  const own = holding.filter(all.some(({ isRelated }) => isRelated) ? ({ isRelated }) => isRelated : surrounds)
+  const near = holding.filter(candidates.some(({ isRelated }) => isRelated) ? ({ isRelated }) => isRelated : surrounds)
+  const states = compareWithCluster(repository, holding, scope)
+  const shown = holding.filter((one) => states.get(one) === 'shown')
+  const isRefuted = (one: Deployment): boolean => /foreign|absent/.test(states.get(one) ?? '')
+  const isDecided = near.some((one) => shown.includes(one))
+  const all = candidates.filter((one) => !isRefuted(one) || (near.includes(one) && !isDecided))
+  const own = near.filter((one) => all.includes(one))
   const rank = Math.min(...own.map((one) => one.rank), own.length === 0 ? ranks.standalone : ranks.sample)
   const best = all.find((one) => one.rank < rank && (one.rank === ranks.gitOps || rank === ranks.unlisted))
   const first = own.filter((one) => one.rank === rank)
+  const isShown = first.some((one) => shown.includes(one))
+  const shownPath = [...first, ...shown].filter((one) => shown.includes(one)).flatMap(slotsIn)[0]?.directory
   const doubts =
     best === undefined || isAside
       ? []
       : [
-          `${best.rank === ranks.gitOps ? 'no Flux Kustomization or Application of the repository deploys' : 'the kustomization above does not list'} ${first[0]?.name ?? directory}; if something else deploys it, name it under paths in .portolan.yaml`,
+          `${best.rank === ranks.gitOps ? 'no Flux Kustomization or Application of the repository deploys' : 'the kustomization above does not list'} ${(isShown ? shownPath : first[0]?.name) ?? directory}; if something else deploys it, name it under paths in .portolan.yaml`,
         ]
+  // From the root, the review chooses the place. Any other directory is the user's choice.
+  const obstacles = relative(root, directory) === '' && first.length > 0 && !isShown ? [...doubts] : []
+  const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
+  const hasOtherSource =
+    shown.length > 0 ||
+    (owning.some((mark) => mark.startsWith('Release')) &&
+      candidates.some(
+        (one) => !holding.includes(one) && one.pieces.some(({ by, slots }) => !by && slots[0]?.kind === 'chart'),
+      ))
+  const refuted = first.find((one) => states.get(one) === 'foreign' || (isRefuted(one) && hasOtherSource))
+  if (refuted !== undefined)
+    obstacles.push(
+      `in the cluster, ${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and not from ${refuted.name}; review ${shownPath ?? 'the directory that is deployed'}, or a directory with only policies`,
+    )
   const contentsOf = ({ pieces }: Deployment): string =>
     pieces
       .flatMap((piece) => piece.policies.flatMap(({ object }) => place(repository, piece, object, scope) ?? []))
@@ -185,11 +257,17 @@ export function chooseDeployments(
         [...first.filter((other) => taken.includes(other)), one].map(({ name }) => name),
         4,
       )
-      doubts.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
+      obstacles.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
     }
   }
   const distance = (one: Deployment): number =>
     relative(directory, slotsIn(one)[0]?.directory ?? root).lastIndexOf('..')
   const beside = all.filter((one) => one.isPlain && one.rank <= rank && !taken.includes(one))
-  return { taken, beside: beside.sort((a, b) => distance(a) - distance(b)), doubts }
+  return {
+    taken,
+    beside: beside.sort((a, b) => distance(a) - distance(b)),
+    shown,
+    doubts: [...new Set([...doubts, ...obstacles])],
+    obstacle: obstacles.at(-1),
+  }
 }

@@ -16,6 +16,7 @@ import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
 import { createBoundary, isWithin, realPathOf } from '../repository/boundary'
 import { withScratchDirectory } from '../run-render-tool'
+import type { Marks } from './applied-marks'
 import { groupPieces, type Repository, type Scope } from './choose-pieces'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
 import { renderNamespace } from './render-namespace'
@@ -28,6 +29,7 @@ export type NamespaceFiles = {
   readonly rendering: Rendering | PlainDirectory
   readonly pieces: readonly Piece[]
   readonly hasHome?: boolean
+  readonly obstacle?: string | undefined
   readonly pathOf: (key: string) => string
 }
 
@@ -41,19 +43,24 @@ export type PolicyStore = {
 /** With `isOnly`, the user has named one namespace. */
 export async function openPolicies(
   given: string,
-  { meantFor, ...wanted }: ReadOptions & { readonly meantFor?: string },
+  {
+    meantFor,
+    marks = new Map(),
+    releases = [],
+    ...wanted
+  }: ReadOptions & { readonly meantFor?: string; readonly marks?: Marks },
   isOnly: boolean,
 ): Promise<PolicyStore> {
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const top = await findRoot(given)
   const parse = createPolicyParser()
-  const options: ReadOptions = { ...(isWithin(top, meantFor ?? top) && wanted), parse }
+  const options: ReadOptions = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)
   const mayRead = (path: string): boolean => !isUntrusted() || boundary.contains(path)
   if (!mayRead(directory)) throw new Failure('usage.bad-argument', boundary.describe(directory))
-  const repository = await readRepository(root, directory, options)
+  const repository = await readRepository({ root, directory, marks }, options)
   // Only a plain directory needs these, and a repository can have files that would fail here.
   const plain = await readPolicyFiles(given, mayRead).catch((error: unknown) =>
     error instanceof Failure ? error : Promise.reject(error),
@@ -88,7 +95,14 @@ export async function openPolicies(
     const pathOf = (key: string): string => (key === decisionsFile ? decisions : isPlain ? join(given, key) : key)
     for (const [key, text] of files) read.set(resolve(pathOf(key)), text)
     return isPlain
-      ? { files, directory: given, rendering: { ...found, ...scope, parse }, pieces: [], pathOf }
+      ? {
+          files,
+          directory: given,
+          rendering: { ...found, ...scope, parse },
+          pieces: [],
+          obstacle: found.obstacle,
+          pathOf,
+        }
       : { ...found, rendering: { ...found.rendering, parse }, files, directory: undefined, pathOf }
   }
   const filesOf = (namespace: string): NamespaceFiles => {
@@ -115,7 +129,9 @@ export async function openPolicies(
   return {
     filesOf,
     edit(namespace, changed) {
-      const { pathOf, directory: isPlain, files, hasHome, rendering } = filesOf(namespace)
+      const { pathOf, directory: isPlain, files, hasHome, rendering, obstacle } = filesOf(namespace)
+      if (obstacle !== undefined && [...changed.keys()].some((key) => key !== decisionsFile))
+        throw refusal(obstacle, [])
       const added = [...changed].flatMap(([key, text]) => (files.has(key) || key === decisionsFile ? [] : text))
       if (hasHome === false && added.length > 0)
         throw refusal(`no kustomization or chart of ${given} deploys only to ${namespace} in one cluster`, added)
@@ -145,14 +161,17 @@ export async function openPolicies(
 
 const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
 
-async function readRepository(root: string, directory: string, options: ReadOptions): Promise<Repository> {
+async function readRepository(
+  { root, directory, marks }: Pick<Repository, 'root' | 'directory' | 'marks'>,
+  options: ReadOptions,
+): Promise<Repository> {
   const traced = existsSync(root) ? await tracePolicies(root, options) : { pieces: [], textOf: () => undefined }
-  return groupPieces(traced, root, directory)
+  return groupPieces(traced, root, directory, marks)
 }
 
 /** Renders a copy with the edits. Each namespace must get the policies that its review judged. */
 function proveEdits(
-  { root, directory }: Repository,
+  { root, directory, marks }: Repository,
   edits: PolicyFiles,
   expected: readonly (NamespaceFiles & { readonly scope: Scope })[],
   options: ReadOptions,
@@ -169,7 +188,10 @@ function proveEdits(
     const outside = [...edits.keys()].find((path) => inCopy(path) === path)
     if (outside !== undefined) throw badArgument(`${outside} leads outside the repository, and is not written`)
     writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
-    const after = await readRepository(copy, inCopy(directory), { ...options, values: options.values?.map(inCopy) })
+    const after = await readRepository(
+      { root: copy, directory: inCopy(directory), marks },
+      { ...options, values: options.values?.map(inCopy) },
+    )
     for (const { scope, files, rendering } of expected) {
       const found = renderNamespace(after, scope)
       // Another edited namespace is compared with its own review.

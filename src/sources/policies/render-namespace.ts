@@ -20,6 +20,7 @@ import {
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { parseDocuments } from '../repository/read-kustomizations'
+import { markOfPiece } from './applied-marks'
 import {
   chooseDeployments,
   claims,
@@ -41,17 +42,20 @@ export type RenderedNamespace = {
 }
 
 /** Returns no policies if kubectl can apply the directory as it is. */
-export function renderNamespace(repository: Repository, scope: Scope): RenderedNamespace | PlainDirectory {
+export function renderNamespace(
+  repository: Repository,
+  scope: Scope,
+): (RenderedNamespace | PlainDirectory) & { readonly obstacle: string | undefined } {
   const { directory, textOf } = repository
   const { namespace } = scope
-  const { taken, beside, doubts: unsure } = chooseDeployments(repository, scope)
+  const { taken, beside, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
   const deployed = deployedBy(repository, [...pieces, ...beside.flatMap((one) => one.pieces)], scope)
-  if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed }
+  if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed, obstacle }
   const doubts = [...unsure]
   const sharerOf = (path: string): string | undefined => findSharer(repository, path, taken[0]?.rank ?? 0)
   const policies = new Map<string, RenderedPolicy & { readonly slot?: Slot | undefined; readonly piece: Piece }>()
@@ -93,7 +97,9 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
         doubts.push(`${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`)
   }
   const ours = [...policies.values()].filter(({ object }) => namespaceOf(object) === namespace)
-  const slots = rankSlots(repository, own, ours, scope).filter(
+  const proven = own.filter((piece) => shown.some((one) => one.pieces.includes(piece)))
+  const isProven = proven.some(({ slots }) => slots.some((slot) => isWithin(directory, slot.directory)))
+  const slots = rankSlots(repository, isProven ? proven : own, ours, scope).filter(
     (slot) => sharerOf(slot.kustomization ?? slot.directory) === undefined,
   )
   const [best] = slots
@@ -136,6 +142,7 @@ export function renderNamespace(repository: Repository, scope: Scope): RenderedN
   }
   return {
     rendering,
+    obstacle,
     places,
     hasHome: best !== undefined,
     pieces: [
@@ -304,13 +311,12 @@ function ownersOf(
       slots: [slot],
       isWhole,
     } = piece
-    const [kind = '', id = ''] = by?.owner.split(' ') ?? []
     const chart =
       slot?.kind === 'chart' && own.includes(piece)
         ? parseDocuments(textOf(join(slot.directory, 'Chart.yaml')) ?? '')[0]?.name
         : undefined
     const keys = [
-      kind === 'HelmRelease' ? `Release ${by?.release?.name}` : `${kind} ${basename(id)}`,
+      markOfPiece(piece) ?? '',
       ...(chart && by === undefined ? [`Chart ${chart}`, `Release ${chart}`] : []),
     ]
     const isRead = piece.policies.every(({ object }) => !isTemplate(object) && validCluster(object))

@@ -6,7 +6,7 @@ import { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
-import type { ReadOptions } from '../read-text'
+import type { InstalledRelease, ReadOptions } from '../read-text'
 import type { Delivery, RepositoryLayout } from '../repository/find-units'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
@@ -30,6 +30,7 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
+  readonly installed?: InstalledRelease | undefined
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
@@ -69,6 +70,7 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       return {
         entry,
         ...(by && { by }),
+        installed: parts[0]?.installed,
         slots: own,
         objects,
         policies: trace(objects, own, textOf, options.parse),

@@ -4,11 +4,13 @@ import { basename, dirname, join, relative } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
 import type { Template } from '#diagnosis/checks/repository-coverage'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { refOfManifest } from '#policies/files/policy-manifest'
 import { digestOf } from '../render-cache'
 import { isWithin } from './boundary'
 import type { RepositoryLayout, SkippedUnit, Unit } from './find-units'
 import { isCheckedKind } from './follow-targets'
-import { readSmallFile } from './read-kustomizations'
+import { readDocuments, readSmallFile } from './read-kustomizations'
 import { defaultReleaseName, listBelow, type Renderer, renderChart } from './render-chart'
 import { type Settings, settingsFileName, type ValueSet } from './settings'
 
@@ -22,7 +24,11 @@ export async function renderVariants(
   renderer: Renderer,
 ): Promise<readonly Part[]> {
   const { boundary } = renderer.layout
-  const render = async (sets: readonly ValueSet[], isSample: boolean): Promise<readonly Part[]> => {
+  const render = async (
+    sets: readonly ValueSet[],
+    isSample: boolean,
+    assumptions: readonly string[] = [],
+  ): Promise<readonly Part[]> => {
     const parts: Part[] = []
     for (const {
       files,
@@ -34,6 +40,7 @@ export async function renderVariants(
       const part = await renderChart(file, renderer, {
         owner: `${plain.name === '.' ? 'the chart' : plain.name} with ${title}`,
         namespace,
+        assumptions,
         release: { name: release, valueFiles: files, baseValues: texts, values: '', parameters: [] },
       })
       // The chart and its dependencies count once, however many sets of values it has.
@@ -53,6 +60,22 @@ export async function renderVariants(
     const templates = [...(await readOptionalFiles(dirname(file), parts, renderer, named.length > 0)), ...more]
     return parts.map((part) => (part === parts.find(isRendered) ? { ...part, templates } : part))
   }
+  const installed: Part[] = []
+  const [{ name: own, dependencies } = {}] = await readDocuments(file)
+  for (const one of renderer.options.releases ?? []) {
+    const { owner, name, namespace, charts, objects } = one
+    const isLabeled = charts.includes(String(own))
+    // The objects of an umbrella chart have the labels of its dependencies. Most Applications are not charts.
+    const isOpen = owner.startsWith('Release') && (charts.length === 0 || dependencies !== undefined)
+    if (!isLabeled && !isOpen && ![own, basename(dirname(file))].includes(name)) continue
+    const sets = (named.length > 0 ? named : [{ files: [], title: `release ${name}` }])
+      .filter((set: ValueSet) => (set.release ?? name) === name && (set.namespace ?? namespace) === namespace)
+      .map((set) => ({ ...set, release: name, namespace }))
+    const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
+    for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
+      if (isLabeled || ('text' in part && part.text.value.some(isApplied))) installed.push({ ...part, installed: one })
+  }
+  if (installed.length > 0) return installed
   if (named.length > 0) return withTemplates(await render(named, false))
   // chart-testing installs a chart once with each of these files.
   const directory = join(dirname(file), 'ci')

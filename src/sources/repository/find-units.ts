@@ -6,6 +6,7 @@ import type { UnitContext } from '#diagnosis/checks/change/pair-units'
 import type { SkippedInput, Template } from '#diagnosis/checks/repository-coverage'
 import type { ParsedText } from '#objects/manifests/parse-text'
 import { listDirectory, manifestFileName } from '../list-directory'
+import type { InstalledRelease } from '../read-text'
 import { isRenderRoot } from '../render-directory'
 import { type Boundary, createBoundary } from './boundary'
 import { isAtOrBelow } from './glob'
@@ -37,10 +38,12 @@ export type Unit = {
   readonly values?: UnitContext['values']
   /** The files that nothing is known to deploy with the rest of the unit. */
   readonly undeployed?: 'all' | ReadonlySet<string> | undefined
+  /** The release of the cluster that a chart was rendered as. */
+  readonly installed?: InstalledRelease
   readonly isUnreached?: UnitContext['isUnreached']
 }
 
-export type SkippedUnit = SkippedInput
+export type SkippedUnit = SkippedInput & Pick<Unit, 'installed'>
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
 
 /** What an entry point is itself, or one of its targets deploys. `paths` name its kustomizations, charts or plain files. */
