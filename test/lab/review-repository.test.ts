@@ -318,6 +318,15 @@ describeLab('the marks in the cluster', () => {
     ])
   })
 
+  test('leave it unknown whether the values of the release turn on a policy that is not applied', async () => {
+    mark('meta.helm.sh/release-name: prod')
+    write('both/prod/templates/extra.yaml', read('both/prod/templates/policy.yaml').replace('-db', '-extra'))
+    const doubt = 'desk/prod-extra is not applied'
+    expect((await review('both/prod', ...applied)).warnings).toContain(doubt)
+    write('prod-values.yaml', 'replicas: 2\n')
+    expect((await review('both/prod', ...applied, '--values', 'prod-values.yaml')).warnings).not.toContain(doubt)
+  })
+
   test('forbid an edit of the alternative that is not installed', async () => {
     mark('meta.helm.sh/release-name: prod')
     const reason = 'desk is deployed by Release prod, and not from k8s'

@@ -74,6 +74,8 @@ export function renderNamespace(
       } else if (isOurs || validCluster(object)) {
         const { file } = object.origin
         const sharer = sharerOf(file)
+        if (isOurs && !source && piece.installed?.lacksValues && !repository.marks.get(namespace)?.has(key))
+          doubts.push(`${key} is not applied, so the release's values may turn it off; pass them with --values`)
         const lock =
           source === undefined
             ? `${file} renders it`

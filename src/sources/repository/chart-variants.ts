@@ -73,7 +73,8 @@ export async function renderVariants(
       .map((set) => ({ ...set, release: name, namespace }))
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
-      if (isLabeled || ('text' in part && part.text.value.some(isApplied))) installed.push({ ...part, installed: one })
+      if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
+        installed.push({ ...part, installed: { ...one, lacksValues: named.length === 0 } })
   }
   if (installed.length > 0) return installed
   if (named.length > 0) return withTemplates(await render(named, false))
