@@ -184,7 +184,7 @@ describeLab('a chart', () => {
 
   test('gets plain files in its templates', async () => {
     const template = read('chart/templates/policy.yaml')
-    const { status, written } = await review('chart', ...newClient, ...allowAll)
+    const { status, written } = await review('chart', ...newClient, ...allowAll, '--values', 'chart/values.yaml')
     expect([status, read('chart/templates/policy.yaml')]).toEqual(['ready', template])
     expect(written).toContain('chart/portolan-decisions.txt')
     expect(execFileSync('helm', ['template', path('chart')], { encoding: 'utf8' })).toContain('app: export')
@@ -196,7 +196,8 @@ describeLab('a chart', () => {
     expect(deployment.apply).toEqual([`${upgrade} --dry-run=server`, upgrade])
     const rendered = (): string => execFileSync('helm', ['template', path('chart')], { encoding: 'utf8' })
     const isLast = (): boolean => /zz-default-deny/.test(rendered().split('# Source:').at(-1) ?? '')
-    const isWarned = async (): Promise<boolean> => /Helm\s+may\s+not/.test((await run('chart')).out)
+    const isWarned = async (): Promise<boolean> =>
+      /Helm\s+may\s+not/.test((await run('chart', '--values', 'chart/values.yaml')).out)
     expect([isLast(), await isWarned()]).toEqual([true, false])
     write(
       'chart/templates/cilium.yaml',
@@ -301,9 +302,11 @@ describeLab('the marks in the cluster', () => {
     ["argocd.argoproj.io/tracking-id: 'prod:networking.k8s.io/NetworkPolicy:desk/prod-db'", 'both', 'Application prod'],
   ])('choose the chart with %s from %s', async (annotation, directory, next) => {
     mark(annotation)
-    const { items } = await review(directory, ...applied, ...newClient)
+    write('both/.portolan.yaml', 'exclude: [k8s]\n')
+    const input = [...applied, ...newClient, '--values', 'both/prod/values.yaml']
+    const { items } = await review(directory, ...input)
     const allows = items.flatMap(({ id }) => ['--allow', id])
-    const { status, written, deployment } = await review(directory, ...applied, ...newClient, ...allows)
+    const { status, written, deployment } = await review(directory, ...input, ...allows)
     expect([status, written.filter((one) => !one.startsWith('both/prod/'))]).toEqual(['ready', []])
     expect([...deployment.by, ...deployment.apply][0]).toContain(next)
   })
@@ -318,13 +321,17 @@ describeLab('the marks in the cluster', () => {
     ])
   })
 
-  test('leave it unknown whether the values of the release turn on a policy that is not applied', async () => {
+  test('do not show the values of a release, on which a policy can depend', async () => {
     mark('meta.helm.sh/release-name: prod')
-    write('both/prod/templates/extra.yaml', read('both/prod/templates/policy.yaml').replace('-db', '-extra'))
-    const doubt = 'desk/prod-extra is not applied'
+    const doubt = 'depends on the values of its release'
     expect((await review('both/prod', ...applied)).warnings).toContain(doubt)
     write('prod-values.yaml', 'replicas: 2\n')
     expect((await review('both/prod', ...applied, '--values', 'prod-values.yaml')).warnings).not.toContain(doubt)
+  })
+
+  test('do not tell a new service from an alternative', async () => {
+    mark('meta.helm.sh/release-name: prod')
+    expect((await review('both', ...applied)).warnings).toContain('the cluster has nothing of k8s')
   })
 
   test('forbid an edit of the alternative that is not installed', async () => {

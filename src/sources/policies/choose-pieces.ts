@@ -220,6 +220,13 @@ export function chooseDeployments(
         ]
   // From the root, the review chooses the place. Any other directory is the user's choice.
   const obstacles = relative(root, directory) === '' && first.length > 0 && !isShown ? [...doubts] : []
+  // What the cluster lacks is either an alternative that nobody installs, or new.
+  const absent =
+    near.length > 1 && repository.marks.has(scope.namespace) ? near.filter((one) => states.get(one) === 'absent') : []
+  for (const { name } of absent)
+    doubts.push(
+      `the cluster has nothing of ${name}; if it is new, pass it with --from, and otherwise list it under exclude in .portolan.yaml`,
+    )
   const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
   const hasOtherSource =
     shown.length > 0 ||

@@ -74,8 +74,6 @@ export function renderNamespace(
       } else if (isOurs || validCluster(object)) {
         const { file } = object.origin
         const sharer = sharerOf(file)
-        if (isOurs && !source && piece.installed?.lacksValues && !repository.marks.get(namespace)?.has(key))
-          doubts.push(`${key} is not applied, so the release's values may turn it off; pass them with --values`)
         const lock =
           source === undefined
             ? `${file} renders it`
@@ -87,9 +85,12 @@ export function renderNamespace(
         policies.set(key, { object: inNamespace(object, namespaceOf(object) ?? ''), source, lock, slot, piece })
       }
     }
-  for (const { slots, failures, by, entry } of own) {
+  for (const { slots, failures, by, entry, lacksValues } of own) {
     const files = slots.flatMap((slot) => ((slot.namespace ?? namespace) === namespace ? slot.files : []))
     const hasPolicy = (file: string): boolean => mayHavePolicy(textOf(file) ?? '')
+    const varying = files.find((file) => hasPolicy(file) && textOf(file)?.includes('.Values'))
+    if (lacksValues && varying !== undefined && repository.marks.has(namespace))
+      doubts.push(`${varying} depends on the values of its release; pass them with --values`)
     for (const { reason, file } of failures)
       if (
         file === undefined

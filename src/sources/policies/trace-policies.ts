@@ -31,6 +31,8 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly installed?: InstalledRelease | undefined
+  /** Set for a chart that was rendered with its defaults. */
+  readonly lacksValues: boolean
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
@@ -71,6 +73,10 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
         entry,
         ...(by && { by }),
         installed: parts[0]?.installed,
+        lacksValues:
+          !by &&
+          own[0]?.kind === 'chart' &&
+          (parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined)),
         slots: own,
         objects,
         policies: trace(objects, own, textOf, options.parse),
