@@ -356,3 +356,50 @@ describeLab('the marks in the cluster', () => {
     expect(read('all/apps/policy.yaml')).toContain('export')
   })
 })
+
+describeLab('a deployment that the repository does not define', () => {
+  useRenderTools()
+  const argo = "argocd.argoproj.io/tracking-id: 'desk:apps/Deployment:desk/web'"
+  const mark = (name: string, annotation: string): void =>
+    change(name, /^ {2}namespace: desk$/gm, `$&\n  annotations: {${annotation}}`)
+  const list = (directory: string, text: string): void => {
+    write(`${directory}/kustomization.yaml`, 'namespace: desk\nresources: [all.yaml]\n')
+    write(`${directory}/all.yaml`, text)
+  }
+
+  test.each([
+    ['was moved out of it', true],
+    ['was never applied', false],
+  ])('does not count a policy that %s', async (_, isApplied) => {
+    const documents = read('applied.yaml').split(/^---\n/m)
+    const [db, rest] = [true, false].map((wanted) =>
+      documents.filter((one) => one.includes('  name: db\n') === wanted).join('---\n'),
+    )
+    mkdirSync(path('out/.git'), { recursive: true })
+    list('out/apps/desk', rest)
+    list('out/old/desk', db)
+    if (!isApplied) write('applied.yaml', rest)
+    mark('applied.yaml', argo)
+    const reason = 'nothing shows that this includes old/desk'
+    for (const directory of ['out', 'out/apps/desk'])
+      expect(await review(directory, ...applied)).toMatchObject({
+        status: 'unknown',
+        warnings: expect.stringContaining(reason),
+      })
+    const [{ id }] = (await review('out', ...applied, ...newClient)).items
+    expect((await review('out', ...applied, ...newClient, '--allow', id)).status).toContain(reason)
+    change('out/apps/desk/kustomization.yaml', 'all.yaml', 'all.yaml, ../../old/desk')
+    expect((await review('out', ...applied)).status).toBe('ready')
+  })
+
+  test('gets no file in a chart that another namespace has installed too', async () => {
+    const labels = 'labels: {helm.sh/chart: desk-1.0.0}'
+    const release = (name: string, namespace: string): string =>
+      `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db, namespace: ${namespace}, ${labels}, annotations: {meta.helm.sh/release-name: ${name}}}, spec: {podSelector: {matchLabels: {app: db}}}}`
+    const input = [...applied, ...allowAll, '--values', 'chart/values.yaml']
+    write('applied.yaml', `${release('prod', 'desk')}\n---\n${release('staging', 'desk-staging')}\n`)
+    expect((await review('chart', ...input)).status).toMatch(/no kustomization or chart .* only to desk/)
+    write('applied.yaml', release('prod', 'desk'))
+    expect((await review('chart', ...input)).status).toBe('ready')
+  })
+})

@@ -11,14 +11,14 @@ import type { Piece } from './trace-policies'
 /** The applied workloads and policies of each namespace, by `Kind namespace/name`, each with the owner that it is marked with. */
 export type Marks = ReadonlyMap<string, ReadonlyMap<string, string | undefined>>
 
-/** `releases` are those of the namespace, or of all, that Flux has not installed. Argo CD names a release after its Application. */
-export function readMarks(
-  { workloads, networkPolicies, ciliumPolicies }: Cluster,
-  namespace: string | undefined,
-): { readonly marks: Marks; readonly releases: readonly InstalledRelease[] } {
+/** `releases` are those that Flux has not installed. Argo CD names a release after its Application. */
+export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluster): {
+  readonly marks: Marks
+  readonly releases: readonly InstalledRelease[]
+} {
   const all = [...workloads.values(), ...networkPolicies.values(), ...ciliumPolicies.values()]
     .map(({ meta }) => meta)
-    .filter((meta) => meta.ownerReferences.length === 0 && meta.namespace === (namespace ?? meta.namespace))
+    .filter((meta) => meta.ownerReferences.length === 0)
   const keyOf = (meta: Meta): string => printRef(refOf(meta))
   // Any chart sets the label of the instance, and Helm's annotation stays on an object that Flux or Argo CD adopts.
   const markOf = (meta: Meta): string | undefined => {

@@ -144,39 +144,57 @@ const keysOf = memoize(({ pieces }: Deployment) => [
   ),
 ])
 
+type State = 'shown' | 'applied' | 'foreign' | 'absent' | 'loose' | undefined
+
 /**
- * What the cluster shows of each deployment: it is `shown` by a mark, its objects are `foreign` because something else has applied
- * them, or it is an application that is `absent`. A mark whose owner is not in the repository shows whatever has the object.
+ * What the cluster shows of each deployment. It is `shown` by a mark, or `applied` without one. Its objects are `foreign` if something
+ * else has applied them, and an application can be `absent`. A mark whose owner is not in the repository shows the deployment with the
+ * most of its objects. Beside a deployment that is shown, policies are `loose` unless the cluster shows what deploys them.
  */
 function compareWithCluster(
   repository: Repository,
   deployments: readonly Deployment[],
   scope: Scope,
-): ReadonlyMap<Deployment, 'shown' | 'foreign' | 'absent' | undefined> {
+): ReadonlyMap<Deployment, State> {
   const applied = repository.marks.get(scope.namespace)
   if (applied === undefined) return new Map()
   const marksIn = ({ pieces }: Deployment): readonly string[] =>
     pieces.flatMap((piece) => (holds(repository, piece, scope) && markOfPiece(piece)) || [])
   const [known, found] = [new Set(deployments.flatMap(marksIn)), new Set(applied.values())]
-  const stateOf = (one: Deployment): 'shown' | 'foreign' | 'absent' | undefined => {
-    if (marksIn(one).some((mark) => found.has(mark))) return 'shown'
-    const keys = one.pieces
+  const keysIn = memoize(({ pieces }: Deployment) =>
+    pieces
       .flatMap((piece) =>
         piece.objects.flatMap(
           (object) => (exclusiveKind.test(object.kind) && place(repository, piece, object, scope)) || [],
         ),
       )
-      .flatMap((object) => (namespaceOf(object) === scope.namespace ? printRef(refOfManifest(object)) : []))
-    const isChart = slotsIn(one).some(({ kind }) => kind === 'chart')
-    const marks = keys.filter((key) => applied.has(key)).map((key) => applied.get(key) ?? '')
-    if (marks.length === 0)
-      return one.rank !== ranks.gitOps && (isChart || keys.some((key) => /^(?:Deployment|\w+Set) /.test(key)))
-        ? 'absent'
-        : undefined
+      .flatMap((object) => (namespaceOf(object) === scope.namespace ? printRef(refOfManifest(object)) : [])),
+  )
+  const marksOf = (one: Deployment): readonly string[] =>
+    keysIn(one).flatMap((key) => (applied.has(key) ? (applied.get(key) ?? '') : []))
+  const hasWorkload = (one: Deployment): boolean => keysIn(one).some((key) => /^(?:Deployment|\w+Set) /.test(key))
+  const stateOf = memoize((one: Deployment): State => {
+    if (marksIn(one).some((mark) => found.has(mark))) return 'shown'
+    const [marks, isChart] = [marksOf(one), slotsIn(one).some(({ kind }) => kind === 'chart')]
+    if (marks.length === 0) return one.rank !== ranks.gitOps && (isChart || hasWorkload(one)) ? 'absent' : undefined
     const own = marks.filter((mark) => !known.has(mark) && (isChart || !mark.startsWith('Release')))
-    return own.length === 0 ? 'foreign' : own.some(Boolean) ? 'shown' : undefined
+    return own.length === 0 ? 'foreign' : own.some(Boolean) ? 'shown' : 'applied'
+  })
+  const isLoose = (one: Deployment): boolean => {
+    const others = deployments.filter((other) => other !== one && stateOf(other) === 'shown')
+    if (one.rank === ranks.gitOps || hasWorkload(one) || keysIn(one).length === 0 || others.length === 0) return false
+    // An Application can deploy a whole tree of plain files, but hardly the whole repository.
+    const isTree = (other: Deployment): boolean =>
+      [one, other].every(({ isPlain, isRelated }) => isPlain && isRelated) &&
+      relative(repository.root, repository.directory) !== ''
+    const outweighs = (other: Deployment): boolean =>
+      !isTree(other) &&
+      !keysOf(other).some((key) => keysIn(one).includes(key)) &&
+      (hasWorkload(other) || marksOf(other).length >= marksOf(one).length) &&
+      marksOf(one).every((mark) => marksOf(other).includes(mark))
+    return /^(?:shown|undefined)$/.test(`${stateOf(one)}`) && others.some(outweighs)
   }
-  return new Map(deployments.map((one) => [one, stateOf(one)]))
+  return new Map(deployments.map((one) => [one, isLoose(one) ? 'loose' : stateOf(one)]))
 }
 
 /**
@@ -204,7 +222,7 @@ export function chooseDeployments(
   const states = compareWithCluster(repository, holding, scope)
   const shown = holding.filter((one) => states.get(one) === 'shown')
   const isRefuted = (one: Deployment): boolean => /foreign|absent/.test(states.get(one) ?? '')
-  const isDecided = near.some((one) => shown.includes(one))
+  const isDecided = near.some((one) => /shown|applied/.test(states.get(one) ?? ''))
   const all = candidates.filter((one) => !isRefuted(one) || (near.includes(one) && !isDecided))
   const own = near.filter((one) => all.includes(one))
   const rank = Math.min(...own.map((one) => one.rank), own.length === 0 ? ranks.standalone : ranks.sample)
@@ -267,6 +285,12 @@ export function chooseDeployments(
       obstacles.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
     }
   }
+  // A directory with only policies is the user's choice, and its commands are printed.
+  for (const one of taken)
+    if (states.get(one) === 'loose' && (near.length > 1 || !near.includes(one)))
+      obstacles.push(
+        `${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and nothing shows that this includes ${one.name}; add it to the deployed kustomization, review it alone, or list it under exclude in .portolan.yaml`,
+      )
   const distance = (one: Deployment): number =>
     relative(directory, slotsIn(one)[0]?.directory ?? root).lastIndexOf('..')
   const beside = all.filter((one) => one.isPlain && one.rank <= rank && !taken.includes(one))

@@ -1,7 +1,9 @@
 /** Renders a chart that no release deploys with the values that the user names, or else with each of its own value files. */
+
 import { readdirSync } from 'node:fs'
 import { basename, dirname, join, relative } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
+import { recordOf } from '#base/json'
 import type { Template } from '#diagnosis/checks/repository-coverage'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
@@ -62,11 +64,12 @@ export async function renderVariants(
   }
   const installed: Part[] = []
   const [{ name: own, dependencies } = {}] = await readDocuments(file)
+  const inner = [dependencies].flat().map((one) => String(recordOf(one).alias ?? recordOf(one).name))
   for (const one of renderer.options.releases ?? []) {
     const { owner, name, namespace, charts, objects } = one
     const isLabeled = charts.includes(String(own))
     // The objects of an umbrella chart have the labels of its dependencies. Most Applications are not charts.
-    const isOpen = owner.startsWith('Release') && (charts.length === 0 || dependencies !== undefined)
+    const isOpen = owner.startsWith('Release') && (charts.length === 0 || charts.some((chart) => inner.includes(chart)))
     if (!isLabeled && !isOpen && ![own, basename(dirname(file))].includes(name)) continue
     const sets = (named.length > 0 ? named : [{ files: [], title: `release ${name}` }])
       .filter((set: ValueSet) => (set.release ?? name) === name && (set.namespace ?? namespace) === namespace)
