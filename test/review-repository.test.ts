@@ -292,21 +292,89 @@ describe('a change beside the policies', () => {
     expect((await review('p')).titles).toEqual(['denied desk/db → desk/web:8080'])
   })
 
-  test.each([
-    ['argocd.argoproj.io/hook: PreSync', ['unseen Job desk/migrate']],
-    ['helm.sh/hook: test', []],
-  ])('that adds a Job with %s gives %j', async (annotation, titles) => {
-    const pod =
-      '{metadata: {labels: {app: migrate}}, spec: {restartPolicy: Never, containers: [{name: c, image: i, env: [{name: DB_URL, value: "postgres://db:5432/x"}]}]}}'
+  const callsDb = 'env: [{name: DB_URL, value: "postgres://db.desk:5432/x"}]'
+  const addJob = (annotation: string): void => {
+    const pod = `{metadata: {labels: {app: migrate}}, spec: {restartPolicy: Never, containers: [{name: c, image: i, ${callsDb}}]}}`
     change(
       'p/app.yaml',
       /$/,
       `---\napiVersion: batch/v1\nkind: Job\nmetadata: {name: migrate, namespace: desk, annotations: {${annotation}}}\nspec: {template: ${pod}}\n`,
     )
+  }
+
+  test.each([
+    ['argocd.argoproj.io/hook: PreSync', ['unseen Job desk/migrate']],
+    ['helm.sh/hook: test', []],
+  ])('that adds a Job with %s gives %j', async (annotation, titles) => {
+    addJob(annotation)
     const { items, titles: found } = await review('p')
     expect(found).toEqual(titles)
     expect((await review('p', ...items.flatMap(({ id }) => ['--allow', id]))).status).toBe('ready')
     expect(readdirSync(path('p')).length > 2).toBe(titles.length > 0)
+  })
+
+  test.each([
+    ['helm.sh/hook: pre-upgrade', true],
+    ['argocd.argoproj.io/hook: PreSync', true],
+    ['', true],
+    ['helm.sh/hook: post-upgrade', false],
+    ['argocd.argoproj.io/hook: PostSync', false],
+  ])('that adds a Job with {%s} and its rule can run the Job first: %s', async (annotation, isEarly) => {
+    addJob(annotation)
+    const [{ id }] = (await review('p', ...applied)).items
+    const { titles } = await review('p', ...applied, '--allow', id)
+    expect(titles).toEqual(isEarly ? ['unseen desk/migrate → desk/db:5432'] : [])
+    write('applied.yaml', read('p/policies.yaml'))
+    expect((await review('p', ...applied)).status).toBe('ready')
+  })
+
+  test('that adds a hook needs no earlier rule if that is a hook too', async () => {
+    addJob('helm.sh/hook: pre-upgrade')
+    write(
+      'p/hook.yaml',
+      "apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: hook, namespace: desk, annotations: {helm.sh/hook: pre-upgrade, helm.sh/hook-weight: '-1'}}\nspec: {podSelector: {matchLabels: {app: db}}, ingress: [{from: [{podSelector: {matchLabels: {app: migrate}}}], ports: [{port: 5432}]}]}\n",
+    )
+    expect((await review('p', ...applied)).titles).toEqual(['unseen Job desk/migrate'])
+  })
+
+  test('that adds a client to another namespace gets a rule for its labels', async () => {
+    write(
+      'p/report.yaml',
+      `apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: report, namespace: finance}\nspec: {selector: {matchLabels: {app: report}}, template: {metadata: {labels: {app: report}}, spec: {containers: [{name: c, image: i, ${callsDb}}]}}}\n`,
+    )
+    const { items, titles } = await review('p')
+    expect(titles).toEqual(['denied finance/report → desk/db:5432'])
+    expect((await review('p', '--allow', items[0].id)).status).toBe('ready')
+    expect(read('p/policies.yaml')).toContain('app: report')
+  })
+
+  test.each(['Rollout', 'ReplicaSet'])(
+    'to the labels of a Rollout is noticed if the flows name its %s',
+    async (kind) => {
+      const web = /apiVersion: apps\/v1\nkind: Deployment(?=\nmetadata: \{name: web)/
+      change('p/app.yaml', web, 'apiVersion: argoproj.io/v1alpha1\nkind: Rollout')
+      change(
+        'flows.jsonl',
+        /"Deployment","name":"web"/g,
+        `"${kind}","name":"web${kind === 'Rollout' ? '' : '-6c9f7d5b84'}"`,
+      )
+      expect(await bare()).toEqual(['ready'])
+      change('p/app.yaml', /app: web\b/g, 'app: web-next')
+      expect(await bare()).toEqual(['unknown', webToDb, 'edge/gateway → desk/web:8080'])
+    },
+  )
+
+  test('to a workload must also pass without a policy whose owner is unknown', async () => {
+    const marks = 'labels: {app.kubernetes.io/managed-by: x}'
+    change('p/policies.yaml', '  name: web\n', `$&  ${marks}\n`)
+    change('p/app.yaml', 'targetPort: sql', 'targetPort: 5433')
+    change(
+      'applied.yaml',
+      /$/,
+      `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: next, namespace: desk, ${marks}}\nspec: {podSelector: {matchLabels: {app: db}}, ingress: [{from: [{podSelector: {matchLabels: {app: web}}}], ports: [{port: 5433}]}]}\n`,
+    )
+    change('applied.yaml', '  name: web\n', `$&  ${marks}\n`)
+    expect(await review('p', ...applied)).toMatchObject({ status: 'unknown', titles: [webToDb] })
   })
 
   test('to a nameserver adds its need', async () => {

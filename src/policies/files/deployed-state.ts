@@ -27,6 +27,8 @@ export type DeployedState = {
   readonly cluster: Cluster
   /** The cluster without the policies whose fate is unknown, with all of them, and with the repository's Namespaces. */
   readonly alternatives: readonly Cluster[]
+  /** The applied policies with those of the files that are early hooks. It is undefined unless a Job can run then. */
+  readonly before: Cluster | undefined
   readonly leftOut: readonly LeftOutPolicy[]
   /** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
   readonly unapplied: () => readonly string[]
@@ -144,7 +146,21 @@ export function deployedState(
         )
         .map(([, { meta }]) => printRef(refOf(meta))),
     )
-  return { cluster, alternatives, leftOut, unapplied }
+  const early = kinds.map((kind) => {
+    const hooks = [...policiesOf(files, kind)].filter(([, { meta }]) => hookPhaseOf(meta.annotations) === 'before')
+    return [kind, new Map([...policiesOf(applied, kind), ...hooks])] as const
+  })
+  const before = deployed?.workloads.some(({ isEarly }) => isEarly)
+    ? { ...applied, ...Object.fromEntries(early) }
+    : undefined
+  return { cluster, alternatives, before, leftOut, unapplied }
+}
+
+/** When a hook of Helm or Argo CD is created, relative to the other objects. Argo CD ignores Helm's annotation if it has its own. */
+export function hookPhaseOf(annotations: Readonly<Record<string, unknown>>): 'before' | 'after' | 'test' | undefined {
+  const events = String(annotations['argocd.argoproj.io/hook'] ?? annotations['helm.sh/hook'] ?? '')
+  if (/pre-(?:install|upgrade)|PreSync/.test(events)) return 'before'
+  return /test/.test(events) ? 'test' : /post-|pre-|Post|PreDelete|SyncFail/.test(events) ? 'after' : undefined
 }
 
 /** The API server fills in the defaults, and sorts the labels. */

@@ -26,7 +26,8 @@ export type RenderedPolicy = {
 /** The workloads, Services and Namespaces as the repository has them. */
 export type Deployed = Pick<Directory, 'services'> &
   Pick<Cluster, 'namespaces'> & {
-    readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string })[]
+    /** `isEarly` is set for a Job that can run before the policies are deployed. */
+    readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean })[]
     /** The objects that can declare a connection. */
     readonly objects: readonly RawObject[]
     /** Each has one policy of another namespace, from outside the directory. */

@@ -58,9 +58,10 @@ export function collectEvidence(
 ): FlowQuery<Collected> {
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
   // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
-  const added = known.workloads.some((one) => one.namespace === namespace)
-    ? (rendering?.deployed?.workloads ?? []).filter((one) => one.namespace === namespace)
-    : []
+  const listed = new Set(known.workloads.map((one) => one.namespace))
+  const added = (rendering?.deployed?.workloads ?? []).filter(
+    (one) => listed.has(one.namespace) && one.kind !== 'ReplicaSet',
+  )
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
   )

@@ -110,6 +110,9 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
       owner.runKeys.add(key)
 }
 
+/** An agent looks up the Rollout of a pod, while the pod's own object names only the ReplicaSet. */
+const otherKinds: Readonly<Record<string, string>> = { ReplicaSet: 'Rollout', Rollout: 'ReplicaSet' }
+
 /** Returns an owner without pods if the pod is unknown. */
 export function ownerOfPod({ index, byKey }: PodOwners, pod: OwnedPod): PodOwner {
   const { namespace } = pod
@@ -118,7 +121,8 @@ export function ownerOfPod({ index, byKey }: PodOwners, pod: OwnedPod): PodOwner
   const { kind, name } = isNamed ? given : lastingWorkload(given)
   const key = `${namespace}/${kind}/${name}`
   return (
-    byKey.get(key) ?? {
+    byKey.get(key) ??
+    (kind in otherKinds ? byKey.get(`${namespace}/${otherKinds[kind]}/${name}`) : undefined) ?? {
       key,
       namespace,
       kind,

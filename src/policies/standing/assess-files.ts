@@ -63,6 +63,7 @@ export type Assessment = Evidence & {
   readonly parsed: ParsedFiles
   readonly leftOut: readonly LeftOutPolicy[]
   readonly alternatives: readonly PolicyIndex[]
+  readonly before: PolicyIndex | undefined
   readonly decisions: Decisions
   readonly policyIndex: PolicyIndex
   readonly evaluator: FlowEvaluator
@@ -82,7 +83,7 @@ export function compileFiles(evidence: Evidence, files: PolicyFiles): Assessment
   const { namespace, root, inventory, ends } = evidence
   const parsed = parsePolicyFiles(files, namespace, root, evidence.rendering)
   const decisions = parseDecisions(files.get(decisionsFile) ?? '', namespace, root + decisionsFile)
-  const { cluster, leftOut, alternatives } = deployedState(evidence.context.cluster, parsed, namespace)
+  const { cluster, leftOut, alternatives, before } = deployedState(evidence.context.cluster, parsed, namespace)
   const merged = createContext({ cluster }, evidence.context.options)
   const isOpen = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
   const context = { ...(isOpen ? withCilium(merged) : merged), hasObjects: evidence.context.hasObjects }
@@ -109,6 +110,7 @@ export function compileFiles(evidence: Evidence, files: PolicyFiles): Assessment
     parsed,
     leftOut,
     alternatives: alternatives.map((one) => preparedPoliciesOf({ ...context, cluster: one }).base),
+    before: before && preparedPoliciesOf({ ...context, cluster: before }).base,
     decisions,
     policyIndex,
     evaluator: createFlowEvaluator(policyIndex, inventory.index, ends),

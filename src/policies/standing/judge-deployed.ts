@@ -20,7 +20,11 @@ type Later = Pick<Standing, 'why' | 'change'> & { readonly uses: readonly Use[] 
 export function judgeDeployed(sources: NeedSources, deployed: Deployed, needs: readonly Need[]): (need: Need) => Later {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
-  const templates = new Map(deployed.workloads.map((one) => [printOwner(one), one]))
+  // The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows.
+  const named = deployed.workloads.flatMap((one) =>
+    one.kind === 'ReplicaSet' ? [one, { ...one, kind: 'Rollout' }] : one,
+  )
+  const templates = new Map(named.map((one) => [printOwner(one), one]))
   const workloadsByName = new Map([...index.workloadsByName, ...templates])
   const ofTemplates = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)
   const replaced = new Set<AuditEndpoint>()

@@ -12,6 +12,7 @@ import { addDnsNeeds } from '#policies/needs/dns-needs'
 import { addFutureNeeds } from '#policies/needs/future-needs'
 import { addMergedNeeds } from '#policies/needs/merged-needs'
 import { type Need, ownersOf, type Use } from '#policies/needs/need'
+import { ownerOfPod } from '#policies/needs/pod-owners'
 import { addRecordedNeeds, type NeedSources } from '#policies/needs/recorded-needs'
 import { createRevisions } from '#policies/needs/revisions'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
@@ -24,6 +25,8 @@ export type LedgerSources = NeedSources & {
   readonly declared: readonly DeclaredTraffic[]
   /** Other policies that the cluster may have after the deployment. A need must be allowed under each set. */
   readonly alternatives?: readonly PolicyIndex[]
+  /** The policies that are enforced when a deployment starts, and so when its Jobs can run. */
+  readonly before?: PolicyIndex | undefined
   readonly deployed?: Deployed | undefined
 }
 
@@ -35,7 +38,7 @@ export type Ledger = {
 }
 
 export function createLedger(sources: LedgerSources): Ledger {
-  const { namespace, declared, alternatives = [], inventory } = sources
+  const { namespace, declared, alternatives = [], before, deployed, inventory } = sources
   const all = new Map<string, Need>()
   addRecordedNeeds(all, sources)
   addDeclaredNeeds(all, sources, declared)
@@ -49,23 +52,48 @@ export function createLedger(sources: LedgerSources): Ledger {
   if (namespace !== undefined) for (const need of all.values()) if (!isOwn(need)) all.delete(need.key)
   addFutureNeeds(all, sources)
   addMergedNeeds(all, sources)
-  const others = alternatives.map((policies) => {
+  const needs = [...all.values()]
+  const later = deployed && judgeDeployed(sources, deployed, needs)
+  /** Judges a need under other policies: with the present pods, and with those of the repository. */
+  const under = (policies: PolicyIndex) => {
     const evaluator = createFlowEvaluator(policies, inventory.index, sources.evaluator.ends)
     const own = { ...sources, evaluator, revisions: createRevisions(inventory, policies) }
     const relabel = memoize((end: AuditEndpoint) => ({ ...end, of: classOf(policies, end.endpoint) }))
-    return (need: Need) => judgeNeed(own, need, relabel)
-  })
-  const later = sources.deployed && judgeDeployed(sources, sources.deployed, [...all.values()])
+    const next = deployed && judgeDeployed(own, deployed, needs)
+    const relabeled = ({ pair, ...use }: Use): Use => ({
+      ...use,
+      pair: { ...pair, source: relabel(pair.source), target: relabel(pair.target) },
+    })
+    return {
+      now: (need: Need) => judgeNeed(own, need, relabel),
+      later: (need: Need) =>
+        later?.(need).uses.length ? next?.({ ...need, uses: need.uses.map(relabeled) }) : undefined,
+    }
+  }
+  const [others, first] = [alternatives.map(under), before && under(before)]
+  const jobs = new Set(
+    deployed?.workloads.flatMap((one) => (one.isEarly ? ownerOfPod(inventory, { ...one, workload: one }).key : [])),
+  )
+  const isTooEarly = (need: Need): boolean =>
+    first !== undefined &&
+    jobs.has(need.source.key) &&
+    (first.now(need).kind === 'denied' || first.later(need)?.why !== undefined)
+  const doubtOf = (need: Need): Pick<Standing, 'why' | 'change'> | undefined =>
+    [later?.(need), ...others.map((one) => one.later(need))].find((one) => one?.why !== undefined) ??
+    (isTooEarly(need) ? { why: tooEarly } : undefined)
   return {
     needs: new Map([...all].sort(([a], [b]) => compareText(a, b))),
     standingOf: memoize((need: Need): Standing => {
-      const standing = others.map((judge) => judge(need)).reduce(worse, judgeNeed(sources, need))
-      const { uses: _, ...doubt } = (standing.kind === 'allowed' && later?.(need)) || { uses: [], why: undefined }
-      return doubt.why === undefined ? standing : { ...standing, kind: 'unknown', ...doubt }
+      const standing = others.map(({ now }) => now(need)).reduce(worse, judgeNeed(sources, need))
+      const { why, change } = (standing.kind === 'allowed' && doubtOf(need)) || {}
+      return why === undefined ? standing : { ...standing, kind: 'unknown', why, ...(change && { change }) }
     }),
     laterUsesOf: (need) => later?.(need).uses ?? [],
   }
 }
+
+const tooEarly =
+  'the Job can run before its rule is deployed, and the applied policies deny it; apply the rule first, with kubectl or in an earlier release'
 
 function worse(first: Standing, second: Standing): Standing {
   const added = second.obstacles.filter(

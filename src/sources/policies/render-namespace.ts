@@ -1,16 +1,13 @@
 /** What a repository deploys to one namespace, which of its files may be edited, and where new files take effect. */
 
-import { basename, dirname, join, relative } from 'node:path'
+import { dirname, join, relative } from 'node:path'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
-import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { contentOf, inNamespace, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import {
-  type Deployed,
   type Home,
   isRenderedAsWritten,
   type PlainDirectory,
@@ -21,17 +18,9 @@ import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
-import {
-  chooseDeployments,
-  claims,
-  type Deployment,
-  holds,
-  isUnplaced,
-  place,
-  type Repository,
-  type Scope,
-} from './choose-pieces'
-import type { Piece, Slot, TracedPolicy } from './trace-policies'
+import { chooseDeployments, claims, type Deployment, holds, place, type Repository, type Scope } from './choose-pieces'
+import { deployedBy, validCluster } from './deployed-objects'
+import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
 export type RenderedNamespace = {
@@ -157,52 +146,6 @@ export function renderNamespace(
   }
 }
 
-/** The first definition of an object counts. */
-function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed {
-  const objects = pieces.flatMap((piece) =>
-    piece.objects.flatMap(
-      (one) =>
-        (deployedKind.test(one.kind) &&
-          !isHelmTest(one) &&
-          (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) ||
-        [],
-    ),
-  )
-  const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
-    [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
-  const first = firstOf(objects)
-  const found = first.map(directoryOf)
-  const isNeighbor = (one: RawObject): boolean =>
-    (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
-  // A policy without a namespace goes to the one that its folder names.
-  const placed = ({ object }: TracedPolicy): RawObject =>
-    isUnplaced(object) ? inNamespace(object, basename(dirname(object.origin.file))) : object
-  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(placed).filter(isNeighbor)))
-  const namespaces = new Map(found.flatMap((one) => one.namespaces))
-  return {
-    workloads: found.flatMap((one) => one.workloads),
-    services: found.flatMap((one) => one.services),
-    namespaces,
-    objects: first.filter(({ kind }) => kind !== 'Namespace'),
-    neighbors: neighbors.flatMap((one) => (!isTemplate(one) && validCluster(one)) || []),
-  }
-}
-
-const deployedKind =
-  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Service|Namespace|ConfigMap|Ingress|HTTPRoute|(?:Pod|Service)Monitor)$/
-const isHelmTest = ({ value }: RawObject): boolean =>
-  /test/.test(String(recordOf(recordOf(value.metadata).annotations)['helm.sh/hook']))
-const directoryOf = memoize((object: RawObject) => {
-  const cluster = buildCluster([object]).value
-  const { workloads, services } = directoryOfCluster(cluster)
-  const serviceAccount = [...cluster.workloads.values()][0]?.template.spec.serviceAccountName ?? 'default'
-  return {
-    workloads: workloads.map((one) => ({ ...one, serviceAccount })),
-    services,
-    namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [],
-  }
-})
-
 function addsLabels(slot: Slot | undefined): boolean {
   const { commonLabels, labels } = slot?.spec ?? {}
   const isOwn = commonLabels !== undefined || [labels].flat().some((one) => recordOf(one).includeSelectors === true)
@@ -218,11 +161,6 @@ function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boo
     !/\.\.\//.test(String(spec.resources))
   )
 }
-
-const validCluster = memoize((object: RawObject) => {
-  const { value, findings } = buildCluster([object])
-  return value.gaps.size === 0 && findings.every(({ severity }) => severity !== 'error') && value
-})
 
 const comparisons = memoize((_object: RawObject) => new Map<RawObject, boolean>())
 
