@@ -67,3 +67,12 @@ test.each<[string, unknown[], string | undefined]>([
   expect(resolveAddress('https://pay.example.com', [api, objects], client).blockedQuery?.policy.name).toBe(expected)
   expect(resolveAddress('http://api:80', [api, objects], client).outcome.kind).toBe('no-cluster-dns')
 })
+
+test.each([
+  ['10.20.0.5/32', true],
+  ['0.0.0.0/0', false],
+])('a rule for %s leaves the node’s resolver in doubt: %s', (cidr, isUnsure) => {
+  const objects = [egress('web', { ports: [{ port: 443 }] }, toBlock(cidr))]
+  const { policyDoubt } = resolveAddress('https://pay.example.com', objects, { pod: { dnsPolicy: 'Default' } })
+  expect(policyDoubt !== undefined).toBe(isUnsure)
+})

@@ -14,6 +14,7 @@ import { clusterDnsAccess, dnsServersOf, hasDnsRule } from '#network/policy/clus
 import { classOf } from '#network/policy/evaluate/classify'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { lookupsOfSubject, policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { PeerMatch } from '#network/policy/rules/policy-rule'
 
 export function resolveDnsQuery(given: Context, progress: Progress): Progress {
   const { client, target } = progress.dependency
@@ -28,18 +29,30 @@ export function resolveDnsQuery(given: Context, progress: Progress): Progress {
   const blockedQuery =
     (dnsPolicy === 'None' ? blockedOwn : (able.length === 0 || blockedOwn) && blockedFirst(client.workload)) ||
     refusedService(given, client.workload, progress)
-  return blockedQuery ? { ...progress, blockedQuery } : progress
+  if (blockedQuery) return { ...progress, blockedQuery }
+  const isUnsure =
+    dnsPolicy === 'Default' && able.length === 0 && blockedNodeResolverOf(given, isEveryAddress)(client.workload)
+  if (!isUnsure) return progress
+  const policyDoubt = "the rules allow DNS queries to only some addresses, and that of the node's resolver is unknown"
+  return {
+    ...progress,
+    policyDoubt,
+    policyDoubtFix: "explain a connection to the nameserver in the node's resolv.conf, on port 53",
+  }
 }
+
+const isEveryAddress = (peer: PeerMatch): boolean =>
+  peer.kind === 'everybody' || (peer.kind === 'addresses' && peer.cidr.length === 0 && peer.except.length === 0)
 
 /** Only the node's resolv.conf has the address, so any rule for port 53 of something other than pods can allow it. */
 const blockedNodeResolverOf =
-  (context: Context) =>
+  (context: Context, isResolver = ({ kind }: PeerMatch): boolean => kind !== 'pods') =>
   (workload: PodSet): Progress['blockedQuery'] => {
     const { policyIndex } = preparedPoliciesOf(context)
     const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(workload) })
     const { policies } = policiesSelecting(policyIndex, 'egress', subject)
     const policy = policies.find(({ isolates }) => isolates)?.source.object
-    if (policy === undefined || hasDnsRule(policies, 'UDP', ({ kind }) => kind !== 'pods')) return undefined
+    if (policy === undefined || hasDnsRule(policies, 'UDP', isResolver)) return undefined
     const reason = `${printRef(policy)} does not allow queries to the node's resolver (dnsPolicy: Default)`
     const fix = "allow egress to the nameservers in the node's resolv.conf on port 53, UDP and TCP"
     return { kind: 'denied', direction: 'egress', policy, reason, fix, isOnlyOmitted: true }
