@@ -10,7 +10,7 @@ import { parsePolicyFiles } from '#policies/files/policy-files'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/files/write-rules'
 import { decisionsFile } from '#policies/plans/decisions'
-import { isUnplaced } from '#sources/policies/choose-pieces'
+import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { ObjectFlags } from '../input/read-inputs-objects'
 

@@ -1,10 +1,12 @@
 /** The cluster's policies after the files are deployed, and those that the files no longer have are pruned. */
+
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import type { ParsedFiles } from './policy-files'
+import { versionsOf } from './rendering'
 
 const kinds = [
   'networkPolicies',
@@ -150,7 +152,7 @@ export function deployedState(
     const hooks = [...policiesOf(files, kind)].filter(([, { meta }]) => hookPhaseOf(meta.annotations) === 'before')
     return [kind, new Map([...policiesOf(applied, kind), ...hooks])] as const
   })
-  const before = deployed?.workloads.some(({ isEarly }) => isEarly)
+  const before = versionsOf(deployed).some(({ workloads }) => workloads.some(({ isEarly }) => isEarly))
     ? { ...applied, ...Object.fromEntries(early) }
     : undefined
   return { cluster, alternatives, before, leftOut, unapplied }

@@ -24,15 +24,23 @@ export type RenderedPolicy = {
 }
 
 /** The workloads, Services and Namespaces as the repository has them. */
-export type Deployed = Pick<Directory, 'services'> &
+export type DeployedObjects = Pick<Directory, 'services'> &
   Pick<Cluster, 'namespaces'> & {
     /** `isEarly` is set for a Job that can run before the policies are deployed. */
     readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean })[]
     /** The objects that can declare a connection. */
     readonly objects: readonly RawObject[]
-    /** Each has one policy of another namespace, from outside the directory. */
-    readonly neighbors: readonly Cluster[]
   }
+
+export type Deployed = DeployedObjects & {
+  /** Each has one policy of another namespace, from outside the directory. */
+  readonly neighbors: readonly Cluster[]
+  /** Other versions of some objects, such as those of another overlay. Any of them can be this cluster's. */
+  readonly variants: readonly DeployedObjects[]
+}
+
+export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObjects[] =>
+  deployed === undefined ? [] : [deployed, ...deployed.variants]
 
 export type Rendering = {
   readonly deployed?: Deployed | undefined

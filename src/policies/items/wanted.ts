@@ -9,8 +9,11 @@ import type { Assessed } from '#policies/standing/assess-files'
 import { itemId } from './item'
 
 /** Whether a workload was deleted. Without the objects of its namespace, that is unknown. */
-export function isGone({ inventory }: Assessed, { running, namespace, kind, isScheduled }: PodOwner): boolean {
-  if (running.size > 0 || (isScheduled && kind !== 'CronJob')) return false
+export function isGone(
+  { inventory, unlisted }: Assessed,
+  { running, namespace, kind, isScheduled }: PodOwner,
+): boolean {
+  if (running.size > 0 || unlisted.has(namespace) || (isScheduled && kind !== 'CronJob')) return false
   const others = inventory.byLabel.get(namespace) ?? []
   return others.some((other) => (isScheduled ? other.selector !== undefined : other.running.size > 0))
 }

@@ -18,7 +18,7 @@ import { createRecordedPeriod, describeOneDirection, extendRecordedPeriod } from
 import { applyObjects } from '#objects/manifests/apply-objects'
 import { emptyCluster } from '#objects/model/cluster'
 import { measureCoverage } from '#policies/coverage/measure-coverage'
-import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { type PlainDirectory, type Rendering, versionsOf } from '#policies/files/rendering'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { Evidence } from '#policies/standing/assess-files'
@@ -28,7 +28,7 @@ import { withCilium, withOnlyPolicies } from './flow-engine'
 import type { FlowQuery } from './flow-query'
 import { collectedConnections } from './gather-flows'
 import { replicaTraffic, sidecarTraffic } from './implied-traffic'
-import { ownerOfPod, type PodOwner } from './pod-owners'
+import { lastingWorkload, ownerOfPod, type PodOwner } from './pod-owners'
 import { probePorts } from './probe-ports'
 import { buildPodInventory } from './select-pods'
 import { dayMicros } from './traffic'
@@ -59,9 +59,18 @@ export function collectEvidence(
   const known = joinDirectories(directoryOfCluster(context.cluster), directory)
   // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
   const listed = new Set(known.workloads.map((one) => one.namespace))
-  const added = (rendering?.deployed?.workloads ?? []).filter(
-    (one) => listed.has(one.namespace) && one.kind !== 'ReplicaSet',
+  const versions = versionsOf(rendering?.deployed)
+  const running = new Set(
+    [...known.workloads, ...known.pods.flatMap((pod) => (pod.workload ? { ...pod, ...pod.workload } : []))].map(
+      (one) => `${one.namespace}/${lastingWorkload(one).name}`,
+    ),
   )
+  const added = versions
+    .map(({ workloads }) => workloads)
+    .reduce<readonly KnownWorkload[]>(joinWorkloads, [])
+    .filter(
+      (one) => listed.has(namespace) && (one.kind !== 'ReplicaSet' || !running.has(`${one.namespace}/${one.name}`)),
+    )
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
   )
@@ -110,15 +119,20 @@ export function collectEvidence(
         lastRecorded.set(owner, Math.max(lastRecorded.get(owner) ?? 0, until))
       }
       const since = given ?? (now ?? recorded.period?.until ?? 0) - defaultWindow
-      const objects = context.hasObjects ? (rendering?.deployed?.objects ?? []) : []
-      const later =
-        objects.length === 0 ? [] : [applyObjects(context.cluster, { value: objects, findings: [] }, namespace).value]
+      const later = versions.flatMap(({ objects }) =>
+        context.hasObjects && objects.length > 0
+          ? applyObjects(context.cluster, { value: objects, findings: [] }, namespace).value
+          : [],
+      )
       // The files decide what is allowed, so the applied policies must not shape the dependencies.
-      const [present = [], next = []] = (context.hasObjects ? [context.cluster, ...later] : []).map((cluster) =>
+      const [present = [], ...next] = (context.hasObjects ? [context.cluster, ...later] : []).map((cluster) =>
         declaredTraffic(withOnlyPolicies({ ...context, cluster }, emptyCluster), { usesFqdns: true, hasFlows: true }),
       )
-      const keys = new Set(next.length === 0 ? [] : present.map(keyOfDeclared))
-      const declared = [...present, ...next.filter((one) => !keys.has(keyOfDeclared(one)))]
+      const declared = [...present]
+      for (const more of next) {
+        const keys = new Set(declared.map(keyOfDeclared))
+        for (const one of more) if (!keys.has(keyOfDeclared(one))) declared.push(one)
+      }
       const evidence: Evidence = {
         context,
         namespace,
@@ -133,6 +147,7 @@ export function collectEvidence(
         declared: [...declared, ...sidecarTraffic(inventory, namespace), ...replicaTraffic(context, namespace)],
         lastRecorded,
         later,
+        unlisted: new Set(added.flatMap((one) => (listed.has(one.namespace) ? [] : one.namespace))),
         coverage: measureCoverage({
           context,
           namespace,
@@ -176,7 +191,7 @@ function withIdlePods(directory: Directory, deployed: readonly KnownWorkload[]):
   )
   const idle = [
     ...directory.workloads.filter(({ kind }) => kind === 'Deployment' || kind === 'StatefulSet'),
-    ...deployed.filter(({ kind }) => kind === 'Job'),
+    ...deployed.filter(({ kind }) => kind === 'Job' || kind === 'ReplicaSet'),
   ]
     .filter(({ namespace, kind, name }) => !running.has(`${namespace} ${kind} ${name}`))
     .map(

@@ -47,6 +47,8 @@ export type Evidence = {
   readonly period: Period | undefined
   readonly declared: readonly DeclaredTraffic[]
   readonly later: readonly Cluster[]
+  /** The namespaces whose workloads only the repository has. */
+  readonly unlisted: ReadonlySet<string>
   /** When each workload last recorded a flow of its own. */
   readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
   readonly coverage: Coverage

@@ -6,7 +6,7 @@ import { backendPortNumbers } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
 import { labelsMatchSelector } from '#objects/model/meta'
-import type { Deployed } from '#policies/files/rendering'
+import type { DeployedObjects } from '#policies/files/rendering'
 import type { Need, Use } from '#policies/needs/need'
 import { printOwner } from '#policies/needs/pod-owners'
 import type { NeedSources } from '#policies/needs/recorded-needs'
@@ -17,7 +17,11 @@ import { judgeNeed, type Standing } from './judge-need'
 type Later = Pick<Standing, 'why' | 'change'> & { readonly uses: readonly Use[] }
 
 /** The present pods run until they are replaced, so each pair of old and new pods must pass. */
-export function judgeDeployed(sources: NeedSources, deployed: Deployed, needs: readonly Need[]): (need: Need) => Later {
+export function judgeDeployed(
+  sources: NeedSources,
+  deployed: DeployedObjects,
+  needs: readonly Need[],
+): (need: Need) => Later {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
   // The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows.
@@ -34,7 +38,7 @@ export function judgeDeployed(sources: NeedSources, deployed: Deployed, needs: r
   }
   const templatesOf = (
     end: AuditEndpoint,
-  ): readonly [KnownWorkload | undefined, Deployed['workloads'][number] | undefined] => {
+  ): readonly [KnownWorkload | undefined, DeployedObjects['workloads'][number] | undefined] => {
     const owner = present.ownerOf(end)
     return [owner && index.workloadsByName.get(printOwner(owner)), owner && templates.get(printOwner(owner))]
   }

@@ -6,7 +6,7 @@ import { createFlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
-import type { Deployed } from '#policies/files/rendering'
+import { type Deployed, versionsOf } from '#policies/files/rendering'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { addDnsNeeds } from '#policies/needs/dns-needs'
 import { addFutureNeeds } from '#policies/needs/future-needs'
@@ -53,33 +53,40 @@ export function createLedger(sources: LedgerSources): Ledger {
   addFutureNeeds(all, sources)
   addMergedNeeds(all, sources)
   const needs = [...all.values()]
-  const later = deployed && judgeDeployed(sources, deployed, needs)
+  const versions = versionsOf(deployed)
+  const laterUnder = (own: NeedSources) => {
+    const judges = versions.map((one) => judgeDeployed(own, one, needs))
+    return (need: Need) => judges.map((judge) => judge(need))
+  }
+  const later = laterUnder(sources)
+  const laterUsesOf = (need: Need): readonly Use[] => later(need).flatMap(({ uses }) => uses)
   /** Judges a need under other policies: with the present pods, and with those of the repository. */
   const under = (policies: PolicyIndex) => {
     const evaluator = createFlowEvaluator(policies, inventory.index, sources.evaluator.ends)
     const own = { ...sources, evaluator, revisions: createRevisions(inventory, policies) }
     const relabel = memoize((end: AuditEndpoint) => ({ ...end, of: classOf(policies, end.endpoint) }))
-    const next = deployed && judgeDeployed(own, deployed, needs)
+    const next = laterUnder(own)
     const relabeled = ({ pair, ...use }: Use): Use => ({
       ...use,
       pair: { ...pair, source: relabel(pair.source), target: relabel(pair.target) },
     })
     return {
       now: (need: Need) => judgeNeed(own, need, relabel),
-      later: (need: Need) =>
-        later?.(need).uses.length ? next?.({ ...need, uses: need.uses.map(relabeled) }) : undefined,
+      later: (need: Need) => (laterUsesOf(need).length > 0 ? next({ ...need, uses: need.uses.map(relabeled) }) : []),
     }
   }
   const [others, first] = [alternatives.map(under), before && under(before)]
   const jobs = new Set(
-    deployed?.workloads.flatMap((one) => (one.isEarly ? ownerOfPod(inventory, { ...one, workload: one }).key : [])),
+    versions
+      .flatMap(({ workloads }) => workloads)
+      .flatMap((one) => (one.isEarly ? ownerOfPod(inventory, { ...one, workload: one }).key : [])),
   )
   const isTooEarly = (need: Need): boolean =>
     first !== undefined &&
     jobs.has(need.source.key) &&
-    (first.now(need).kind === 'denied' || first.later(need)?.why !== undefined)
+    (first.now(need).kind === 'denied' || first.later(need).some(({ why }) => why))
   const doubtOf = (need: Need): Pick<Standing, 'why' | 'change'> | undefined =>
-    [later?.(need), ...others.map((one) => one.later(need))].find((one) => one?.why !== undefined) ??
+    [...later(need), ...others.flatMap((one) => one.later(need))].find(({ why }) => why) ??
     (isTooEarly(need) ? { why: tooEarly } : undefined)
   return {
     needs: new Map([...all].sort(([a], [b]) => compareText(a, b))),
@@ -88,7 +95,7 @@ export function createLedger(sources: LedgerSources): Ledger {
       const { why, change } = (standing.kind === 'allowed' && doubtOf(need)) || {}
       return why === undefined ? standing : { ...standing, kind: 'unknown', why, ...(change && { change }) }
     }),
-    laterUsesOf: (need) => later?.(need).uses ?? [],
+    laterUsesOf,
   }
 }
 

@@ -11,7 +11,9 @@ import type { Piece } from './trace-policies'
 /** The applied workloads and policies of each namespace, by `Kind namespace/name`, each with the owner that it is marked with. */
 export type Marks = ReadonlyMap<string, ReadonlyMap<string, string | undefined>>
 
-/** `releases` are those that Flux has not installed. Argo CD names a release after its Application. */
+const instanceLabel = 'app.kubernetes.io/instance'
+
+/** `releases` are those that Flux has not installed. */
 export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluster): {
   readonly marks: Marks
   readonly releases: readonly InstalledRelease[]
@@ -20,11 +22,21 @@ export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluste
     .map(({ meta }) => meta)
     .filter((meta) => meta.ownerReferences.length === 0)
   const keyOf = (meta: Meta): string => printRef(refOf(meta))
-  // Any chart sets the label of the instance, and Helm's annotation stays on an object that Flux or Argo CD adopts.
+  const instances = new Map([...workloads.values()].map(({ meta, template }) => [meta, template.labels[instanceLabel]]))
+  // Any chart sets the label of the instance, but only Argo CD omits it from the pods.
+  const tracked = new Set(
+    [...instances].flatMap(([{ labels }, own]) => (own === labels[instanceLabel] ? [] : (labels[instanceLabel] ?? []))),
+  )
+  // Helm's annotation stays on an object that Flux or Argo CD adopts.
   const markOf = (meta: Meta): string | undefined => {
-    const { 'app.kubernetes.io/instance': _, ...labels } = meta.labels
-    const { 'meta.helm.sh/release-name': __, ...annotations } = meta.annotations
-    return ownerOf({ ...meta, labels, annotations }) ?? ownerOf({ ...meta, labels })
+    const { [instanceLabel]: instance = '', ...labels } = meta.labels
+    const { 'meta.helm.sh/release-name': _, ...annotations } = meta.annotations
+    return ownerOf({ ...meta, labels, annotations }) ?? ownerOf(tracked.has(instance) ? meta : { ...meta, labels })
+  }
+  /** An Application can name its release, and the pods then have that name. */
+  const nameOf = (own: readonly [Meta, ...Meta[]]): string => {
+    const [kind, name = ''] = markOf(own[0])?.split(' ') ?? []
+    return (kind === 'Application' && own.map((meta) => instances.get(meta)).find(Boolean)) || name
   }
   const installed = all.filter((meta) => /^(?:Release|Application) /.test(markOf(meta) ?? ''))
   return {
@@ -38,7 +50,7 @@ export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluste
       .filter((own) => own.every(({ labels }) => !('helm.toolkit.fluxcd.io/name' in labels)))
       .map((own) => ({
         owner: markOf(own[0]) ?? '',
-        name: markOf(own[0])?.split(' ')[1] ?? '',
+        name: nameOf(own),
         namespace: own[0].namespace,
         charts: own.flatMap((meta) => chartOf(meta) ?? []),
         objects: own.map(({ kind, name }) => `${kind} ${name}`),

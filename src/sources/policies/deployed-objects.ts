@@ -10,14 +10,41 @@ import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { hookPhaseOf } from '#policies/files/deployed-state'
 import { inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
-import type { Deployed } from '#policies/files/rendering'
+import type { Deployed, DeployedObjects } from '#policies/files/rendering'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
-import { isUnplaced, place, type Repository, type Scope } from './choose-pieces'
+import { keysOf } from './choose-deployments'
+import { type Deployment, isUnplaced, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, TracedPolicy } from './trace-policies'
 
+/** Each variant has a later version of the objects that several rivals define. */
+export function deployedBy(
+  repository: Repository,
+  certain: readonly Deployment[],
+  rivals: readonly Deployment[],
+  scope: Scope,
+): Deployed {
+  const [layers, keys] = [[[]] as Piece[][], [new Set(certain.flatMap(keysOf))]]
+  for (const one of rivals) {
+    const free = keys.findIndex((used) => !keysOf(one).some((key) => used.has(key)))
+    const at = free < 0 ? keys.length : free
+    layers[at] = [...(layers[at] ?? []), ...one.pieces]
+    keys[at] = new Set([...(keys[at] ?? []), ...keysOf(one)])
+  }
+  const pieces = certain.flatMap((one) => one.pieces)
+  const [first = [], ...others] = layers
+  return {
+    ...objectsOf(repository, [...pieces, ...first], scope),
+    neighbors: neighborsOf(repository, pieces, scope),
+    variants: others.map((layer) => objectsOf(repository, layer, scope)),
+  }
+}
+
+const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
+  [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
+
 /** The first definition of an object counts. */
-export function deployedBy(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed {
+function objectsOf(repository: Repository, pieces: readonly Piece[], scope: Scope): DeployedObjects {
   const objects = pieces.flatMap((piece) =>
     piece.objects.flatMap(
       (one) =>
@@ -27,28 +54,29 @@ export function deployedBy(repository: Repository, pieces: readonly Piece[], sco
         [],
     ),
   )
-  const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
-    [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
   const first = firstOf(objects).map((one) => (one.kind === 'Rollout' ? replicaSetOf(one, objects) : one))
   const found = first.map(directoryOf)
-  const isNeighbor = (one: RawObject): boolean =>
-    (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
-  // A policy without a namespace goes to the one that its folder names.
-  const placed = ({ object }: TracedPolicy): RawObject =>
-    isUnplaced(object) ? inNamespace(object, basename(dirname(object.origin.file))) : object
-  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(placed).filter(isNeighbor)))
   const namespaces = new Map(found.flatMap((one) => one.namespaces))
   return {
     workloads: found.flatMap((one) => one.workloads),
     services: found.flatMap((one) => one.services),
     namespaces,
     objects: first.filter(({ kind }) => kind !== 'Namespace'),
-    neighbors: neighbors.flatMap((one) => (!isTemplate(one) && validCluster(one)) || []),
   }
 }
 
+function neighborsOf(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed['neighbors'] {
+  const isNeighbor = (one: RawObject): boolean =>
+    (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
+  // A policy without a namespace goes to the one that its folder names.
+  const placed = ({ object }: TracedPolicy): RawObject =>
+    isUnplaced(object) ? inNamespace(object, basename(dirname(object.origin.file))) : object
+  const neighbors = firstOf(pieces.flatMap(({ policies }) => policies.map(placed).filter(isNeighbor)))
+  return neighbors.flatMap((one) => (!isTemplate(one) && validCluster(one)) || [])
+}
+
 const deployedKind =
-  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout|Service|Namespace|ConfigMap|Ingress|HTTPRoute|(?:Pod|Service)Monitor)$/
+  /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout|Service|Namespace|ConfigMap|Secret|Ingress|HTTPRoute|(?:Pod|Service)Monitor)$/
 const phaseOf = ({ value }: RawObject): string | undefined =>
   hookPhaseOf(recordOf(recordOf(value.metadata).annotations))
 

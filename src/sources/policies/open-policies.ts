@@ -17,8 +17,8 @@ import { unrelatedNames } from '../render-cache'
 import { createBoundary, isWithin, realPathOf } from '../repository/boundary'
 import { withScratchDirectory } from '../run-render-tool'
 import type { Marks } from './applied-marks'
-import { groupPieces, type Repository, type Scope } from './choose-pieces'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
+import { groupPieces, type Repository, type Scope } from './group-pieces'
 import { renderNamespace } from './render-namespace'
 import { isFile, type Piece, tracePolicies } from './trace-policies'
 
@@ -134,7 +134,10 @@ export async function openPolicies(
         throw refusal(obstacle, [])
       const added = [...changed].flatMap(([key, text]) => (files.has(key) || key === decisionsFile ? [] : text))
       if (hasHome === false && added.length > 0)
-        throw refusal(`no kustomization or chart of ${given} deploys only to ${namespace} in one cluster`, added)
+        throw refusal(
+          `no kustomization or chart of ${given} deploys only to ${namespace} in one cluster, as a separate directory of policies would`,
+          added,
+        )
       for (const [key, text] of changed) {
         if (!mayRead(pathOf(key))) throw new Failure('usage.bad-argument', boundary.describe(pathOf(key)))
         edits.set(resolve(pathOf(key)), text)

@@ -5,7 +5,9 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
+import { joinWithLimit } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import { hookPhaseOf } from '#policies/files/deployed-state'
 import { contentOf, inNamespace, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import {
   type Home,
@@ -18,8 +20,9 @@ import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
-import { chooseDeployments, claims, type Deployment, holds, place, type Repository, type Scope } from './choose-pieces'
+import { chooseDeployments } from './choose-deployments'
 import { deployedBy, validCluster } from './deployed-objects'
+import { claims, type Deployment, holds, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -37,13 +40,13 @@ export function renderNamespace(
 ): (RenderedNamespace | PlainDirectory) & { readonly obstacle: string | undefined } {
   const { directory, textOf } = repository
   const { namespace } = scope
-  const { taken, beside, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
+  const { taken, beside, rivals, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
-  const deployed = deployedBy(repository, [...pieces, ...beside.flatMap((one) => one.pieces)], scope)
+  const deployed = deployedBy(repository, [...taken, ...beside], rivals, scope)
   if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed, obstacle }
   const doubts = [...unsure]
   const sharerOf = (path: string): string | undefined => findSharer(repository, path, taken[0]?.rank ?? 0)
@@ -51,7 +54,12 @@ export function renderNamespace(
   for (const piece of pieces)
     for (const { object: written, source, slot } of piece.policies) {
       const object = place(repository, piece, written, scope)
-      if (object === undefined) continue
+      const annotations = recordOf(recordOf(written.value.metadata).annotations)
+      // An upgrade leaves the hooks of other events as they are.
+      const isSkipped =
+        piece.by?.owner.startsWith('Application') !== true &&
+        !/upgrade/.test(String(annotations['helm.sh/hook'] ?? 'upgrade'))
+      if (object === undefined || isSkipped) continue
       const [key, isOurs] = [printRef(refOfManifest(object)), (namespaceOf(object) ?? namespace) === namespace]
       const first = policies.get(key)?.object
       if (isTemplate(object)) {
@@ -70,16 +78,17 @@ export function renderNamespace(
               ? `${sharer} shares ${file}`
               : !isAsWritten(written, source)
                 ? `a kustomization changes what ${file} has`
-                : undefined
+                : hookPhaseOf(annotations) && `${file} has a hook`
         policies.set(key, { object: inNamespace(object, namespaceOf(object) ?? ''), source, lock, slot, piece })
       }
     }
-  for (const { slots, failures, by, entry, lacksValues } of own) {
+  for (const { slots, failures, by, entry, needsValues } of own) {
     const files = slots.flatMap((slot) => ((slot.namespace ?? namespace) === namespace ? slot.files : []))
     const hasPolicy = (file: string): boolean => mayHavePolicy(textOf(file) ?? '')
-    const varying = files.find((file) => hasPolicy(file) && textOf(file)?.includes('.Values'))
-    if (lacksValues && varying !== undefined && repository.marks.has(namespace))
-      doubts.push(`${varying} depends on the values of its release; pass them with --values`)
+    if (needsValues !== undefined && repository.marks.has(namespace))
+      doubts.push(
+        `the values of the release are unknown, and can matter because of ${needsValues}; pass them with --values`,
+      )
     for (const { reason, file } of failures)
       if (
         file === undefined
@@ -195,6 +204,8 @@ const usesOf = memoize(({ deployments }: Repository) => {
 /** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
 function findSharer(repository: Repository, path: string, rank: number): string | undefined {
   const uses = usesOf(repository).get(path) ?? []
+  const environments = uses.find(({ piece }) => piece.by === undefined)?.piece.slots[0]?.valueFiles ?? []
+  if (environments.length > 1) return joinWithLimit(environments, 3)
   const [first, second] = uses.filter(({ deployment }) => deployment.rank <= rank)
   const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
   return (

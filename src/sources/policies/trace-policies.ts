@@ -1,4 +1,5 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
+
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { groupBy } from '#base/group-by'
@@ -7,6 +8,7 @@ import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import type { InstalledRelease, ReadOptions } from '../read-text'
+import { valueFilesBeside } from '../repository/chart-variants'
 import type { Delivery, RepositoryLayout } from '../repository/find-units'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
@@ -24,6 +26,8 @@ export type Slot = {
   readonly namespace: string | undefined
   readonly files: readonly string[]
   readonly parent?: Slot | undefined
+  /** The value files of a chart's environments, such as values-prod.yaml. */
+  readonly valueFiles?: readonly string[]
 }
 
 export type TracedPolicy = { readonly object: RawObject; readonly source?: RawObject; readonly slot?: Slot }
@@ -31,8 +35,8 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly installed?: InstalledRelease | undefined
-  /** Set for a chart that was rendered with its defaults. */
-  readonly lacksValues: boolean
+  /** For a chart that was rendered with its defaults, a file that shows why other values matter. */
+  readonly needsValues: string | undefined
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
@@ -69,14 +73,12 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       ]
       const isWhole = failures.length === 0 && units.every(({ omitted = [] }) => omitted.length === 0)
       const isSample = units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined)
+      const lacksValues = !by && (parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined))
       return {
         entry,
         ...(by && { by }),
         installed: parts[0]?.installed,
-        lacksValues:
-          !by &&
-          own[0]?.kind === 'chart' &&
-          (parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined)),
+        needsValues: lacksValues ? findUseOfValues(own[0], objects, layout, textOf) : undefined,
         slots: own,
         objects,
         policies: trace(objects, own, textOf, options.parse),
@@ -93,6 +95,29 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
     }))
   })
   return { pieces, textOf }
+}
+
+function findUseOfValues(
+  chart: Slot | undefined,
+  objects: readonly RawObject[],
+  layout: RepositoryLayout,
+  textOf: Traced['textOf'],
+): string | undefined {
+  if (chart?.kind !== 'chart') return undefined
+  const inner = join(chart.directory, 'charts')
+  const texts = [
+    ...chart.files,
+    ...(layout.boundary.containsAll(inner) ? listBelow(inner) : []).map((one) => join(inner, one)),
+  ]
+  return (
+    texts.find((file) => textOf(file)?.includes('.Values') && mayHavePolicy(textOf(file) ?? '')) ??
+    // A dependency in an archive has no text to read.
+    objects.find((one) => isNetworkPolicy(one) && textOf(one.origin.file) === undefined)?.origin.file ??
+    chart.valueFiles?.[0] ??
+    [...layout.plainFiles, ...layout.looseFiles].find((file) =>
+      /(?:^|[/._-])values[/._-]/.test(layout.boundary.nameOf(file)),
+    )
+  )
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
@@ -133,6 +158,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
         kind: 'chart',
         directory: path,
         namespace,
+        valueFiles: valueFilesBeside(path),
         files: boundary.containsAll(directory) ? listBelow(directory).map((one) => join(directory, one)) : [],
       })
     else if (existsSync(path) && by?.path !== '.') slots.push({ kind: 'plain', directory: path, namespace, files: [] })

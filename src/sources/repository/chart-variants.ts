@@ -79,6 +79,15 @@ export async function renderVariants(
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
         installed.push({ ...part, installed: { ...one, lacksValues: named.length === 0 } })
   }
+  // The settings can name a release that the cluster does not have yet.
+  const planned = named.filter(
+    (set) => set.namespace && !installed.some((one) => one.installed?.namespace === set.namespace),
+  )
+  for (const set of renderer.options.releases ? planned : []) {
+    const { release: name = defaultReleaseName(dirname(file), renderer), namespace = '' } = set
+    const release = { owner: `Release ${name}`, name, namespace, charts: [], objects: [] }
+    installed.push(...(await render([set], false)).map((part) => ({ ...part, installed: release })))
+  }
   if (installed.length > 0) return installed
   if (named.length > 0) return withTemplates(await render(named, false))
   // chart-testing installs a chart once with each of these files.
@@ -91,9 +100,7 @@ export async function renderVariants(
     true,
   )
   const beside = await render(
-    readdirSync(dirname(file))
-      .filter((name) => /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(name))
-      .map((name) => ({ files: [boundary.nameOf(join(dirname(file), name))], title: name })),
+    valueFilesBeside(dirname(file)).map((path) => ({ files: [boundary.nameOf(path)], title: basename(path) })),
     true,
   )
   // A chart with required values has no default rendering. One that always fails is listed once.
@@ -102,6 +109,12 @@ export async function renderVariants(
   // A value file can need another one, so its failure matters only to a change.
   const failed = beside.filter((part) => 'reason' in part)
   return withTemplates(parts, failed)
+}
+
+export function valueFilesBeside(chart: string): readonly string[] {
+  return readdirSync(chart).flatMap((name) =>
+    /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(name) ? join(chart, name) : [],
+  )
 }
 
 const isRendered = (part: Part): boolean => 'text' in part

@@ -1,0 +1,147 @@
+/** `policy review` of repositories that have more than the cluster runs: other overlays, charts and values. */
+import { cpSync, mkdirSync } from 'node:fs'
+import { beforeEach, expect, test } from 'vitest'
+import {
+  allowAll,
+  applied,
+  change,
+  copyRepositories,
+  newClient,
+  path,
+  read,
+  review,
+  webToDb,
+  write,
+} from '../support/review-repositories'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+
+copyRepositories()
+
+const service =
+  '{apiVersion: v1, kind: Service, metadata: {name: db, namespace: desk}, spec: {selector: {app: db}, ports: [{port: 5432}]}}'
+const callsDb = 'env: [{name: DB_URL, value: "postgres://db.desk:5432/x"}]'
+const workload = (name: string, settings = callsDb, type = 'apps/v1, kind: Deployment'): string =>
+  `{apiVersion: ${type}, metadata: {name: ${name}}, spec: {selector: {matchLabels: {app: ${name}}}, template: {metadata: {labels: {app: ${name}}}, spec: {containers: [{name: c, image: i, ${settings}}]}}}}\n`
+const list = (directory: string, namespace: string, text: string, bases = ''): void => {
+  write(`r/${directory}/kustomization.yaml`, `namespace: ${namespace}\nresources: [${text && 'all.yaml, '}${bases}]\n`)
+  if (text) write(`r/${directory}/all.yaml`, text)
+}
+const mark = (text: string): void => change('applied.yaml', /^ {2}namespace: desk$/gm, `$&\n  ${text}`)
+
+beforeEach(() => {
+  mkdirSync(path('r/.git'), { recursive: true })
+  change('cluster.yaml', /$/, `---\n${service}\n`)
+})
+
+describeLab('a kustomization that may be deployed', () => {
+  useRenderTools()
+  beforeEach(() => list('desk', 'desk', read('applied.yaml')))
+
+  test('counts if it has the same policies as another overlay', async () => {
+    list('dev', 'desk', '', '../desk')
+    list('prod', 'desk', workload('worker'), '../desk')
+    expect((await review('r', ...applied)).titles).toEqual(['unseen Deployment desk/worker'])
+    expect((await review('r/dev', ...applied)).status).toBe('ready')
+  })
+
+  test('counts for a client in another namespace, unless an overlay has the name of the reviewed one', async () => {
+    list('envs/desk/dev', 'desk', '', '../../../desk')
+    list('envs/finance/dev', 'finance', workload('export', ''))
+    list('envs/finance/prod', 'finance', workload('export'))
+    expect((await review('r/envs/desk/dev', ...applied)).status).toBe('ready')
+    cpSync(path('r/envs/desk/dev'), path('r/envs/desk/live'), { recursive: true })
+    expect((await review('r/envs/desk/live', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+  })
+
+  test('is a doubt if it is new and outside the directory', async () => {
+    list('worker', 'desk', workload('worker'))
+    expect(await review('r/desk', ...applied)).toMatchObject({
+      status: 'unknown',
+      warnings: expect.stringContaining('the cluster has nothing of worker'),
+    })
+  })
+
+  test.each([
+    ['a Rollout', 'desk', 'argoproj.io/v1alpha1, kind: Rollout'],
+    ['a new namespace', 'reports', undefined],
+  ])('gets a rule for its client in %s', async (_, namespace, type) => {
+    list('worker', namespace, workload('worker', callsDb, type))
+    write('r/kustomization.yaml', 'resources: [desk, worker]\n')
+    const { items } = await review('r', ...applied)
+    expect((await review('r', ...applied, ...items.flatMap(({ id }) => ['--allow', id]))).status).toBe('ready')
+    expect(read('r/desk/all.yaml')).toContain('app: worker')
+  })
+
+  test('is a doubt beside an Application that Argo CD tracks by label', async () => {
+    change(
+      'cluster.yaml',
+      '{name: web, namespace: desk}',
+      '{name: web, namespace: desk, labels: {app.kubernetes.io/instance: desk}}',
+    )
+    mark('labels: {app.kubernetes.io/instance: desk}')
+    list('old', 'desk', read('deleted/web.yaml').replace('name: web', 'name: old'))
+    expect((await review('r', ...applied)).warnings).toContain('nothing shows that this includes old')
+  })
+})
+
+describeLab('an installed chart', () => {
+  useRenderTools()
+  const chart = (directory: string, text: string): void => {
+    write(`r/${directory}/Chart.yaml`, `apiVersion: v2\nname: ${directory.split('/').at(-1)}\nversion: 1.0.0\n`)
+    write(`r/${directory}/templates/all.yaml`, text)
+  }
+  const helm = 'labels: {helm.sh/chart: desk-1.0.0}\n  annotations: {meta.helm.sh/release-name: prod}'
+  beforeEach(() => chart('desk', read('applied.yaml')))
+
+  test.each([
+    ['a value file beside it', () => write('r/desk/values-prod.yaml', 'worker: true\n')],
+    ['a value file elsewhere', () => write('r/envs/prod/values.yaml', 'worker: true\n')],
+    [
+      'a policy of a dependency',
+      () => chart('desk/charts/db', `{{ if .Values.on }}\n${read('deleted/web.yaml')}{{ end }}\n`),
+    ],
+  ])('needs its values if it has %s', async (_, add) => {
+    mark(helm)
+    expect((await review('r', ...applied)).status).toBe('ready')
+    add()
+    expect((await review('r', ...applied)).warnings).toContain('pass them with --values')
+  })
+
+  test('can be joined by a chart without a release', async () => {
+    mark(helm)
+    chart('worker', workload('worker'))
+    expect((await review('r', ...applied)).warnings).toContain('the cluster has no release of worker')
+    write('r/.portolan.yaml', 'values: [{chart: worker, namespace: desk}]\n')
+    const { items, warnings } = await review('r', ...applied)
+    expect([items.map(({ title }) => title), warnings]).toEqual([['Deployment desk/worker'], ''])
+  })
+
+  test('gets no rule if it has the value files of two environments', async () => {
+    mark(helm)
+    for (const name of ['prod', 'staging']) write(`r/desk/values-${name}.yaml`, 'a: 1\n')
+    const input = [...applied, ...newClient, '--values', 'r/desk/values-prod.yaml']
+    const [{ id }] = (await review('r', ...input)).items
+    expect((await review('r', ...input, '--allow', id)).status).toContain('only to desk in one cluster')
+    expect((await review('r/policies', ...input, ...allowAll, '--allow', id)).written).toContain(
+      'r/policies/desk.db-deployment.networkpolicy.yaml',
+    )
+  })
+
+  test('has the release name of its pods under Argo CD', async () => {
+    const instance = 'app.kubernetes.io/instance'
+    change('r/desk/templates/all.yaml', /app: db/, `app: db, ${instance}: '{{ .Release.Name }}'`)
+    change('cluster.yaml', '{labels: {app: db}}', `{labels: {app: db, ${instance}: short}}`)
+    change('flows.jsonl', /"app":"db"/g, `$&,"${instance}":"short"`)
+    const marks =
+      "labels: {helm.sh/chart: desk-1.0.0}, annotations: {argocd.argoproj.io/tracking-id: 'desk-prod:a/b:c/d'}"
+    change('cluster.yaml', '{name: db, namespace: desk}', `{name: db, namespace: desk, ${marks}}`)
+    expect((await review('r')).status).toBe('ready')
+  })
+
+  test('does not upgrade a policy that is a hook of its first install', async () => {
+    mark(helm)
+    change('r/desk/templates/all.yaml', '  name: db\n', '$&  annotations: {helm.sh/hook: pre-install}\n')
+    expect((await review('r', ...applied)).titles).toEqual([webToDb])
+  })
+})
