@@ -193,6 +193,39 @@ describe('a change beside the policies', () => {
     expect((await review('p/policies')).status).toBe('unknown')
   })
 
+  test('counts in each plain directory that can be the cluster’s', async () => {
+    write('p/.git/HEAD', '')
+    write('p/policies/all.yaml', read('p/policies.yaml'))
+    for (const name of ['dev', 'prod']) write(`p/${name}/app.yaml`, read('p/app.yaml'))
+    for (const name of ['p/policies.yaml', 'p/app.yaml']) rmSync(path(name))
+    expect((await review('p/policies')).status).toBe('ready')
+    change('p/prod/app.yaml', 'targetPort: sql', 'targetPort: 5433')
+    expect(await review('p/policies')).toMatchObject({ status: 'unknown', titles: [webToDb] })
+  })
+
+  test('that excludes a directory loses its policies', async () => {
+    write('p/.git/HEAD', '')
+    write('p/old/all.yaml', read('p/policies.yaml'))
+    write('p/policies.yaml', read('deleted/deny.yaml').replace(/name: \S+/, 'name: closed'))
+    expect((await review('p')).status).toBe('ready')
+    write('p/.portolan.yaml', 'exclude: [old]\n')
+    expect((await review('p')).titles).toContainEqual(webToDb)
+  })
+
+  test('that turns a Deployment into a Rollout with other labels is noticed', async () => {
+    change('p/app.yaml', /apps\/v1\nkind: Deployment(?=\nmetadata: \{name: web)/, 'argoproj.io/v1alpha1\nkind: Rollout')
+    change('p/app.yaml', /app: web\b/g, 'app: web-next')
+    expect((await review('p')).titles).toContainEqual(webToDb)
+  })
+
+  test('that adds a workload with the labels of another leaves neither open', async () => {
+    const twin = `{apiVersion: apps/v1, kind: Deployment, metadata: {name: beat, namespace: desk}, spec: {selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: {containers: [{name: c, image: i}]}}}}\n`
+    write('p/beat.yaml', twin)
+    const before = read('p/policies.yaml')
+    const { status, written } = await review('p', '--allow', (await review('p')).items[0].id)
+    expect([status, written, read('p/policies.yaml')]).toEqual(['ready', ['p/portolan-decisions.txt'], before])
+  })
+
   test('that renames a workload makes it unseen', async () => {
     change('p/app.yaml', /\bweb\b/g, 'shop')
     expect((await review('p')).titles).toEqual(['unseen Deployment desk/shop'])

@@ -13,7 +13,7 @@ import { type Progress, startProgress } from './progress'
 import { type ArchiveFile, archiveFiles } from './read-archive'
 
 /** A release of Helm or Argo CD. `charts` are the names in its labels, and `objects` have the form `Kind name`. */
-export type InstalledRelease = { readonly lacksValues?: boolean } & Readonly<
+export type InstalledRelease = { readonly lacksValues?: boolean; readonly isReviewed?: boolean } & Readonly<
   Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>
 >
 

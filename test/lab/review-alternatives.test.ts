@@ -27,6 +27,8 @@ const list = (directory: string, namespace: string, text: string, bases = ''): v
   write(`r/${directory}/kustomization.yaml`, `namespace: ${namespace}\nresources: [${text && 'all.yaml, '}${bases}]\n`)
   if (text) write(`r/${directory}/all.yaml`, text)
 }
+const flux = (name: string): string =>
+  `{apiVersion: kustomize.toolkit.fluxcd.io/v1, kind: Kustomization, metadata: {name: ${name}, namespace: flux-system}, spec: {path: ./${name}, sourceRef: {kind: GitRepository, name: flux-system}}}\n`
 const mark = (text: string): void => change('applied.yaml', /^ {2}namespace: desk$/gm, `$&\n  ${text}`)
 
 beforeEach(() => {
@@ -52,6 +54,37 @@ describeLab('a kustomization that may be deployed', () => {
     expect((await review('r/envs/desk/dev', ...applied)).status).toBe('ready')
     cpSync(path('r/envs/desk/dev'), path('r/envs/desk/live'), { recursive: true })
     expect((await review('r/envs/desk/live', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+  })
+
+  test.each([
+    ['a Rollout', 'argoproj.io/v1alpha1, kind: Rollout'],
+    ['a Deployment', undefined],
+  ])('counts for each overlay of %s in another namespace', async (_, type) => {
+    list('finance/dev', 'finance', workload('export', '', type))
+    list('finance/prod', 'finance', workload('export', callsDb, type))
+    expect((await review('r', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+  })
+
+  test('counts beside Flux if the cluster has its workloads', async () => {
+    write('r/cluster/sync.yaml', flux('desk'))
+    list('apps', 'desk', workload('web', '').replaceAll('app: web', 'app: web-next'))
+    expect((await review('r', ...applied)).titles.join()).toEqual(webToDb)
+  })
+
+  test('is reported if it no longer builds, although no file names the namespace', async () => {
+    write('r/cluster/sync.yaml', `${flux('desk')}---\n${flux('policies')}`)
+    list('desk', 'desk', service)
+    write('r/policies/kustomization.yaml', 'resources: [gone.yaml]\n')
+    mark('labels: {kustomize.toolkit.fluxcd.io/name: policies}')
+    expect((await review('r', ...applied)).warnings).toContain('policies cannot be rendered')
+  })
+
+  test('names a new policy as it is rendered', async () => {
+    change('r/desk/kustomization.yaml', /$/, 'namePrefix: prod-\n')
+    change('r/desk/all.yaml', /---\n(?:.*\n){3} {2}name: db[\s\S]*/, '')
+    const { status, deployment } = await review('r', ...allowAll)
+    expect([status, deployment.unapplied.sort()]).toEqual(['ready', (await review('r')).deployment.unapplied.sort()])
+    expect(deployment.unapplied).toContain('NetworkPolicy desk/prod-db-deployment')
   })
 
   test('is a doubt if it is new and outside the directory', async () => {
@@ -92,11 +125,14 @@ describeLab('an installed chart', () => {
     write(`r/${directory}/templates/all.yaml`, text)
   }
   const helm = 'labels: {helm.sh/chart: desk-1.0.0}\n  annotations: {meta.helm.sh/release-name: prod}'
-  beforeEach(() => chart('desk', read('applied.yaml')))
+  beforeEach(() => {
+    chart('desk', read('applied.yaml'))
+    write('r/desk/values.yaml', 'worker: false\n')
+  })
 
   test.each([
     ['a value file beside it', () => write('r/desk/values-prod.yaml', 'worker: true\n')],
-    ['a value file elsewhere', () => write('r/envs/prod/values.yaml', 'worker: true\n')],
+    ['a file with its keys elsewhere', () => write('r/envs/prod.yaml', 'worker: true\n')],
     [
       'a policy of a dependency',
       () => chart('desk/charts/db', `{{ if .Values.on }}\n${read('deleted/web.yaml')}{{ end }}\n`),
@@ -105,7 +141,7 @@ describeLab('an installed chart', () => {
     mark(helm)
     expect((await review('r', ...applied)).status).toBe('ready')
     add()
-    expect((await review('r', ...applied)).warnings).toContain('pass them with --values')
+    expect((await review('r', ...applied)).warnings).toContain('the values of the release are unknown')
   })
 
   test('can be joined by a chart without a release', async () => {
@@ -117,24 +153,48 @@ describeLab('an installed chart', () => {
     expect([items.map(({ title }) => title), warnings]).toEqual([['Deployment desk/worker'], ''])
   })
 
-  test('gets no rule if it has the value files of two environments', async () => {
+  test.each(['desk/values-', 'desk/values/', 'envs/'])(
+    'gets no rule if %s has the values of two environments',
+    async (place) => {
+      mark(helm)
+      for (const name of ['prod', 'staging']) write(`r/${place}${name}.yaml`, 'worker: true\n')
+      const input = [...applied, ...newClient, '--values', `r/${place}prod.yaml`]
+      const [{ id }] = (await review('r', ...input)).items
+      expect((await review('r', ...input, '--allow', id)).status).toContain('only to desk in one cluster')
+      expect((await review('r/policies', ...input, ...allowAll, '--allow', id)).written).toContain(
+        'r/policies/desk.db-deployment.networkpolicy.yaml',
+      )
+    },
+  )
+
+  test('gets the values only for the release of the reviewed namespace', async () => {
     mark(helm)
-    for (const name of ['prod', 'staging']) write(`r/desk/values-${name}.yaml`, 'a: 1\n')
-    const input = [...applied, ...newClient, '--values', 'r/desk/values-prod.yaml']
-    const [{ id }] = (await review('r', ...input)).items
-    expect((await review('r', ...input, '--allow', id)).status).toContain('only to desk in one cluster')
-    expect((await review('r/policies', ...input, ...allowAll, '--allow', id)).written).toContain(
-      'r/policies/desk.db-deployment.networkpolicy.yaml',
-    )
+    write('r/desk/templates/web.yaml', workload('web', 'env: [{name: DB_URL, value: "{{ .Values.db }}"}]'))
+    const staging =
+      'namespace: staging, labels: {helm.sh/chart: desk-1.0.0}, annotations: {meta.helm.sh/release-name: staging}'
+    change('cluster.yaml', /$/, `---\n${workload('web', '').replace('{name: web}', `{name: web, ${staging}}`)}`)
+    write('prod.yaml', 'db: postgres://db.desk:5432/x\n')
+    expect((await review('r', ...applied, '--values', 'prod.yaml')).titles).toEqual([])
   })
 
-  test('has the release name of its pods under Argo CD', async () => {
+  test('owns its policies although Flux deploys the rest of the namespace', async () => {
+    mark(helm)
+    write('r/cluster/sync.yaml', flux('closed'))
+    list('closed', 'desk', read('deleted/deny.yaml').replace(/name: \S+/, 'name: closed'))
+    expect((await review('r', ...applied)).status).toBe('ready')
+    change('r/desk/templates/all.yaml', /---\n(?:.*\n){3} {2}name: db[\s\S]*/, '')
+    expect((await review('r', ...applied)).titles).toEqual([webToDb])
+  })
+
+  test.each([
+    "}, annotations: {argocd.argoproj.io/tracking-id: 'desk-prod:a/b:c/d'",
+    ', app.kubernetes.io/instance: short',
+  ])('has the release name of its pods under Argo CD, with %s', async (tracking) => {
     const instance = 'app.kubernetes.io/instance'
     change('r/desk/templates/all.yaml', /app: db/, `app: db, ${instance}: '{{ .Release.Name }}'`)
     change('cluster.yaml', '{labels: {app: db}}', `{labels: {app: db, ${instance}: short}}`)
     change('flows.jsonl', /"app":"db"/g, `$&,"${instance}":"short"`)
-    const marks =
-      "labels: {helm.sh/chart: desk-1.0.0}, annotations: {argocd.argoproj.io/tracking-id: 'desk-prod:a/b:c/d'}"
+    const marks = `labels: {helm.sh/chart: desk-1.0.0${tracking}}`
     change('cluster.yaml', '{name: db, namespace: desk}', `{name: db, namespace: desk, ${marks}}`)
     expect((await review('r')).status).toBe('ready')
   })

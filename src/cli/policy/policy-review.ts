@@ -71,7 +71,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   const objects = await readReviewObjects(io, flags)
   const store = await openPolicies(
     directory,
-    { charts, download, values, ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster)) },
+    { charts, download, values, ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)) },
     namespace !== undefined,
   )
   if (namespace !== undefined) store.filesOf(namespace)

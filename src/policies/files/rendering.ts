@@ -1,6 +1,6 @@
 /** What a repository deploys to a namespace, traced to its files, and what it should deploy after an edit. */
 
-import { isRecord } from '#base/json'
+import { isRecord, recordOf } from '#base/json'
 import type { Directory, KnownWorkload } from '#flows/directory'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
@@ -13,6 +13,8 @@ export type Home = {
   readonly kustomization?: string | undefined
   /** Set if Kustomize adds labels to the `matchLabels` of each pod selector. */
   readonly addsLabels?: boolean
+  /** The prefix and the suffix that Kustomize adds to each name. */
+  readonly affixes?: readonly [string, string]
 }
 export type Homes = Readonly<Record<'namespace' | 'workloads', Home>>
 
@@ -59,7 +61,7 @@ export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse' | 'deployed'> & 
 
 /** Only a prediction. The caller that writes the files renders them first, and compares. */
 export function predictRendering(
-  { policies, files: rendered }: Rendering,
+  { policies, files: rendered, homes }: Rendering,
   files: ReadonlyMap<string, string>,
   parse: (path: string) => readonly RawObject[],
 ): readonly RenderedPolicy[] {
@@ -78,9 +80,17 @@ export function predictRendering(
     const value = lock === undefined ? withVariables(edited, source, object).value : object.value
     return { ...policy, object: { ...object, value, origin: edited.origin } }
   })
+  const renamed = (object: RawObject, path: string): RawObject => {
+    const [prefix, suffix] = (path.startsWith(homes.workloads.directory) ? homes.workloads : homes.namespace)
+      .affixes ?? ['', '']
+    const metadata = { ...recordOf(object.value.metadata), name: prefix + refOfManifest(object).name + suffix }
+    return prefix + suffix === '' ? object : { ...object, value: { ...object.value, metadata } }
+  }
   return [
     ...kept,
-    ...[...changed].flatMap(([path, objects]) => (rendered.has(path) ? [] : objects.map((object) => ({ object })))),
+    ...[...changed].flatMap(([path, objects]) =>
+      rendered.has(path) ? [] : objects.map((object) => ({ object: renamed(object, path) })),
+    ),
   ]
 }
 

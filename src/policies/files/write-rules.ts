@@ -200,7 +200,7 @@ function lacksDns(
 ): boolean {
   const text = JSON.stringify((host && parsed.manifests.get(printRef(host))?.value.spec) ?? {})
   const isOurs = policiesSelecting(policyIndex, 'egress', newcomer.of).policies.some(({ source }) =>
-    source.object.name.startsWith(defaultDenyName),
+    source.object.name.includes(defaultDenyName),
   )
   return egress.size > 0 && !hasFqdns(egress) && isOurs && !/"egress"/i.test(text)
 }

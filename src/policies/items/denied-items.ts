@@ -61,7 +61,9 @@ export function deniedAndUnseenItems(assessed: Assessed, unseen: ReadonlyMap<Pod
       needs.splice(3, needs.length, `it has ${pluralize(needs.length - 3, 'more declared connection')}`)
     const schedule = assessed.context.cluster.workloads.get(printOwner(owner))?.schedule
     const known = knownNeedsOf(assessed, owner)
-    const isBlank = known.length === 0 && selectionOf(assessed.inventory, owner) !== undefined
+    // Another workload with the same labels would be left open too.
+    const isBlank =
+      known.length === 0 && selectionOf(assessed.inventory, owner)?.others.every(({ running }) => running.size === 0)
     const cost =
       declared.length > 0
         ? [...needs, ...new Set(declared.flatMap((need) => sideEffectsOf(assessed, need)))]

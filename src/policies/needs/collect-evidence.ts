@@ -60,9 +60,12 @@ export function collectEvidence(
   // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
   const listed = new Set(known.workloads.map((one) => one.namespace))
   const versions = versionsOf(rendering?.deployed)
+  // A Rollout of the repository is a ReplicaSet here.
   const running = new Set(
-    [...known.workloads, ...known.pods.flatMap((pod) => (pod.workload ? { ...pod, ...pod.workload } : []))].map(
-      (one) => `${one.namespace}/${lastingWorkload(one).name}`,
+    known.pods.flatMap(({ namespace, workload }) =>
+      workload && /^(?:ReplicaSet|Rollout)$/.test(workload.kind)
+        ? `${namespace}/${lastingWorkload(workload).name}`
+        : [],
     ),
   )
   const added = versions

@@ -24,10 +24,12 @@ export function judgeDeployed(
 ): (need: Need) => Later {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
-  // The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows.
-  const named = deployed.workloads.flatMap((one) =>
-    one.kind === 'ReplicaSet' ? [one, { ...one, kind: 'Rollout' }] : one,
-  )
+  // The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows. It can replace a Deployment.
+  const rollouts = deployed.workloads.filter(({ kind }) => kind === 'ReplicaSet')
+  const named = [
+    ...['Rollout', 'Deployment'].flatMap((kind) => rollouts.map((one) => ({ ...one, kind }))),
+    ...deployed.workloads,
+  ]
   const templates = new Map(named.map((one) => [printOwner(one), one]))
   const workloadsByName = new Map([...index.workloadsByName, ...templates])
   const ofTemplates = createRevisions({ ...inventory, index: { ...index, workloadsByName } }, evaluator.policyIndex)

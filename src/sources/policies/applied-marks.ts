@@ -14,7 +14,10 @@ export type Marks = ReadonlyMap<string, ReadonlyMap<string, string | undefined>>
 const instanceLabel = 'app.kubernetes.io/instance'
 
 /** `releases` are those that Flux has not installed. */
-export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluster): {
+export function readMarks(
+  { workloads, networkPolicies, ciliumPolicies }: Cluster,
+  reviewed: string | undefined,
+): {
   readonly marks: Marks
   readonly releases: readonly InstalledRelease[]
 } {
@@ -23,9 +26,14 @@ export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluste
     .filter((meta) => meta.ownerReferences.length === 0)
   const keyOf = (meta: Meta): string => printRef(refOf(meta))
   const instances = new Map([...workloads.values()].map(({ meta, template }) => [meta, template.labels[instanceLabel]]))
-  // Any chart sets the label of the instance, but only Argo CD omits it from the pods.
+  const helm = new Set(all.map(({ annotations }) => annotations['meta.helm.sh/release-name']))
+  // Any chart sets the label of the instance. It is Argo CD's if the pods lack it, or if Helm has not installed the chart.
   const tracked = new Set(
-    [...instances].flatMap(([{ labels }, own]) => (own === labels[instanceLabel] ? [] : (labels[instanceLabel] ?? []))),
+    [...instances].flatMap(([{ labels }, own]) =>
+      own !== labels[instanceLabel] || ('helm.sh/chart' in labels && !helm.has(own))
+        ? (labels[instanceLabel] ?? [])
+        : [],
+    ),
   )
   // Helm's annotation stays on an object that Flux or Argo CD adopts.
   const markOf = (meta: Meta): string | undefined => {
@@ -51,6 +59,7 @@ export function readMarks({ workloads, networkPolicies, ciliumPolicies }: Cluste
       .map((own) => ({
         owner: markOf(own[0]) ?? '',
         name: nameOf(own),
+        isReviewed: own[0].namespace === reviewed,
         namespace: own[0].namespace,
         charts: own.flatMap((meta) => chartOf(meta) ?? []),
         objects: own.map(({ kind, name }) => `${kind} ${name}`),

@@ -13,10 +13,14 @@ import { type Deployment, holds, isUnplaced, place, type Repository, ranks, type
 const exclusiveKind = /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Kustomization|HelmRelease|Application)$/
 
 /** Two deployments that define the same object are alternatives, such as those of two clusters. */
-export const keysOf = memoize(({ pieces }: Deployment) => [
+const keysOf = memoize(({ pieces }: Deployment) => [
   ...new Set(
     pieces.flatMap(({ objects }) =>
-      objects.flatMap((one) => (exclusiveKind.test(one.kind) && !isUnplaced(one) ? printRef(refOfManifest(one)) : [])),
+      objects.flatMap((one) =>
+        (exclusiveKind.test(one.kind) || /^(?:Rollout|CronJob|Job)$/.test(one.kind)) && !isUnplaced(one)
+          ? printRef(refOfManifest(one))
+          : [],
+      ),
     ),
   ),
 ])
@@ -84,12 +88,14 @@ function compareWithCluster(
 
 /**
  * `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories, the nearest first.
- * `rivals` are alternatives of which any can be this cluster's, so their workloads count too. `obstacle` is the doubt that forbids an edit, because the edit might never be deployed.
+ * `possible` has all whose workloads can be this cluster's, in groups of equal likelihood, the most likely first.
+ * `obstacle` is the doubt that forbids an edit, because the edit might never be deployed.
  */
 export function chooseDeployments(
   repository: Repository,
   scope: Scope,
-): Readonly<Record<'taken' | 'beside' | 'rivals' | 'shown', readonly Deployment[]>> & {
+): Readonly<Record<'taken' | 'beside' | 'shown', readonly Deployment[]>> & {
+  readonly possible: readonly (readonly Deployment[])[]
   readonly doubts: readonly string[]
   readonly obstacle: string | undefined
 } {
@@ -129,17 +135,16 @@ export function chooseDeployments(
   for (const one of holding)
     if (
       states.get(one) === 'absent' &&
-      one.rank <= Math.max(rank, near.includes(one) ? ranks.sample : 0) &&
+      one.rank <= Math.max(rank, near.includes(one) ? ranks.standalone : 0) &&
       (near.includes(one) ? near.length > 1 : !one.isPlain && !isOverlay(one) && slotsIn(one).length > 0)
     )
       doubts.push(
         `the cluster has nothing of ${one.name}; if it is new, pass it with --from, and otherwise list it under exclude in .portolan.yaml`,
       )
   // Beside a chart that is installed here, one without a release can be about to join it.
-  if (first.some(({ pieces }) => pieces.some(({ installed }) => installed)))
+  if (holding.some(({ pieces }) => pieces.some(({ installed }) => installed)))
     for (const one of candidates)
       if (
-        one.isRelated &&
         !holding.includes(one) &&
         one.pieces.some(
           ({ by, installed, isSample, slots, objects }) =>
@@ -167,7 +172,10 @@ export function chooseDeployments(
       .flatMap((object) => ((namespaceOf(object) ?? scope.namespace) === scope.namespace ? contentOf(object) : []))
       .sort()
       .join()
-  const peers = all.filter((one) => one.rank === rank && (one.isRelated || !one.isPlain))
+  // Beside Flux or Argo CD, a pipeline can install a chart.
+  const isReleased = (one: Deployment): boolean =>
+    one.rank === ranks.standalone && one.pieces.some(({ installed }) => installed?.owner.startsWith('Release'))
+  const peers = all.filter((one) => (one.rank === rank || isReleased(one)) && (one.isRelated || !one.isPlain))
   const owners = groupBy(peers.flatMap(keysOf), (key) => key)
   const [taken, keys] = [[] as Deployment[], new Set<string>()]
   for (const one of [...first, ...peers.filter((peer) => first.length > 0 && !first.includes(peer))]) {
@@ -178,7 +186,7 @@ export function chooseDeployments(
     const isRival =
       common.length * 5 > keysOf(one).length ||
       common.some((key) => key.includes(` ${scope.namespace}/`) || /^(?:Kustomization|Application) /.test(key))
-    if (!isRival && one.cluster === (taken[0] ?? one).cluster) {
+    if (!isRival && (isReleased(one) || one.cluster === (taken[0] ?? one).cluster)) {
       taken.push(one)
       for (const key of keysOf(one)) keys.add(key)
     } else if (first.includes(one) && !taken.some((other) => contentsOf(other) === contentsOf(one))) {
@@ -193,7 +201,7 @@ export function chooseDeployments(
   for (const one of taken)
     if (states.get(one) === 'loose' && (near.length > 1 || !near.includes(one)))
       obstacles.push(
-        `${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and nothing shows that this includes ${one.name}; add it to the deployed kustomization, review it alone, or list it under exclude in .portolan.yaml`,
+        `${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and nothing shows that this includes ${one.name}; review the directory that is deployed, add it to a kustomization, or list it under exclude in .portolan.yaml`,
       )
   const distance = (one: Deployment): number =>
     relative(directory, slotsIn(one)[0]?.directory ?? root).lastIndexOf('..')
@@ -205,23 +213,29 @@ export function chooseDeployments(
       (all.includes(one) || !near.includes(one)) &&
       states.get(one) !== 'foreign',
   )
-  const others = peers.filter(
+  const isRunning = (one: Deployment): boolean =>
+    one.pieces.some(({ installed }) => installed) ||
+    keysOf(one).some((key) => repository.marks.get(/ (.*)\//.exec(key)?.[1] ?? '')?.has(key))
+  const others = all.filter(
     (one) =>
       !taken.includes(one) &&
       !beside.includes(one) &&
-      (first.includes(one) || (one.cluster === (taken[0] ?? one).cluster && !keysOf(one).some((key) => keys.has(key)))),
+      (first.includes(one) ||
+        (!keysOf(one).some((key) => keys.has(key)) &&
+          (peers.includes(one)
+            ? one.cluster === (taken[0] ?? one).cluster
+            : one.rank === ranks.standalone && isRunning(one)))),
   )
   // The overlays of one environment usually have the same name.
-  const named = others.filter(
-    (one) => !first.includes(one) && first.some(({ name }) => basename(name) === basename(one.name)),
-  )
-  const settled = new Set(named.flatMap(keysOf))
+  const isNamed = (one: Deployment): boolean => first.some(({ name }) => basename(name) === basename(one.name))
+  const settled = new Set(others.filter((one) => !first.includes(one) && isNamed(one)).flatMap(keysOf))
+  const rivals = others.filter((one) => isNamed(one) || !keysOf(one).some((key) => settled.has(key)))
+  const remoteness = (one: Deployment): number => (first.includes(one) ? -3 : isNamed(one) ? -2 : distance(one))
+  const possible = [...taken, ...beside, ...rivals].sort((a, b) => remoteness(a) - remoteness(b))
   return {
     taken,
     beside: beside.sort((a, b) => distance(a) - distance(b)),
-    rivals: others.filter(
-      (one) => named.includes(one) || first.includes(one) || !keysOf(one).some((key) => settled.has(key)),
-    ),
+    possible: [...groupBy(possible, remoteness).values()],
     shown,
     doubts: [...new Set([...doubts, ...obstacles])],
     obstacle: obstacles.at(-1),

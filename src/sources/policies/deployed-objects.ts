@@ -13,48 +13,53 @@ import { inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-
 import type { Deployed, DeployedObjects } from '#policies/files/rendering'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
-import { keysOf } from './choose-deployments'
 import { type Deployment, isUnplaced, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, TracedPolicy } from './trace-policies'
 
-/** Each variant has a later version of the objects that several rivals define. */
+/** The first group that defines an object counts. Each further version of it in that group is in a variant. */
 export function deployedBy(
   repository: Repository,
+  possible: readonly (readonly Deployment[])[],
   certain: readonly Deployment[],
-  rivals: readonly Deployment[],
   scope: Scope,
 ): Deployed {
-  const [layers, keys] = [[[]] as Piece[][], [new Set(certain.flatMap(keysOf))]]
-  for (const one of rivals) {
-    const free = keys.findIndex((used) => !keysOf(one).some((key) => used.has(key)))
-    const at = free < 0 ? keys.length : free
-    layers[at] = [...(layers[at] ?? []), ...one.pieces]
-    keys[at] = new Set([...(keys[at] ?? []), ...keysOf(one)])
+  const versions = new Map<string, readonly RawObject[]>()
+  for (const group of possible) {
+    const objects = group
+      .flatMap(({ pieces }) => pieces)
+      .flatMap((piece) =>
+        piece.objects.flatMap(
+          (one) =>
+            (deployedKind.test(one.kind) &&
+              phaseOf(one) !== 'test' &&
+              (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) ||
+            [],
+        ),
+      )
+    for (const [key, same] of groupBy(objects, nameOf))
+      if (!versions.has(key)) versions.set(key, same.length === 1 ? same : firstOf(same, textOf))
   }
-  const pieces = certain.flatMap((one) => one.pieces)
-  const [first = [], ...others] = layers
+  const count = [...versions.values()].reduce((most, { length }) => Math.max(most, length), 1)
+  const version = (at: number): DeployedObjects =>
+    objectsOf([...versions.values()].flatMap((same) => same[at] ?? same[0] ?? []))
   return {
-    ...objectsOf(repository, [...pieces, ...first], scope),
-    neighbors: neighborsOf(repository, pieces, scope),
-    variants: others.map((layer) => objectsOf(repository, layer, scope)),
+    ...version(0),
+    neighbors: neighborsOf(
+      repository,
+      certain.flatMap(({ pieces }) => pieces),
+      scope,
+    ),
+    variants: Array.from({ length: count - 1 }, (_, at) => version(at + 1)),
   }
 }
 
-const firstOf = (all: readonly RawObject[]): readonly RawObject[] =>
-  [...groupBy(all, (one) => printRef(refOfManifest(one))).values()].map(([one]) => one)
+const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
+const textOf = memoize(({ value }: RawObject) => JSON.stringify(value))
+const firstOf = (all: readonly RawObject[], keyOf = nameOf): readonly RawObject[] =>
+  [...groupBy(all, keyOf).values()].map(([one]) => one)
 
-/** The first definition of an object counts. */
-function objectsOf(repository: Repository, pieces: readonly Piece[], scope: Scope): DeployedObjects {
-  const objects = pieces.flatMap((piece) =>
-    piece.objects.flatMap(
-      (one) =>
-        (deployedKind.test(one.kind) &&
-          phaseOf(one) !== 'test' &&
-          (one.kind === 'Namespace' ? one : place(repository, piece, one, scope))) ||
-        [],
-    ),
-  )
-  const first = firstOf(objects).map((one) => (one.kind === 'Rollout' ? replicaSetOf(one, objects) : one))
+function objectsOf(objects: readonly RawObject[]): DeployedObjects {
+  const first = objects.map((one) => (one.kind === 'Rollout' ? replicaSetOf(one, objects) : one))
   const found = first.map(directoryOf)
   const namespaces = new Map(found.flatMap((one) => one.namespaces))
   return {

@@ -6,7 +6,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { inNamespace, isClusterWide, namespaceOf } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
-import type { Marks } from './applied-marks'
+import { type Marks, markOfPiece } from './applied-marks'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
 /** How sure it is that something deploys an entry point. An `unlisted` one is below a kustomization that omits it. */
@@ -39,6 +39,8 @@ const isRendered = ({ slots }: Piece): boolean => slots.some(({ kind }) => kind 
 export function groupPieces(traced: Traced, root: string, directory: string, marks: Marks): Repository {
   const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, together]) => {
     const start = together.find(({ by }) => by === undefined)
+    // Targets in plain files have no entry point with a path.
+    const title = (start === undefined && relative(root, together[0].slots[0]?.directory ?? root)) || entry
     const isGitOps = together.some(({ by, objects }) => by?.path !== undefined && objects.length > 0)
     const isSample =
       start?.isSample === true || isSideline(start?.slots[0] ? relative(root, start.slots[0].directory) : entry)
@@ -49,7 +51,7 @@ export function groupPieces(traced: Traced, root: string, directory: string, mar
     const isCollection = start?.slots.slice(1).some(({ kustomization = '' }) => targets.has(kustomization))
     return [...groupBy(together, ({ by }) => by?.cluster ?? (isCollection ? undefined : ''))].map(
       ([cluster, pieces]) => ({
-        name: cluster ? `${entry} on ${cluster}` : entry,
+        name: cluster ? `${title} on ${cluster}` : title,
         cluster: cluster ?? '',
         pieces,
         start: start?.slots[0]?.directory,
@@ -105,10 +107,17 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
   )
 }
 
+/** Whether the namespace has a policy with the mark of the piece. */
+export function hasApplied({ marks }: Repository, piece: Piece, { namespace }: Scope): boolean {
+  const own = markOfPiece(piece)
+  return [...(marks.get(namespace) ?? [])].some(([key, mark]) => mark && mark === own && key.includes('Policy '))
+}
+
 export function holds(repository: Repository, piece: Piece, scope: Scope): boolean {
   const { namespace } = scope
   if (namespacesIn(piece).has(namespace) || piece.slots.some((slot) => slot.namespace === namespace)) return true
   if (piece.failures.length === 0) return claims(repository, piece, scope)
+  if (hasApplied(repository, piece, scope)) return true
   const mention = new RegExp(`\\bnamespace["']?: *["']?${namespace}(?![\\w-])`)
   const open = piece.slots.filter((slot) => slot.namespace === undefined)
   return (

@@ -15,6 +15,8 @@ import { readPolicyFiles, rejectChangedFiles, writeFiles } from '../policy-direc
 import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
 import { createBoundary, isWithin, realPathOf } from '../repository/boundary'
+import { isAtOrBelow } from '../repository/glob'
+import { readSettings } from '../repository/settings'
 import { withScratchDirectory } from '../run-render-tool'
 import type { Marks } from './applied-marks'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
@@ -65,6 +67,10 @@ export async function openPolicies(
   const plain = await readPolicyFiles(given, mayRead).catch((error: unknown) =>
     error instanceof Failure ? error : Promise.reject(error),
   )
+  const { exclude } = await readSettings(root)
+  const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
+  const isKept = ([key]: readonly [string, string]): boolean =>
+    isExcluded(directory) || !isExcluded(join(directory, key))
   const [read, edits] = [new Map<string, string>(), new Map<string, string>()]
   const [views, edited] = [new Map<string, NamespaceFiles>(), new Set<string>()]
   /** The policies of each edited namespace as they are deployed, and the path of each. */
@@ -74,7 +80,7 @@ export async function openPolicies(
     const found = renderNamespace(repository, scope)
     const isPlain = !('rendering' in found)
     if (isPlain && plain instanceof Failure) throw plain
-    const files = new Map(isPlain ? (plain instanceof Failure ? [] : plain) : found.rendering.files)
+    const files = new Map(isPlain ? (plain instanceof Failure ? [] : [...plain].filter(isKept)) : found.rendering.files)
     const places = isPlain
       ? [
           join(

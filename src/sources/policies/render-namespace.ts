@@ -22,7 +22,7 @@ import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { deployedBy, validCluster } from './deployed-objects'
-import { claims, type Deployment, holds, place, type Repository, type Scope } from './group-pieces'
+import { claims, type Deployment, hasApplied, holds, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -40,13 +40,13 @@ export function renderNamespace(
 ): (RenderedNamespace | PlainDirectory) & { readonly obstacle: string | undefined } {
   const { directory, textOf } = repository
   const { namespace } = scope
-  const { taken, beside, rivals, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
+  const { taken, beside, possible, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
-  const deployed = deployedBy(repository, [...taken, ...beside], rivals, scope)
+  const deployed = deployedBy(repository, possible, [...taken, ...beside], scope)
   if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed, obstacle }
   const doubts = [...unsure]
   const sharerOf = (path: string): string | undefined => findSharer(repository, path, taken[0]?.rank ?? 0)
@@ -82,17 +82,21 @@ export function renderNamespace(
         policies.set(key, { object: inNamespace(object, namespaceOf(object) ?? ''), source, lock, slot, piece })
       }
     }
-  for (const { slots, failures, by, entry, needsValues } of own) {
+  for (const piece of own) {
+    const { slots, failures, by, entry, values } = piece
     const files = slots.flatMap((slot) => ((slot.namespace ?? namespace) === namespace ? slot.files : []))
     const hasPolicy = (file: string): boolean => mayHavePolicy(textOf(file) ?? '')
+    const needsValues = values?.areGiven === false ? (values.policy ?? values.files[0]) : undefined
     if (needsValues !== undefined && repository.marks.has(namespace))
       doubts.push(
-        `the values of the release are unknown, and can matter because of ${needsValues}; pass them with --values`,
+        `the values of the release are unknown, and can matter because of ${needsValues}; pass its value files or the output of helm get values -o yaml with --values, or list them under values in .portolan.yaml`,
       )
     for (const { reason, file } of failures)
       if (
         file === undefined
-          ? files.some(hasPolicy) || (by === undefined && slots.length > 0 && taken.length === 1)
+          ? files.some(hasPolicy) ||
+            (slots.length > 0 && hasApplied(repository, piece, scope)) ||
+            (by === undefined && slots.length > 0 && taken.length === 1)
           : hasPolicy(file)
       )
         doubts.push(`${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`)
@@ -115,7 +119,12 @@ export function renderNamespace(
     const inside =
       wanted.find((one) => one && slot?.kind === 'kustomization' && isWithin(slot.directory, one)) || undefined
     const path = slot?.kind === 'chart' ? join(slot.directory, 'templates') : (inside ?? slot?.directory ?? directory)
-    return { directory: join(path, 'x').slice(0, -1), kustomization: slot?.kustomization, addsLabels: addsLabels(slot) }
+    return {
+      directory: join(path, 'x').slice(0, -1),
+      kustomization: slot?.kustomization,
+      addsLabels: addsLabels(slot),
+      affixes: affixesOf(slot),
+    }
   }
   const homes = { namespace: homeOf(top), workloads: homeOf(best) }
   const paths = [
@@ -161,6 +170,11 @@ function addsLabels(slot: Slot | undefined): boolean {
   return isOwn || (slot?.parent !== undefined && addsLabels(slot.parent))
 }
 
+function affixesOf(slot: Slot | undefined): readonly [string, string] {
+  const [prefix, suffix] = slot?.parent ? affixesOf(slot.parent) : ['', '']
+  return [`${prefix}${slot?.spec?.namePrefix ?? ''}`, `${slot?.spec?.nameSuffix ?? ''}${suffix}`]
+}
+
 function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
   const isPlainKey = (key: string): boolean => /^(?:apiVersion|kind|resources|namespace)$/.test(key)
   return (
@@ -204,7 +218,7 @@ const usesOf = memoize(({ deployments }: Repository) => {
 /** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
 function findSharer(repository: Repository, path: string, rank: number): string | undefined {
   const uses = usesOf(repository).get(path) ?? []
-  const environments = uses.find(({ piece }) => piece.by === undefined)?.piece.slots[0]?.valueFiles ?? []
+  const environments = uses.find(({ piece }) => piece.values)?.piece.values?.files ?? []
   if (environments.length > 1) return joinWithLimit(environments, 3)
   const [first, second] = uses.filter(({ deployment }) => deployment.rank <= rank)
   const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)

@@ -8,11 +8,11 @@ import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import type { InstalledRelease, ReadOptions } from '../read-text'
-import { valueFilesBeside } from '../repository/chart-variants'
 import type { Delivery, RepositoryLayout } from '../repository/find-units'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
+import { findValueFiles, type ValueFiles } from './find-value-files'
 
 /** The namespace of a chart that no release deploys. */
 export const unplaced = 'portolan-unplaced'
@@ -26,8 +26,6 @@ export type Slot = {
   readonly namespace: string | undefined
   readonly files: readonly string[]
   readonly parent?: Slot | undefined
-  /** The value files of a chart's environments, such as values-prod.yaml. */
-  readonly valueFiles?: readonly string[]
 }
 
 export type TracedPolicy = { readonly object: RawObject; readonly source?: RawObject; readonly slot?: Slot }
@@ -35,8 +33,8 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly installed?: InstalledRelease | undefined
-  /** For a chart that was rendered with its defaults, a file that shows why other values matter. */
-  readonly needsValues: string | undefined
+  /** Set for a chart that no object of the repository deploys. */
+  readonly values: (ValueFiles & { readonly areGiven: boolean }) | undefined
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
@@ -58,6 +56,7 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
+  const valueFilesOf = findValueFiles(layout, textOf)
   const pieces = deliveries.flatMap((delivery) => {
     const { entry, by, parts } = delivery
     const slots = slotsOf(delivery, layout)
@@ -73,12 +72,13 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       ]
       const isWhole = failures.length === 0 && units.every(({ omitted = [] }) => omitted.length === 0)
       const isSample = units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined)
-      const lacksValues = !by && (parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined))
+      const areGiven = !(parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined))
+      const chart = !by && own[0]?.kind === 'chart' ? own[0].directory : undefined
       return {
         entry,
         ...(by && { by }),
         installed: parts[0]?.installed,
-        needsValues: lacksValues ? findUseOfValues(own[0], objects, layout, textOf) : undefined,
+        values: chart === undefined ? undefined : { ...valueFilesOf(chart, objects), areGiven },
         slots: own,
         objects,
         policies: trace(objects, own, textOf, options.parse),
@@ -95,29 +95,6 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
     }))
   })
   return { pieces, textOf }
-}
-
-function findUseOfValues(
-  chart: Slot | undefined,
-  objects: readonly RawObject[],
-  layout: RepositoryLayout,
-  textOf: Traced['textOf'],
-): string | undefined {
-  if (chart?.kind !== 'chart') return undefined
-  const inner = join(chart.directory, 'charts')
-  const texts = [
-    ...chart.files,
-    ...(layout.boundary.containsAll(inner) ? listBelow(inner) : []).map((one) => join(inner, one)),
-  ]
-  return (
-    texts.find((file) => textOf(file)?.includes('.Values') && mayHavePolicy(textOf(file) ?? '')) ??
-    // A dependency in an archive has no text to read.
-    objects.find((one) => isNetworkPolicy(one) && textOf(one.origin.file) === undefined)?.origin.file ??
-    chart.valueFiles?.[0] ??
-    [...layout.plainFiles, ...layout.looseFiles].find((file) =>
-      /(?:^|[/._-])values[/._-]/.test(layout.boundary.nameOf(file)),
-    )
-  )
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
@@ -158,7 +135,6 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
         kind: 'chart',
         directory: path,
         namespace,
-        valueFiles: valueFilesBeside(path),
         files: boundary.containsAll(directory) ? listBelow(directory).map((one) => join(directory, one)) : [],
       })
     else if (existsSync(path) && by?.path !== '.') slots.push({ kind: 'plain', directory: path, namespace, files: [] })

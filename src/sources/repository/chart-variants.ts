@@ -65,19 +65,30 @@ export async function renderVariants(
   const installed: Part[] = []
   const [{ name: own, dependencies } = {}] = await readDocuments(file)
   const inner = [dependencies].flat().map((one) => String(recordOf(one).alias ?? recordOf(one).name))
-  for (const one of renderer.options.releases ?? []) {
+  const { releases = [] } = renderer.options
+  const isSingle = releases.filter(({ charts }) => charts.includes(String(own))).length < 2
+  for (const one of releases) {
     const { owner, name, namespace, charts, objects } = one
     const isLabeled = charts.includes(String(own))
     // The objects of an umbrella chart have the labels of its dependencies. Most Applications are not charts.
     const isOpen = owner.startsWith('Release') && (charts.length === 0 || charts.some((chart) => inner.includes(chart)))
     if (!isLabeled && !isOpen && ![own, basename(dirname(file))].includes(name)) continue
-    const sets = (named.length > 0 ? named : [{ files: [], title: `release ${name}` }])
-      .filter((set: ValueSet) => (set.release ?? name) === name && (set.namespace ?? namespace) === namespace)
-      .map((set) => ({ ...set, release: name, namespace }))
+    // Values that name no release belong to only one.
+    const given = named.filter(
+      (set) =>
+        (set.release ?? name) === name &&
+        (set.namespace ?? namespace) === namespace &&
+        (isSingle || one.isReviewed || (set.release ?? set.namespace) !== undefined),
+    )
+    const sets = (given.length > 0 ? given : [{ files: [], title: `release ${name}` }]).map((set) => ({
+      ...set,
+      release: name,
+      namespace,
+    }))
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
-        installed.push({ ...part, installed: { ...one, lacksValues: named.length === 0 } })
+        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0 } })
   }
   // The settings can name a release that the cluster does not have yet.
   const planned = named.filter(
