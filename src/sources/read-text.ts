@@ -13,9 +13,12 @@ import { type Progress, startProgress } from './progress'
 import { type ArchiveFile, archiveFiles } from './read-archive'
 
 /** A release of Helm or Argo CD. `charts` are the names in its labels, and `objects` have the form `Kind name`. */
-export type InstalledRelease = { readonly lacksValues?: boolean; readonly isReviewed?: boolean } & Readonly<
-  Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>
->
+export type InstalledRelease = {
+  readonly lacksValues?: boolean
+  readonly isReviewed?: boolean
+  /** Equal for the releases that get the same values, although those name no release. */
+  readonly valuesId?: string | undefined
+} & Readonly<Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>>
 
 export type ReadOptions = {
   /** A chart that nothing in the repository deploys is rendered as those of these releases that come from it. */

@@ -1,5 +1,5 @@
 /** `policy review` of repositories that have more than the cluster runs: other overlays, charts and values. */
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { beforeEach, expect, test } from 'vitest'
 import {
   allowAll,
@@ -88,7 +88,9 @@ describeLab('a kustomization that may be deployed', () => {
   })
 
   test('is a doubt if it is new and outside the directory', async () => {
-    list('worker', 'desk', workload('worker'))
+    list('common', 'desk', service)
+    change('r/desk/kustomization.yaml', 'all.yaml, ', '$&../common')
+    list('worker', 'desk', workload('worker'), '../common')
     expect(await review('r/desk', ...applied)).toMatchObject({
       status: 'unknown',
       warnings: expect.stringContaining('the cluster has nothing of worker'),
@@ -141,7 +143,7 @@ describeLab('an installed chart', () => {
     mark(helm)
     expect((await review('r', ...applied)).status).toBe('ready')
     add()
-    expect((await review('r', ...applied)).warnings).toContain('the values of the release are unknown')
+    expect((await review('r', ...applied)).warnings).toContain('the values of release prod are unknown')
   })
 
   test('can be joined by a chart without a release', async () => {
@@ -175,6 +177,59 @@ describeLab('an installed chart', () => {
     change('cluster.yaml', /$/, `---\n${workload('web', '').replace('{name: web}', `{name: web, ${staging}}`)}`)
     write('prod.yaml', 'db: postgres://db.desk:5432/x\n')
     expect((await review('r', ...applied, '--values', 'prod.yaml')).titles).toEqual([])
+  })
+
+  const install = (name: string, namespace: string, from: string): void => {
+    const marks = `namespace: ${namespace}, labels: {helm.sh/chart: ${from}-1.0.0}, annotations: {meta.helm.sh/release-name: ${name}}`
+    const closed = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: ${name}, ${marks}}, spec: {podSelector: {matchLabels: {app: none}}}}`
+    change('applied.yaml', /$/, `---\n${closed}\n`)
+  }
+
+  test('needs the values of a client elsewhere if they name the namespace', async () => {
+    mark(helm)
+    chart('export', workload('export', ''))
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'db: db.desktop\n')
+    expect((await review('r', ...applied)).status).toBe('ready')
+    write('r/export/values-prod.yaml', 'db: db.desk.svc\n')
+    expect((await review('r', ...applied)).warnings).toContain('the values of release export are unknown')
+  })
+
+  test('does not take one value file for those of two releases', async () => {
+    mark(helm)
+    chart('tools', workload('web', ''))
+    install('tools', 'desk', 'tools')
+    write('r/tools/values-prod.yaml', 'worker: true\n')
+    write('desk.yaml', 'worker: false\n')
+    expect((await review('r', ...applied, '--values', 'desk.yaml')).warnings).toContain('the files of each release')
+  })
+
+  test('gets the further release that the settings name', async () => {
+    mark(helm)
+    chart('app', workload("'{{ .Release.Name }}'", ''))
+    install('web', 'desk', 'app')
+    write('r/.portolan.yaml', 'values: [{chart: app, namespace: desk, release: worker}]\n')
+    expect((await review('r', ...applied)).titles).toEqual(['unseen Deployment desk/worker'])
+  })
+
+  test('is expected for a new chart that calls a namespace without charts', async () => {
+    rmSync(path('r/desk'), { recursive: true })
+    list('desk', 'desk', read('applied.yaml'))
+    chart('report', workload('report', ''))
+    expect((await review('r/desk', ...applied)).status).toBe('ready')
+    chart('report', workload('report'))
+    expect((await review('r/desk', ...applied)).warnings).toContain('the cluster has no release of report')
+  })
+
+  test('gets a rule only if its release uses every value file', async () => {
+    mark(helm)
+    write('r/desk/values-staging.yaml', 'worker: true\n')
+    const allow = async (file: string): Promise<string> => {
+      const input = [...applied, ...newClient, '--values', `r/desk/${file}`]
+      return (await review('r', ...input, '--allow', (await review('r', ...input)).items[0].id)).status
+    }
+    expect(await allow('values.yaml')).toContain('values-staging.yaml')
+    expect(await allow('values-staging.yaml')).toBe('ready')
   })
 
   test('owns its policies although Flux deploys the rest of the namespace', async () => {

@@ -323,7 +323,7 @@ describeLab('the marks in the cluster', () => {
 
   test('do not show the values of a release, on which a policy can depend', async () => {
     mark('meta.helm.sh/release-name: prod')
-    const doubt = 'the values of the release are unknown'
+    const doubt = 'the values of release prod are unknown'
     expect((await review('both/prod', ...applied)).warnings).toContain(doubt)
     write('prod-values.yaml', 'replicas: 2\n')
     expect((await review('both/prod', ...applied, '--values', 'prod-values.yaml')).warnings).not.toContain(doubt)

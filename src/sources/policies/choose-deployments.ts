@@ -1,5 +1,6 @@
 /** Chooses the parts of a repository that deploy a namespace together with a directory. */
-import { basename, relative } from 'node:path'
+
+import { basename, dirname, relative } from 'node:path'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
@@ -8,7 +9,18 @@ import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-ma
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { markOfPiece } from './applied-marks'
-import { type Deployment, holds, isUnplaced, place, type Repository, ranks, type Scope, slotsIn } from './group-pieces'
+import {
+  type Deployment,
+  holds,
+  isUnplaced,
+  namesService,
+  place,
+  type Repository,
+  ranks,
+  type Scope,
+  slotsIn,
+} from './group-pieces'
+import type { Piece } from './trace-policies'
 
 const exclusiveKind = /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Kustomization|HelmRelease|Application)$/
 
@@ -24,6 +36,8 @@ const keysOf = memoize(({ pieces }: Deployment) => [
     ),
   ),
 ])
+
+const environment = /\b(?:dev|sta?g|test|qa|uat|pre|prod|prd|local|sandbox)/
 
 type State = 'shown' | 'applied' | 'foreign' | 'absent' | 'loose' | undefined
 
@@ -130,8 +144,14 @@ export function chooseDeployments(
   // From the root, the review chooses the place. Any other directory is the user's choice.
   const obstacles = relative(root, directory) === '' && first.length > 0 && !isShown ? [...doubts] : []
   // What the cluster lacks is either an alternative that nobody installs, or new.
-  const present = holding.filter((one) => !isRefuted(one)).flatMap((one) => slotsIn(one).map((slot) => slot.directory))
-  const isOverlay = (one: Deployment): boolean => slotsIn(one).some((slot) => present.includes(slot.directory))
+  const isOverlay = (one: Deployment): boolean =>
+    environment.test(basename(one.name)) &&
+    holding.some(
+      (other) =>
+        !isRefuted(other) &&
+        dirname(other.name) === dirname(one.name) &&
+        slotsIn(other).some((slot) => slotsIn(one).some(({ directory }) => directory === slot.directory)),
+    )
   for (const one of holding)
     if (
       states.get(one) === 'absent' &&
@@ -141,19 +161,23 @@ export function chooseDeployments(
       doubts.push(
         `the cluster has nothing of ${one.name}; if it is new, pass it with --from, and otherwise list it under exclude in .portolan.yaml`,
       )
-  // Beside a chart that is installed here, one without a release can be about to join it.
-  if (holding.some(({ pieces }) => pieces.some(({ installed }) => installed)))
-    for (const one of candidates)
-      if (
-        !holding.includes(one) &&
-        one.pieces.some(
-          ({ by, installed, isSample, slots, objects }) =>
-            !by && !installed && !isSample && slots[0]?.kind === 'chart' && objects.some(isUnplaced),
-        )
+  // A chart without a release can be about to join one that is installed here, or to call it.
+  const hasRelease = holding.some(({ pieces }) => pieces.some(({ installed }) => installed))
+  const mayJoin = ({ by, installed, isSample, slots, objects, values }: Piece): boolean =>
+    !by &&
+    !installed &&
+    !isSample &&
+    slots[0]?.kind === 'chart' &&
+    objects.some(isUnplaced) &&
+    (hasRelease ||
+      [JSON.stringify(objects.map(({ value }) => value)), ...(values?.files ?? []).map(repository.textOf)].some(
+        (text) => namesService(text, scope),
+      ))
+  for (const one of repository.marks.has(scope.namespace) ? candidates : [])
+    if (!holding.includes(one) && one.pieces.some(mayJoin))
+      doubts.push(
+        `the cluster has no release of ${one.name}; give its namespace under values in .portolan.yaml, or list it under exclude`,
       )
-        doubts.push(
-          `the cluster has no release of ${one.name}; give its namespace under values in .portolan.yaml, or list it under exclude`,
-        )
   const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
   const hasOtherSource =
     shown.length > 0 ||

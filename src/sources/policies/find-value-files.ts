@@ -1,19 +1,24 @@
 /** Finds the files of a repository that can be the values of a chart's releases. */
-import { join, sep } from 'node:path'
+
+import { join, resolve, sep } from 'node:path'
 import { getOrAdd } from '#base/get-or-add'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy } from '#policies/files/policy-manifest'
+import { isWithin } from '../repository/boundary'
 import { valueFilesBeside } from '../repository/chart-variants'
 import type { RepositoryLayout } from '../repository/find-units'
 import { listBelow } from '../repository/render-chart'
 
-/** `files` are those of environments. `policy` is a template with a policy that values can change. */
-export type ValueFiles = { readonly files: readonly string[]; readonly policy: string | undefined }
+/** `files` are those of environments, and no release is known to use the `unused` ones. Values can change the template `policy`. */
+export type ValueFiles = Readonly<Record<'files' | 'unused', readonly string[]>> & {
+  readonly policy: string | undefined
+}
 
 /** A file that is not named as a value file is one if the chart knows most of its keys. */
 export function findValueFiles(
   { boundary, plainFiles, looseFiles }: RepositoryLayout,
   textOf: (file: string) => string | undefined,
+  used: readonly string[],
 ): (chart: string, rendered: readonly RawObject[]) => ValueFiles {
   const keys = new Map<string, readonly string[]>()
   const keysOf = (file: string): readonly string[] =>
@@ -37,12 +42,17 @@ export function findValueFiles(
         !keysOf(file).includes('apiVersion') &&
         keysOf(file).filter((key) => known.has(key)).length * 2 > keysOf(file).length,
     )
+    const files = [...new Set([...valueFilesBeside(chart), ...fitting])]
     return {
-      files: [...new Set([...valueFilesBeside(chart), ...fitting])],
+      files,
+      unused: files.filter(
+        (file) => !used.includes(resolve(file)) && !/(?:example|sample)s?\b/.test(boundary.nameOf(file)),
+      ),
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??
-        // A dependency in an archive has no text to read.
-        rendered.find((one) => isNetworkPolicy(one) && textOf(one.origin.file) === undefined)?.origin.file,
+        // Values can turn off a whole dependency.
+        rendered.find((one) => isNetworkPolicy(one) && !isWithin(join(chart, 'templates'), one.origin.file))?.origin
+          .file,
     }
   }
 }

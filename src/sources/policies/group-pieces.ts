@@ -107,6 +107,10 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
   )
 }
 
+/** Whether a text has the DNS name of a Service in the namespace. */
+export const namesService = (text: string | undefined, { namespace }: Scope): boolean =>
+  new RegExp(`\\w\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`).test(text ?? '')
+
 /** Whether the namespace has a policy with the mark of the piece. */
 export function hasApplied({ marks }: Repository, piece: Piece, { namespace }: Scope): boolean {
   const own = markOfPiece(piece)

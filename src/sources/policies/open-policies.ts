@@ -31,6 +31,7 @@ export type NamespaceFiles = {
   readonly rendering: Rendering | PlainDirectory
   readonly pieces: readonly Piece[]
   readonly hasHome?: boolean
+  readonly sharer?: string | undefined
   readonly obstacle?: string | undefined
   readonly pathOf: (key: string) => string
 }
@@ -135,13 +136,13 @@ export async function openPolicies(
   return {
     filesOf,
     edit(namespace, changed) {
-      const { pathOf, directory: isPlain, files, hasHome, rendering, obstacle } = filesOf(namespace)
+      const { pathOf, directory: isPlain, files, hasHome, sharer, rendering, obstacle } = filesOf(namespace)
       if (obstacle !== undefined && [...changed.keys()].some((key) => key !== decisionsFile))
         throw refusal(obstacle, [])
       const added = [...changed].flatMap(([key, text]) => (files.has(key) || key === decisionsFile ? [] : text))
       if (hasHome === false && added.length > 0)
         throw refusal(
-          `no kustomization or chart of ${given} deploys only to ${namespace} in one cluster, as a separate directory of policies would`,
+          `no kustomization or chart of ${given} deploys only to ${namespace} in one cluster${sharer ? ` (shared by ${sharer})` : ''}. A separate directory of policies can be reviewed instead`,
           added,
         )
       for (const [key, text] of changed) {

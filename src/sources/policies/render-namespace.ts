@@ -22,7 +22,16 @@ import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { deployedBy, validCluster } from './deployed-objects'
-import { claims, type Deployment, hasApplied, holds, place, type Repository, type Scope } from './group-pieces'
+import {
+  claims,
+  type Deployment,
+  hasApplied,
+  holds,
+  namesService,
+  place,
+  type Repository,
+  type Scope,
+} from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -31,6 +40,8 @@ export type RenderedNamespace = {
   readonly places: readonly string[]
   readonly pieces: readonly Piece[]
   readonly hasHome: boolean
+  /** What else uses the best place. */
+  readonly sharer: string | undefined
 }
 
 /** Returns no policies if kubectl can apply the directory as it is. */
@@ -40,9 +51,10 @@ export function renderNamespace(
 ): (RenderedNamespace | PlainDirectory) & { readonly obstacle: string | undefined } {
   const { directory, textOf } = repository
   const { namespace } = scope
-  const { taken, beside, possible, shown, obstacle, doubts: unsure } = chooseDeployments(repository, scope)
+  const { taken, beside, possible, shown, obstacle, doubts: choices } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
+  const unsure = [...choices, ...doubtValues(repository, possible.flat(), own, scope)]
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
@@ -83,14 +95,9 @@ export function renderNamespace(
       }
     }
   for (const piece of own) {
-    const { slots, failures, by, entry, values } = piece
+    const { slots, failures, by, entry } = piece
     const files = slots.flatMap((slot) => ((slot.namespace ?? namespace) === namespace ? slot.files : []))
     const hasPolicy = (file: string): boolean => mayHavePolicy(textOf(file) ?? '')
-    const needsValues = values?.areGiven === false ? (values.policy ?? values.files[0]) : undefined
-    if (needsValues !== undefined && repository.marks.has(namespace))
-      doubts.push(
-        `the values of the release are unknown, and can matter because of ${needsValues}; pass its value files or the output of helm get values -o yaml with --values, or list them under values in .portolan.yaml`,
-      )
     for (const { reason, file } of failures)
       if (
         file === undefined
@@ -104,9 +111,9 @@ export function renderNamespace(
   const ours = [...policies.values()].filter(({ object }) => namespaceOf(object) === namespace)
   const proven = own.filter((piece) => shown.some((one) => one.pieces.includes(piece)))
   const isProven = proven.some(({ slots }) => slots.some((slot) => isWithin(directory, slot.directory)))
-  const slots = rankSlots(repository, isProven ? proven : own, ours, scope).filter(
-    (slot) => sharerOf(slot.kustomization ?? slot.directory) === undefined,
-  )
+  const ranked = rankSlots(repository, isProven ? proven : own, ours, scope)
+  const sharers = ranked.map((slot) => sharerOf(slot.kustomization ?? slot.directory))
+  const slots = ranked.filter((_, at) => sharers[at] === undefined)
   const [best] = slots
   // The default deny belongs to the namespace, and not to one of its applications.
   const top =
@@ -155,6 +162,7 @@ export function renderNamespace(
     obstacle,
     places,
     hasHome: best !== undefined,
+    sharer: sharers[0],
     pieces: [
       ...new Set([
         ...ours.map(({ piece }) => piece),
@@ -162,6 +170,32 @@ export function renderNamespace(
       ]),
     ],
   }
+}
+
+/** The values of a release elsewhere matter only if they name a Service of the namespace. */
+function doubtValues(
+  { marks, textOf }: Repository,
+  deployments: readonly Deployment[],
+  own: readonly Piece[],
+  scope: Scope,
+): readonly string[] {
+  const isAmbiguous = (piece: Piece): boolean =>
+    own.some((one) => one !== piece && one.installed?.valuesId && one.installed.valuesId === piece.installed?.valuesId)
+  return deployments
+    .flatMap(({ pieces }) => pieces)
+    .flatMap((piece) => {
+      const { values, installed } = piece
+      if (!marks.has(scope.namespace) || values === undefined || (values.areGiven && !isAmbiguous(piece))) return []
+      const file = own.includes(piece)
+        ? (values.policy ?? values.files[0])
+        : installed && values.files.find((one) => namesService(textOf(one), scope))
+      const advice = values.areGiven
+        ? 'list the files of each release under values in .portolan.yaml'
+        : 'pass its value files or the output of helm get values -o yaml with --values, or list them under values in .portolan.yaml'
+      return file
+        ? `the values of ${installed ? `release ${installed.name}` : 'the release'} are unknown, and can matter because of ${file}; ${advice}`
+        : []
+    })
 }
 
 function addsLabels(slot: Slot | undefined): boolean {
@@ -218,8 +252,8 @@ const usesOf = memoize(({ deployments }: Repository) => {
 /** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
 function findSharer(repository: Repository, path: string, rank: number): string | undefined {
   const uses = usesOf(repository).get(path) ?? []
-  const environments = uses.find(({ piece }) => piece.values)?.piece.values?.files ?? []
-  if (environments.length > 1) return joinWithLimit(environments, 3)
+  const environments = uses.find(({ piece }) => piece.values)?.piece.values?.unused ?? []
+  if (environments.length > 0) return `the release of ${joinWithLimit(environments, 3)}`
   const [first, second] = uses.filter(({ deployment }) => deployment.rank <= rank)
   const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
   return (

@@ -1,7 +1,7 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
@@ -12,6 +12,7 @@ import type { Delivery, RepositoryLayout } from '../repository/find-units'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
+import { readSettings } from '../repository/settings'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
 /** The namespace of a chart that no release deploys. */
@@ -56,7 +57,12 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
-  const valueFilesOf = findValueFiles(layout, textOf)
+  const listed = (await readSettings(root)).values.flatMap(({ files }) => files.map((file) => join(root, file)))
+  const valueFilesOf = findValueFiles(
+    layout,
+    textOf,
+    (options.values?.length ? options.values : listed).map((file) => resolve(file)),
+  )
   const pieces = deliveries.flatMap((delivery) => {
     const { entry, by, parts } = delivery
     const slots = slotsOf(delivery, layout)

@@ -85,14 +85,21 @@ export async function renderVariants(
       release: name,
       namespace,
     }))
+    const [{ release, texts, files = [] } = {}] = given
+    const valuesId =
+      given.length > 0 && release === undefined ? JSON.stringify(texts ?? [plain.name, files]) : undefined
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
-        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0 } })
+        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0, valuesId } })
   }
   // The settings can name a release that the cluster does not have yet.
   const planned = named.filter(
-    (set) => set.namespace && !installed.some((one) => one.installed?.namespace === set.namespace),
+    (set) =>
+      set.namespace &&
+      !installed.some(
+        ({ installed: one }) => one?.namespace === set.namespace && one?.name === (set.release ?? one?.name),
+      ),
   )
   for (const set of renderer.options.releases ? planned : []) {
     const { release: name = defaultReleaseName(dirname(file), renderer), namespace = '' } = set
