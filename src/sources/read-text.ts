@@ -13,12 +13,18 @@ import { type Progress, startProgress } from './progress'
 import { type ArchiveFile, archiveFiles } from './read-archive'
 
 /** A release of Helm or Argo CD. `charts` are the names in its labels, and `objects` have the form `Kind name`. */
-export type InstalledRelease = {
-  readonly lacksValues?: boolean
+export type InstalledRelease = Readonly<
+  Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>
+> & {
   readonly isReviewed?: boolean
+  /** Only the settings have it. */
+  readonly isPlanned?: boolean
+  readonly lacksValues?: boolean
+  /** The value files that the settings give it. */
+  readonly files?: readonly string[]
   /** Equal for the releases that get the same values, although those name no release. */
   readonly valuesId?: string | undefined
-} & Readonly<Record<'owner' | 'name' | 'namespace', string> & Record<'charts' | 'objects', readonly string[]>>
+}
 
 export type ReadOptions = {
   /** A chart that nothing in the repository deploys is rendered as those of these releases that come from it. */

@@ -1,5 +1,5 @@
 /** `policy review` of repositories that have more than the cluster runs: other overlays, charts and values. */
-import { cpSync, mkdirSync, rmSync } from 'node:fs'
+import { cpSync, mkdirSync, renameSync, rmSync } from 'node:fs'
 import { beforeEach, expect, test } from 'vitest'
 import {
   allowAll,
@@ -90,10 +90,10 @@ describeLab('a kustomization that may be deployed', () => {
   test('is a doubt if it is new and outside the directory', async () => {
     list('common', 'desk', service)
     change('r/desk/kustomization.yaml', 'all.yaml, ', '$&../common')
-    list('worker', 'desk', workload('worker'), '../common')
+    list('products', 'desk', workload('worker'), '../common')
     expect(await review('r/desk', ...applied)).toMatchObject({
       status: 'unknown',
-      warnings: expect.stringContaining('the cluster has nothing of worker'),
+      warnings: expect.stringContaining('the cluster has nothing of products'),
     })
   })
 
@@ -195,6 +195,59 @@ describeLab('an installed chart', () => {
     expect((await review('r', ...applied)).warnings).toContain('the values of release export are unknown')
   })
 
+  test('has its objects in the namespace of its release', async () => {
+    mark(helm)
+    chart('export', workload('export'))
+    install('export', 'finance', 'export')
+    expect((await review('r', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+  })
+
+  test('needs the values of a client whose template names the namespace', async () => {
+    mark(helm)
+    chart('export', `{{ if .Values.worker }}\n${workload('export')}{{ end }}\n`)
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'worker: true\n')
+    expect((await review('r', ...applied)).warnings).toContain('the values of release export are unknown')
+  })
+
+  test('does not rely on the policies of a release that the cluster lacks', async () => {
+    mark(helm)
+    change('r/desk/templates/all.yaml', /^ {2}name: (.*)/gm, '  name: {{ .Release.Name }}-$1')
+    const entries = ['prod', 'staging'].map((name) => `{chart: desk, namespace: desk, release: ${name}}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r', ...applied)).warnings).toContain('the cluster has no release staging')
+    expect((await review('r', ...applied, '--values', 'r/desk/values.yaml')).status).toBe('ready')
+  })
+
+  test('of several services needs a release for each value file', async () => {
+    mark(helm)
+    chart('app', workload("'{{ .Release.Name }}'", 'args: ["{{ .Values.mode }}"]'))
+    for (const name of ['web', 'db']) install(name, 'desk', 'app')
+    for (const name of ['web', 'db', 'worker']) write(`r/releases/${name}.yaml`, 'mode: a\n')
+    const entries = ['web', 'db'].map((name) => `{chart: app, release: ${name}, files: [releases/${name}.yaml]}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r', ...applied)).warnings).toMatch(/^no release has \S+worker.yaml/)
+    change('r/.portolan.yaml', /$/, 'exclude: [releases/worker.yaml]\n')
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('gets no rule if the settings have a release of another cluster', async () => {
+    mark(helm)
+    for (const name of ['prod', 'staging']) write(`r/desk/values-${name}.yaml`, 'worker: true\n')
+    const entries = ['prod', 'staging'].map(
+      (name) => `{chart: desk, release: ${name}, files: [desk/values-${name}.yaml]}`,
+    )
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    const [{ id }] = (await review('r', ...applied, ...newClient)).items
+    expect((await review('r', ...applied, ...newClient, '--allow', id)).status).toContain('values-staging.yaml')
+  })
+
+  test('counts although its name is that of a sample', async () => {
+    mark(helm)
+    renameSync(path('r/desk'), path('r/sample-app'))
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
   test('does not take one value file for those of two releases', async () => {
     mark(helm)
     chart('tools', workload('web', ''))
@@ -218,6 +271,8 @@ describeLab('an installed chart', () => {
     chart('report', workload('report', ''))
     expect((await review('r/desk', ...applied)).status).toBe('ready')
     chart('report', workload('report'))
+    expect((await review('r/desk', ...applied)).warnings).toContain('the cluster has no release of report')
+    change('r/report/templates/all.yaml', 'image: i', 'image: {{ required "tag" .Values.tag }}')
     expect((await review('r/desk', ...applied)).warnings).toContain('the cluster has no release of report')
   })
 

@@ -37,7 +37,8 @@ const keysOf = memoize(({ pieces }: Deployment) => [
   ),
 ])
 
-const environment = /\b(?:dev|sta?g|test|qa|uat|pre|prod|prd|local|sandbox)/
+const environment =
+  /\b(?:dev(?:elop\w*)?|sta?g(?:e|ing)?|test(?:ing)?|qa|uat|(?:pre)?pro?d(?:uction)?|local|sandbox)(?![a-z])/
 
 type State = 'shown' | 'applied' | 'foreign' | 'absent' | 'loose' | undefined
 
@@ -163,16 +164,12 @@ export function chooseDeployments(
       )
   // A chart without a release can be about to join one that is installed here, or to call it.
   const hasRelease = holding.some(({ pieces }) => pieces.some(({ installed }) => installed))
-  const mayJoin = ({ by, installed, isSample, slots, objects, values }: Piece): boolean =>
-    !by &&
-    !installed &&
-    !isSample &&
-    slots[0]?.kind === 'chart' &&
-    objects.some(isUnplaced) &&
-    (hasRelease ||
-      [JSON.stringify(objects.map(({ value }) => value)), ...(values?.files ?? []).map(repository.textOf)].some(
-        (text) => namesService(text, scope),
-      ))
+  const mayJoin = (piece: Piece): boolean =>
+    piece.values !== undefined &&
+    !piece.installed &&
+    !piece.isSample &&
+    (piece.objects.some(isUnplaced) || piece.failures.length > 0) &&
+    (hasRelease || namesService(repository, piece, scope))
   for (const one of repository.marks.has(scope.namespace) ? candidates : [])
     if (!holding.includes(one) && one.pieces.some(mayJoin))
       doubts.push(

@@ -1,29 +1,36 @@
 /** Finds the files of a repository that can be the values of a chart's releases. */
 
-import { join, resolve, sep } from 'node:path'
+import { basename, join, resolve, sep } from 'node:path'
 import { getOrAdd } from '#base/get-or-add'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { valueFilesBeside } from '../repository/chart-variants'
-import type { RepositoryLayout } from '../repository/find-units'
+import type { TracedRepository } from '../repository/find-units'
+import { isAtOrBelow } from '../repository/glob'
 import { listBelow } from '../repository/render-chart'
+import type { Settings } from '../repository/settings'
 
-/** `files` are those of environments, and no release is known to use the `unused` ones. Values can change the template `policy`. */
-export type ValueFiles = Readonly<Record<'files' | 'unused', readonly string[]>> & {
+/**
+ * `files` are those of environments, and no release is known to use the `unused` ones. `own` are the chart's defaults and templates.
+ * Values can change the template `policy`.
+ */
+export type ValueFiles = Readonly<Record<'files' | 'unused' | 'own', readonly string[]>> & {
   readonly policy: string | undefined
 }
 
 /** A file that is not named as a value file is one if the chart knows most of its keys. */
 export function findValueFiles(
-  { boundary, plainFiles, looseFiles }: RepositoryLayout,
+  { layout: { boundary, plainFiles, looseFiles }, deliveries }: TracedRepository,
+  settings: Settings,
+  flags: readonly string[],
   textOf: (file: string) => string | undefined,
-  used: readonly string[],
-): (chart: string, rendered: readonly RawObject[]) => ValueFiles {
+): (chart: string, objects: readonly RawObject[]) => ValueFiles {
+  const rendered = deliveries.flatMap(({ parts }) => parts.flatMap(({ installed }) => installed?.files ?? []))
   const keys = new Map<string, readonly string[]>()
   const keysOf = (file: string): readonly string[] =>
     getOrAdd(keys, file, () => [...(textOf(file) ?? '').matchAll(/^["']?([\w-]+)["']?:/gm)].map(([, key = '']) => key))
-  return (chart, rendered) => {
+  return (chart, objects) => {
     const names = boundary.containsAll(chart) ? listBelow(chart).map((name) => name.replaceAll(sep, '/')) : []
     const pathsOf = (pattern: RegExp): readonly string[] =>
       names.flatMap((name) => (pattern.test(name) ? join(chart, name) : []))
@@ -42,16 +49,23 @@ export function findValueFiles(
         !keysOf(file).includes('apiVersion') &&
         keysOf(file).filter((key) => known.has(key)).length * 2 > keysOf(file).length,
     )
-    const files = [...new Set([...valueFilesBeside(chart), ...fitting])]
+    const files = [...new Set([...valueFilesBeside(chart), ...fitting])].filter(
+      (file) => !isAtOrBelow(settings.exclude, boundary.nameOf(file)),
+    )
+    const listed = settings.values.filter((set) => set.chart === boundary.nameOf(chart))
+    const others = settings.values.flatMap((set) => (listed.length > 1 && listed.includes(set) ? [] : set.files))
+    const used = [
+      ...[...rendered, ...others].map((file) => resolve(boundary.directory, file)),
+      ...flags.map((file) => resolve(file)),
+    ]
     return {
       files,
-      unused: files.filter(
-        (file) => !used.includes(resolve(file)) && !/(?:example|sample)s?\b/.test(boundary.nameOf(file)),
-      ),
+      unused: files.filter((file) => !used.includes(resolve(file)) && !/example|sample/.test(basename(file))),
+      own: [join(chart, 'values.yaml'), ...pathsOf(/(?:^|\/)templates\//)],
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??
         // Values can turn off a whole dependency.
-        rendered.find((one) => isNetworkPolicy(one) && !isWithin(join(chart, 'templates'), one.origin.file))?.origin
+        objects.find((one) => isNetworkPolicy(one) && !isWithin(join(chart, 'templates'), one.origin.file))?.origin
           .file,
     }
   }

@@ -43,7 +43,8 @@ export function groupPieces(traced: Traced, root: string, directory: string, mar
     const title = (start === undefined && relative(root, together[0].slots[0]?.directory ?? root)) || entry
     const isGitOps = together.some(({ by, objects }) => by?.path !== undefined && objects.length > 0)
     const isSample =
-      start?.isSample === true || isSideline(start?.slots[0] ? relative(root, start.slots[0].directory) : entry)
+      start?.installed === undefined &&
+      (start?.isSample === true || isSideline(start?.slots[0] ? relative(root, start.slots[0].directory) : entry))
     // A kustomization that includes what its own targets deploy only collects them, such as for a test.
     const targets = new Set(
       together.flatMap(({ by, slots, objects }) => (by && objects.length > 0 && slots[0]?.kustomization) || []),
@@ -107,9 +108,12 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
   )
 }
 
-/** Whether a text has the DNS name of a Service in the namespace. */
-export const namesService = (text: string | undefined, { namespace }: Scope): boolean =>
-  new RegExp(`\\w\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`).test(text ?? '')
+/** Whether a chart or one of its value files has the DNS name of a Service in the namespace. */
+export function namesService({ textOf }: Repository, { values }: Piece, { namespace }: Scope): boolean {
+  const name = new RegExp(`[\\w}]\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`)
+  const textIn = (file: string): string => (textOf(file) ?? '').replaceAll(/\.Values(?:\.\w+)+/g, '')
+  return [...(values?.files ?? []), ...(values?.own ?? [])].some((file) => name.test(textIn(file)))
+}
 
 /** Whether the namespace has a policy with the mark of the piece. */
 export function hasApplied({ marks }: Repository, piece: Piece, { namespace }: Scope): boolean {

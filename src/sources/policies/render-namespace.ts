@@ -22,16 +22,8 @@ import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { deployedBy, validCluster } from './deployed-objects'
-import {
-  claims,
-  type Deployment,
-  hasApplied,
-  holds,
-  namesService,
-  place,
-  type Repository,
-  type Scope,
-} from './group-pieces'
+import { doubtValues } from './doubt-values'
+import { claims, type Deployment, hasApplied, holds, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -54,7 +46,7 @@ export function renderNamespace(
   const { taken, beside, possible, shown, obstacle, doubts: choices } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
-  const unsure = [...choices, ...doubtValues(repository, possible.flat(), own, scope)]
+  const unsure = [...choices, ...new Set(doubtValues(repository, possible.flat(), own, scope))]
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
@@ -172,32 +164,6 @@ export function renderNamespace(
   }
 }
 
-/** The values of a release elsewhere matter only if they name a Service of the namespace. */
-function doubtValues(
-  { marks, textOf }: Repository,
-  deployments: readonly Deployment[],
-  own: readonly Piece[],
-  scope: Scope,
-): readonly string[] {
-  const isAmbiguous = (piece: Piece): boolean =>
-    own.some((one) => one !== piece && one.installed?.valuesId && one.installed.valuesId === piece.installed?.valuesId)
-  return deployments
-    .flatMap(({ pieces }) => pieces)
-    .flatMap((piece) => {
-      const { values, installed } = piece
-      if (!marks.has(scope.namespace) || values === undefined || (values.areGiven && !isAmbiguous(piece))) return []
-      const file = own.includes(piece)
-        ? (values.policy ?? values.files[0])
-        : installed && values.files.find((one) => namesService(textOf(one), scope))
-      const advice = values.areGiven
-        ? 'list the files of each release under values in .portolan.yaml'
-        : 'pass its value files or the output of helm get values -o yaml with --values, or list them under values in .portolan.yaml'
-      return file
-        ? `the values of ${installed ? `release ${installed.name}` : 'the release'} are unknown, and can matter because of ${file}; ${advice}`
-        : []
-    })
-}
-
 function addsLabels(slot: Slot | undefined): boolean {
   const { commonLabels, labels } = slot?.spec ?? {}
   const isOwn = commonLabels !== undefined || [labels].flat().some((one) => recordOf(one).includeSelectors === true)
@@ -253,7 +219,8 @@ const usesOf = memoize(({ deployments }: Repository) => {
 function findSharer(repository: Repository, path: string, rank: number): string | undefined {
   const uses = usesOf(repository).get(path) ?? []
   const environments = uses.find(({ piece }) => piece.values)?.piece.values?.unused ?? []
-  if (environments.length > 0) return `the release of ${joinWithLimit(environments, 3)}`
+  if (environments.length > 0)
+    return `the release of ${joinWithLimit(environments, 3)}; pass that file with --values if this release uses it, or exclude it if none does`
   const [first, second] = uses.filter(({ deployment }) => deployment.rank <= rank)
   const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
   return (

@@ -1,11 +1,17 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
 import { existsSync, readFileSync, statSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
-import { isNetworkPolicy, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import {
+  inNamespace,
+  isNetworkPolicy,
+  mayHavePolicy,
+  namespaceOf,
+  refOfManifest,
+} from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import type { InstalledRelease, ReadOptions } from '../read-text'
 import type { Delivery, RepositoryLayout } from '../repository/find-units'
@@ -50,25 +56,27 @@ export type Traced = { readonly pieces: readonly Piece[]; readonly textOf: (file
 const maxSlots = 5000
 
 export async function tracePolicies(root: string, options: ReadOptions): Promise<Traced> {
-  const { layout, deliveries } = await (await openRepository(root, { ...options, namespace: unplaced })).read(root)
+  const repository = await (await openRepository(root, { ...options, namespace: unplaced })).read(root)
+  const { layout, deliveries } = repository
   const texts = new Map<string, string | undefined>()
   const textOf = (file: string): string | undefined => {
     if (!texts.has(file))
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
-  const listed = (await readSettings(root)).values.flatMap(({ files }) => files.map((file) => join(root, file)))
-  const valueFilesOf = findValueFiles(
-    layout,
-    textOf,
-    (options.values?.length ? options.values : listed).map((file) => resolve(file)),
-  )
+  const valueFilesOf = findValueFiles(repository, await readSettings(root), options.values ?? [], textOf)
   const pieces = deliveries.flatMap((delivery) => {
     const { entry, by, parts } = delivery
     const slots = slotsOf(delivery, layout)
     const units = parts.filter((part) => 'text' in part)
     const piece = (own: readonly Slot[], has: (file: string | undefined) => boolean): Piece => {
-      const objects = units.flatMap(({ text }) => text.value).filter(({ origin }) => has(origin.file))
+      const objects = units
+        .flatMap(({ text, installed }) =>
+          text.value.map((one) =>
+            installed && !namespaceOf(one) && one.kind !== 'Namespace' ? inNamespace(one, installed.namespace) : one,
+          ),
+        )
+        .filter(({ origin }) => has(origin.file))
       const failures = [
         ...parts.flatMap((part) => ('reason' in part ? { reason: part.reason } : [])),
         ...units

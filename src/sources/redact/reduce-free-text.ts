@@ -44,6 +44,7 @@ const annotations = new Set([
   'kubectl.kubernetes.io/restartedAt',
   'kubernetes.io/ingress.class',
   'linkerd.io/proxy-version',
+  'argocd.argoproj.io/hook',
   'meta.helm.sh/release-name',
   'v1.multus-cni.io/default-network',
 ])

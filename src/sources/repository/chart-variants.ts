@@ -91,7 +91,7 @@ export async function renderVariants(
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
-        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0, valuesId } })
+        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0, files, valuesId } })
   }
   // The settings can name a release that the cluster does not have yet.
   const planned = named.filter(
@@ -103,7 +103,15 @@ export async function renderVariants(
   )
   for (const set of renderer.options.releases ? planned : []) {
     const { release: name = defaultReleaseName(dirname(file), renderer), namespace = '' } = set
-    const release = { owner: `Release ${name}`, name, namespace, charts: [], objects: [] }
+    const release = {
+      owner: `Release ${name}`,
+      name,
+      namespace,
+      charts: [],
+      objects: [],
+      files: set.files,
+      isPlanned: true,
+    }
     installed.push(...(await render([set], false)).map((part) => ({ ...part, installed: release })))
   }
   if (installed.length > 0) return installed
