@@ -31,6 +31,7 @@ const annotations = new Set([
   ...namesIn(tables, /annotation/i),
   'alb.ingress.kubernetes.io/target-type',
   'ambient.istio.io/redirection',
+  'argocd.argoproj.io/hook',
   'argocd.argoproj.io/tracking-id',
   'control-plane.alpha.kubernetes.io/leader',
   'endpoints.kubernetes.io/last-change-trigger-time',
@@ -44,7 +45,6 @@ const annotations = new Set([
   'kubectl.kubernetes.io/restartedAt',
   'kubernetes.io/ingress.class',
   'linkerd.io/proxy-version',
-  'argocd.argoproj.io/hook',
   'meta.helm.sh/release-name',
   'v1.multus-cni.io/default-network',
 ])
