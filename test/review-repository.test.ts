@@ -26,6 +26,23 @@ copyRepositories()
 afterEach(() => vi.unstubAllEnvs())
 
 describe('a plain directory', () => {
+  test('is applied without the files that the settings exclude', async () => {
+    write('p/.git/HEAD', '')
+    await run('p/desk', ...allowAll)
+    write(
+      'p/desk/cut.yaml',
+      read('deleted/deny.yaml')
+        .replace('Ingress', 'Egress')
+        .replace(/name: \S+/, 'name: cut'),
+    )
+    write('p/.portolan.yaml', 'exclude: [desk/cut.yaml]\n')
+    const { status, deployment } = await review('p/desk')
+    const paths = deployment.apply.flatMap((command) => command.match(/(?<=-f )\S+/g))
+    expect(status).toBe('ready')
+    expect(paths).toContain(path('p/desk/desk.db-deployment.networkpolicy.yaml'))
+    expect(paths.filter((one) => !one.endsWith('.networkpolicy.yaml'))).toEqual([])
+  })
+
   test('does not count an applied policy that it no longer has', async () => {
     expect(await review('deleted', ...applied)).toMatchObject({ status: 'not-ready', titles: [webToDb] })
     expect((await review('deleted', ...applied)).items[0].evidence.join()).toMatch(

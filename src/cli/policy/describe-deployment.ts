@@ -66,9 +66,11 @@ export function describeDeployment(
       words === '' ? [] : `${kubectl} apply${isMixed ? '' : ` -n ${namespace}`}${words}`,
     )
   const isWhole =
+    !view.hasExcluded &&
     [...view.files.keys()].every(
       (key) => key === decisionsFile || (!key.includes('/') && own.some(({ origin }) => origin.file === key)),
-    ) && closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
+    ) &&
+    closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
   const tops = view.pieces.flatMap(({ slots: [top], installed }) =>
     top ? { ...top, release: installed?.name ?? 'RELEASE' } : [],

@@ -30,6 +30,8 @@ export type NamespaceFiles = {
   readonly directory: string | undefined
   readonly rendering: Rendering | PlainDirectory
   readonly pieces: readonly Piece[]
+  /** Set if a plain directory has files that the settings exclude. */
+  readonly hasExcluded?: boolean
   readonly hasHome?: boolean
   readonly sharer?: string | undefined
   readonly obstacle?: string | undefined
@@ -107,6 +109,7 @@ export async function openPolicies(
           directory: given,
           rendering: { ...found, ...scope, parse },
           pieces: [],
+          hasExcluded: !(plain instanceof Failure) && ![...plain].every(isKept),
           obstacle: found.obstacle,
           pathOf,
         }
