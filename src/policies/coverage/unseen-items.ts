@@ -4,12 +4,11 @@ import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
 import { clusterDomainOf } from '#diagnosis/dependencies/look-up'
-import { joinWorkloads, type KnownWorkload } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant } from '#flows/instant'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { platformObjectsOf } from '#objects/model/platform-object'
-import { versionsOf } from '#policies/files/rendering'
+import { workloadsOf } from '#policies/files/rendering'
 import { type Item, itemId } from '#policies/items/item'
 import { isGone } from '#policies/items/wanted'
 import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
@@ -137,9 +136,7 @@ function unrecorded({ parsed, inventory, namespace }: Assessed): readonly Lack[]
   const known = new Set(
     inventory.byLabel.get(namespace)?.map(({ kind, name }) => (kind === 'Pod' ? name.replace(/-\d+$/, '') : name)),
   )
-  return versionsOf(parsed.deployed)
-    .map(({ workloads }) => workloads)
-    .reduce<readonly KnownWorkload[]>(joinWorkloads, [])
+  return workloadsOf(parsed.deployed)
     .filter((one) => one.namespace === namespace && !one.isHostNetwork && !known.has(one.name))
     .map((one) => ({ subject: printOwner(one), name: one.name, details: [] }))
 }

@@ -1,7 +1,7 @@
 /** What a repository deploys to a namespace, traced to its files, and what it should deploy after an edit. */
 
 import { isRecord, recordOf } from '#base/json'
-import type { Directory, KnownWorkload } from '#flows/directory'
+import { type Directory, joinWorkloads, type KnownWorkload } from '#flows/directory'
 import type { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
@@ -43,6 +43,10 @@ export type Deployed = DeployedObjects & {
 
 export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObjects[] =>
   deployed === undefined ? [] : [deployed, ...deployed.variants]
+
+/** The first version of each workload. */
+export const workloadsOf = (deployed: Deployed | undefined): readonly KnownWorkload[] =>
+  versionsOf(deployed).reduce<readonly KnownWorkload[]>((all, { workloads }) => joinWorkloads(all, workloads), [])
 
 export type Rendering = {
   readonly deployed?: Deployed | undefined

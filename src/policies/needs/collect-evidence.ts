@@ -18,7 +18,7 @@ import { createRecordedPeriod, describeOneDirection, extendRecordedPeriod } from
 import { applyObjects } from '#objects/manifests/apply-objects'
 import { emptyCluster } from '#objects/model/cluster'
 import { measureCoverage } from '#policies/coverage/measure-coverage'
-import { type PlainDirectory, type Rendering, versionsOf } from '#policies/files/rendering'
+import { type PlainDirectory, type Rendering, versionsOf, workloadsOf } from '#policies/files/rendering'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { Evidence } from '#policies/standing/assess-files'
@@ -68,12 +68,9 @@ export function collectEvidence(
         : [],
     ),
   )
-  const added = versions
-    .map(({ workloads }) => workloads)
-    .reduce<readonly KnownWorkload[]>(joinWorkloads, [])
-    .filter(
-      (one) => listed.has(namespace) && (one.kind !== 'ReplicaSet' || !running.has(`${one.namespace}/${one.name}`)),
-    )
+  const added = workloadsOf(rendering?.deployed).filter(
+    (one) => listed.has(namespace) && (one.kind !== 'ReplicaSet' || !running.has(`${one.namespace}/${one.name}`)),
+  )
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
   )
