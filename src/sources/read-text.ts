@@ -19,11 +19,8 @@ export type InstalledRelease = Readonly<
   readonly isReviewed?: boolean
   /** Only the settings have it. */
   readonly isPlanned?: boolean
-  readonly lacksValues?: boolean
-  /** The value files that the settings give it. */
-  readonly files?: readonly string[]
-  /** Equal for the releases that get the same values, although those name no release. */
-  readonly valuesId?: string | undefined
+  /** Identifies the values that it gets although they name no release. Another release can get them too. */
+  readonly valueIds?: readonly string[] | undefined
 }
 
 export type ReadOptions = {

@@ -191,7 +191,7 @@ describeLab('a chart', () => {
   })
 
   test('is applied with helm upgrade, with a warning unless the default deny comes last', async () => {
-    const upgrade = `helm upgrade RELEASE ${path('chart')} -n desk --reuse-values`
+    const upgrade = `helm upgrade RELEASE ${path('chart')} -n desk --reset-then-reuse-values`
     const { deployment } = await review('chart', ...allowAll)
     expect(deployment.apply).toEqual([`${upgrade} --dry-run=server`, upgrade])
     const rendered = (): string => execFileSync('helm', ['template', path('chart')], { encoding: 'utf8' })

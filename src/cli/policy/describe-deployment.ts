@@ -12,6 +12,7 @@ import { defaultDenyLabel } from '#policies/files/write-rules'
 import { decisionsFile } from '#policies/plans/decisions'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
+import type { Piece } from '#sources/policies/trace-policies'
 import type { ObjectFlags } from '../input/read-inputs-objects'
 
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */
@@ -24,8 +25,8 @@ export type Deployment = {
   readonly closesEarly?: true
 }
 
-/** The commands must change the cluster that was reviewed, with the values that were rendered. */
-export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'values'>
+/** The commands must change the cluster that was reviewed. */
+export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context'>
 
 export function describeDeployment(
   context: Context,
@@ -40,7 +41,7 @@ export function describeDeployment(
       .join('')
   const config = option('--kubeconfig', flags.kubeconfig)
   const kubectl = `kubectl${config}${option('--context', flags.context)}`
-  const helmOptions = config + option('--kube-context', flags.context) + option('--values', flags.values)
+  const helmOptions = config + option('--kube-context', flags.context)
   const parsed = parsePolicyFiles(view.files, namespace, '', view.rendering)
   const { leftOut, unapplied } = deployedState(context.cluster, parsed, namespace)
   const all = [...parsed.manifests.values()]
@@ -72,23 +73,24 @@ export function describeDeployment(
     ) &&
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
-  const tops = view.pieces.flatMap(({ slots: [top], installed }) =>
-    top ? { ...top, release: installed?.name ?? 'RELEASE' } : [],
-  )
-  const whole = { kind: isListed ? 'plain' : 'kustomization', directory: view.directory ?? '', release: '' }
+  const upgrade = ({ installed, values }: Piece, chart: string): readonly string[] => {
+    // With --reuse-values, Helm would ignore the chart's new defaults.
+    const command =
+      shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${namespace}` +
+      `${installed?.isPlanned ? ' --install' : ''} --reset-then-reuse-values${helmOptions}${option('--values', values?.given)}`
+    return [`${command} --dry-run=server`, command]
+  }
+  const applyAll = (isPlain: boolean, directory: string): readonly string[] =>
+    steps(shellCommand` ${isPlain ? '-f' : '-k'} ${directory}`)
+  const tops = view.pieces.flatMap((piece) => (piece.slots[0] ? { ...piece.slots[0], piece } : []))
   const apply =
     isListed && !isWhole
       ? steps(pathsOf(own), pathsOf(others))
-      : (view.directory === undefined ? tops : [whole]).flatMap(({ kind, directory, release }) =>
-          kind === 'chart'
-            ? [' --dry-run=server', ''].map(
-                (flag) =>
-                  shellCommand`helm upgrade ${release} ${directory} -n ${namespace} --reuse-values` +
-                  helmOptions +
-                  flag,
-              )
-            : steps(shellCommand` ${kind === 'plain' ? '-f' : '-k'} ${directory}`),
-        )
+      : view.directory === undefined
+        ? tops.flatMap(({ kind, directory, piece }) =>
+            kind === 'chart' ? upgrade(piece, directory) : applyAll(kind === 'plain', directory),
+          )
+        : applyAll(isListed, view.directory)
   const owners = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
   const by = [...new Set(owners)].filter((owner) => !owner.startsWith('Release '))
   // Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).

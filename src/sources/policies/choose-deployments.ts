@@ -9,6 +9,7 @@ import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-ma
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { markOfPiece } from './applied-marks'
+import { environment } from './find-value-files'
 import {
   type Deployment,
   holds,
@@ -36,9 +37,6 @@ const keysOf = memoize(({ pieces }: Deployment) => [
     ),
   ),
 ])
-
-const environment =
-  /\b(?:dev(?:elop\w*)?|sta?g(?:e|ing)?|test(?:ing)?|qa|uat|(?:pre)?pro?d(?:uction)?|local|sandbox)(?![a-z])/
 
 type State = 'shown' | 'applied' | 'foreign' | 'absent' | 'loose' | undefined
 

@@ -12,12 +12,18 @@ import { listBelow } from '../repository/render-chart'
 import type { Settings } from '../repository/settings'
 
 /**
- * `files` are those of environments, and no release is known to use the `unused` ones. `own` are the chart's defaults and templates.
- * Values can change the template `policy`.
+ * `files` are those of environments, and no release is known to use the `unused` ones. Of those, the `unreleased` ones are more than
+ * another environment's version of a used file. `own` are the chart's defaults and templates. Values can change the template `policy`.
  */
-export type ValueFiles = Readonly<Record<'files' | 'unused' | 'own', readonly string[]>> & {
+export type ValueFiles = Readonly<Record<'files' | 'unused' | 'unreleased' | 'own', readonly string[]>> & {
   readonly policy: string | undefined
 }
+
+export const environment =
+  /\b(?:dev(?:elop\w*)?|sta?g(?:e|ing)?|test(?:ing)?|qa|uat|(?:pre)?pro?d(?:uction)?|local|sandbox)(?![a-z])/
+
+const withoutEnvironment = (path: string): string =>
+  path.replaceAll('_', '-').replace(new RegExp(`${environment.source}|ya?ml$|\\W`, 'g'), '')
 
 /** A file that is not named as a value file is one if the chart knows most of its keys. */
 export function findValueFiles(
@@ -26,7 +32,9 @@ export function findValueFiles(
   flags: readonly string[],
   textOf: (file: string) => string | undefined,
 ): (chart: string, objects: readonly RawObject[]) => ValueFiles {
-  const rendered = deliveries.flatMap(({ parts }) => parts.flatMap(({ installed }) => installed?.files ?? []))
+  const rendered = deliveries.flatMap(({ parts }) =>
+    parts.flatMap(({ installed, given }) => (installed && given) || []),
+  )
   const keys = new Map<string, readonly string[]>()
   const keysOf = (file: string): readonly string[] =>
     getOrAdd(keys, file, () => [...(textOf(file) ?? '').matchAll(/^["']?([\w-]+)["']?:/gm)].map(([, key = '']) => key))
@@ -55,13 +63,16 @@ export function findValueFiles(
     const listed = settings.values.filter((set) => set.chart === boundary.nameOf(chart))
     const others = settings.values.flatMap((set) => (listed.length > 1 && listed.includes(set) ? [] : set.files))
     const used = [
-      ...[...rendered, ...others].map((file) => resolve(boundary.directory, file)),
-      ...flags.map((file) => resolve(file)),
+      ...others.map((file) => resolve(boundary.directory, file)),
+      ...[...rendered, ...flags].map((file) => resolve(file)),
     ]
+    const unused = files.filter((file) => !used.includes(resolve(file)) && !/example|sample/.test(basename(file)))
+    const versions = new Set([...used, resolve(chart, 'values.yaml')].map(withoutEnvironment))
     return {
       files,
-      unused: files.filter((file) => !used.includes(resolve(file)) && !/example|sample/.test(basename(file))),
-      own: [join(chart, 'values.yaml'), ...pathsOf(/(?:^|\/)templates\//)],
+      unused,
+      unreleased: unused.filter((file) => !versions.has(withoutEnvironment(resolve(file)))),
+      own: pathsOf(/(?:^|\/)(?:templates\/|values\.yaml$)/),
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??
         // Values can turn off a whole dependency.

@@ -37,14 +37,19 @@ export const slotsIn = ({ pieces }: Deployment): readonly Slot[] => pieces.flatM
 const isRendered = ({ slots }: Piece): boolean => slots.some(({ kind }) => kind !== 'plain')
 
 export function groupPieces(traced: Traced, root: string, directory: string, marks: Marks): Repository {
+  const isAside = ({ entry, slots: [top] }: Pick<Piece, 'entry' | 'slots'>): boolean =>
+    isSideline(top ? relative(root, top.directory) : entry)
+  const releaseOf = ({ installed }: Piece): string => `${installed?.namespace} ${installed?.owner}`
+  // A sample counts if nothing else explains its release.
+  const regular = new Set(traced.pieces.filter((one) => !isAside(one)).map(releaseOf))
   const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, together]) => {
     const start = together.find(({ by }) => by === undefined)
     // Targets in plain files have no entry point with a path.
     const title = (start === undefined && relative(root, together[0].slots[0]?.directory ?? root)) || entry
     const isGitOps = together.some(({ by, objects }) => by?.path !== undefined && objects.length > 0)
     const isSample =
-      start?.installed === undefined &&
-      (start?.isSample === true || isSideline(start?.slots[0] ? relative(root, start.slots[0].directory) : entry))
+      (!start?.installed || regular.has(releaseOf(start))) &&
+      (start?.isSample === true || isAside(start ?? { entry, slots: [] }))
     // A kustomization that includes what its own targets deploy only collects them, such as for a test.
     const targets = new Set(
       together.flatMap(({ by, slots, objects }) => (by && objects.length > 0 && slots[0]?.kustomization) || []),
@@ -108,11 +113,17 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
   )
 }
 
-/** Whether a chart or one of its value files has the DNS name of a Service in the namespace. */
-export function namesService({ textOf }: Repository, { values }: Piece, { namespace }: Scope): boolean {
+/** Whether a piece has the DNS name of a Service in the namespace, or a value from which a template can build one. */
+export function namesService({ textOf }: Repository, { values, slots, objects }: Piece, { namespace }: Scope): boolean {
   const name = new RegExp(`[\\w}]\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`)
-  const textIn = (file: string): string => (textOf(file) ?? '').replaceAll(/\.Values(?:\.\w+)+/g, '')
-  return [...(values?.files ?? []), ...(values?.own ?? [])].some((file) => name.test(textIn(file)))
+  const part = new RegExp(`namespace["']?: *["']?${namespace}(?![\\w-])`, 'i')
+  const texts = (values ? [...values.files, ...values.own] : slots.flatMap(({ files }) => files)).map((file) =>
+    (textOf(file) ?? '').replaceAll(/\.Values(?:\.\w+)+/g, ''),
+  )
+  return (
+    texts.some((text) => name.test(text) || (values && part.test(text))) ||
+    name.test(JSON.stringify(objects.map(({ value }) => value)))
+  )
 }
 
 /** Whether the namespace has a policy with the mark of the piece. */

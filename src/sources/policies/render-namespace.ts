@@ -8,7 +8,7 @@ import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { hookPhaseOf } from '#policies/files/deployed-state'
-import { contentOf, inNamespace, mayHavePolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { contentOf, inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import {
   type Home,
   isRenderedAsWritten,
@@ -22,8 +22,8 @@ import { parseDocuments } from '../repository/read-kustomizations'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { deployedBy, validCluster } from './deployed-objects'
-import { doubtValues } from './doubt-values'
-import { claims, type Deployment, hasApplied, holds, place, type Repository, type Scope } from './group-pieces'
+import { doubtRendering } from './doubt-rendering'
+import { claims, type Deployment, holds, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -46,7 +46,7 @@ export function renderNamespace(
   const { taken, beside, possible, shown, obstacle, doubts: choices } = chooseDeployments(repository, scope)
   const pieces = taken.flatMap((one) => one.pieces)
   const own = pieces.filter((piece) => holds(repository, piece, scope))
-  const unsure = [...choices, ...new Set(doubtValues(repository, possible.flat(), own, scope))]
+  const unsure = [...choices, ...doubtRendering(repository, possible.flat(), taken, scope)]
   const related = repository.deployments.filter(({ isRelated }) => isRelated)
   const isSimple = (piece: Piece): boolean =>
     piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
@@ -86,20 +86,6 @@ export function renderNamespace(
         policies.set(key, { object: inNamespace(object, namespaceOf(object) ?? ''), source, lock, slot, piece })
       }
     }
-  for (const piece of own) {
-    const { slots, failures, by, entry } = piece
-    const files = slots.flatMap((slot) => ((slot.namespace ?? namespace) === namespace ? slot.files : []))
-    const hasPolicy = (file: string): boolean => mayHavePolicy(textOf(file) ?? '')
-    for (const { reason, file } of failures)
-      if (
-        file === undefined
-          ? files.some(hasPolicy) ||
-            (slots.length > 0 && hasApplied(repository, piece, scope)) ||
-            (by === undefined && slots.length > 0 && taken.length === 1)
-          : hasPolicy(file)
-      )
-        doubts.push(`${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`)
-  }
   const ours = [...policies.values()].filter(({ object }) => namespaceOf(object) === namespace)
   const proven = own.filter((piece) => shown.some((one) => one.pieces.includes(piece)))
   const isProven = proven.some(({ slots }) => slots.some((slot) => isWithin(directory, slot.directory)))

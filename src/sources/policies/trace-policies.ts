@@ -40,8 +40,8 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly installed?: InstalledRelease | undefined
-  /** Set for a chart that no object of the repository deploys. */
-  readonly values: (ValueFiles & { readonly areGiven: boolean }) | undefined
+  /** Set for a chart that no object of the repository deploys. `given` are the value files that rendered it. */
+  readonly values: (ValueFiles & { readonly given: readonly string[] | undefined }) | undefined
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
@@ -86,13 +86,12 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       ]
       const isWhole = failures.length === 0 && units.every(({ omitted = [] }) => omitted.length === 0)
       const isSample = units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined)
-      const areGiven = !(parts[0]?.installed?.lacksValues ?? units.every(({ values }) => values === undefined))
       const chart = !by && own[0]?.kind === 'chart' ? own[0].directory : undefined
       return {
         entry,
         ...(by && { by }),
         installed: parts[0]?.installed,
-        values: chart === undefined ? undefined : { ...valueFilesOf(chart, objects), areGiven },
+        values: chart === undefined ? undefined : { ...valueFilesOf(chart, objects), given: parts[0]?.given },
         slots: own,
         objects,
         policies: trace(objects, own, textOf, options.parse),

@@ -35,6 +35,7 @@ export async function renderVariants(
     for (const {
       files,
       texts = [],
+      paths = files.map((one) => join(boundary.directory, one)),
       title = files.join(', '),
       namespace,
       release = defaultReleaseName(dirname(file), renderer),
@@ -49,10 +50,17 @@ export async function renderVariants(
       const omitted = ('text' in part && part.omitted?.map((one) => ({ ...one, name: `part of ${plain.name}` }))) || []
       parts.push(
         'text' in part
-          ? { ...part, releases: [plain.name], omitted, values: title, undeployed: isSample ? 'all' : undefined }
+          ? {
+              ...part,
+              given: paths,
+              releases: [plain.name],
+              omitted,
+              values: title,
+              undeployed: isSample ? 'all' : undefined,
+            }
           : isSample
             ? { ...part, releases: 0, isBroken: false }
-            : { ...part, releases: 1 },
+            : { ...part, given: paths, releases: 1 },
       )
     }
     return parts
@@ -85,13 +93,12 @@ export async function renderVariants(
       release: name,
       namespace,
     }))
-    const [{ release, texts, files = [] } = {}] = given
-    const valuesId =
-      given.length > 0 && release === undefined ? JSON.stringify(texts ?? [plain.name, files]) : undefined
+    const [{ release, paths, files } = {}] = given
+    const valueIds = files && release === undefined ? (paths ?? [`${plain.name} ${files}`]) : undefined
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
-        installed.push({ ...part, installed: { ...one, lacksValues: given.length === 0, files, valuesId } })
+        installed.push({ ...part, given: files && part.given, installed: { ...one, valueIds } })
   }
   // The settings can name a release that the cluster does not have yet.
   const planned = named.filter(
@@ -109,7 +116,6 @@ export async function renderVariants(
       namespace,
       charts: [],
       objects: [],
-      files: set.files,
       isPlanned: true,
     }
     installed.push(...(await render([set], false)).map((part) => ({ ...part, installed: release })))
@@ -200,12 +206,13 @@ export async function readValueFlags(
           'input.unreadable',
           `cannot read --values ${file}; it must be a file, and not a link that leaves ${tree}`,
         )
-      return { name: basename(file), text: text ?? '', owner: charts.find((chart) => isWithin(chart, path)) }
+      return { file, text: text ?? '', owner: charts.find((chart) => isWithin(chart, path)) }
     }),
   )
   return charts.flatMap((chart) => {
     const own = read.filter(({ owner = chart }) => owner === chart)
-    const title = own.map(({ name }) => name).join(', ')
-    return own.length === 0 ? [] : { chart: nameOf(chart), files: [], texts: own.map(({ text }) => text), title }
+    const [paths, texts] = [own.map(({ file }) => file), own.map(({ text }) => text)]
+    const title = paths.map((path) => basename(path)).join(', ')
+    return own.length === 0 ? [] : { chart: nameOf(chart), files: [], texts, paths, title }
   })
 }

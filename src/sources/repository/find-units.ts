@@ -40,10 +40,12 @@ export type Unit = {
   readonly undeployed?: 'all' | ReadonlySet<string> | undefined
   /** The release of the cluster that a chart was rendered as. */
   readonly installed?: InstalledRelease
+  /** The paths of the value files that the user gave a chart. */
+  readonly given?: readonly string[] | undefined
   readonly isUnreached?: UnitContext['isUnreached']
 }
 
-export type SkippedUnit = SkippedInput & Pick<Unit, 'installed'>
+export type SkippedUnit = SkippedInput & Pick<Unit, 'installed' | 'given'>
 export type Repository = { readonly units: readonly Unit[]; readonly skipped: readonly SkippedUnit[] }
 
 /** What an entry point is itself, or one of its targets deploys. `paths` name its kustomizations, charts or plain files. */

@@ -17,8 +17,9 @@ export const settingsFileName = '.portolan.yaml'
 export type ValueSet = {
   readonly chart?: string | undefined
   readonly files: readonly string[]
-  /** The contents of further value files. */
+  /** The contents of further value files, and their paths as the user gave them. */
   readonly texts?: readonly string[]
+  readonly paths?: readonly string[]
   readonly title?: string
   readonly namespace?: string | undefined
   readonly release?: string | undefined

@@ -1,0 +1,69 @@
+/** The reasons why a repository can deploy something else than the review has rendered. */
+import { mayHavePolicy } from '#policies/files/policy-manifest'
+import { type Deployment, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
+import type { Piece } from './trace-policies'
+
+const settings = 'under values in .portolan.yaml'
+const passValues = `pass its value files or the output of helm get values -o yaml with --values, or list them ${settings}`
+const workloadKind = /^(?:.*[{,] *)?["']?kind["']?: *["']?(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout)\b/m
+
+/** `taken` supply the policies. A piece of another namespace matters only if it names a Service of this one. */
+export function doubtRendering(
+  repository: Repository,
+  possible: readonly Deployment[],
+  taken: readonly Deployment[],
+  scope: Scope,
+): readonly string[] {
+  const { textOf, marks } = repository
+  const pieces = possible.flatMap((one) => one.pieces)
+  const own = taken.flatMap((one) => one.pieces).filter((piece) => holds(repository, piece, scope))
+  const concerned = pieces.filter(
+    (piece) =>
+      own.includes(piece) ||
+      ((piece.values ? piece.installed : piece.failures.length > 0) &&
+        (holds(repository, piece, scope) || namesService(repository, piece, scope))),
+  )
+  const doubtFailures = (piece: Piece): readonly string[] => {
+    const { slots, failures, by, entry, values } = piece
+    const isOwn = own.includes(piece)
+    const matters = (file: string): boolean =>
+      workloadKind.test(textOf(file) ?? '') || (isOwn && mayHavePolicy(textOf(file) ?? ''))
+    const isNeeded = (): boolean =>
+      values !== undefined ||
+      slots.some(
+        ({ namespace = scope.namespace, files }) => (!isOwn || namespace === scope.namespace) && files.some(matters),
+      ) ||
+      (isOwn && slots.length > 0 && (hasApplied(repository, piece, scope) || (!by && taken.length === 1)))
+    return failures.flatMap(({ reason, file }) =>
+      (file === undefined ? isNeeded() : matters(file))
+        ? `${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`
+        : [],
+    )
+  }
+  const doubtValues = (piece: Piece): string | undefined => {
+    const { values, installed, slots, policies, failures } = piece
+    if (values === undefined || !marks.has(scope.namespace)) return undefined
+    const isOwn = own.includes(piece)
+    const others = pieces.filter(
+      (one) =>
+        one.installed &&
+        (one.installed.namespace === installed?.namespace
+          ? one.installed.name !== installed.name
+          : concerned.includes(one)),
+    )
+    const file = (isOwn ? values.policy : undefined) ?? values.files[0] ?? (failures[0] && slots[0]?.directory)
+    const unknown = `the values of ${installed ? `release ${installed.name}` : 'the release'} are unknown, and can matter because of ${file}`
+    if (file && !values.given) return `${unknown}; ${passValues}`
+    if (file && others.some((one) => installed?.valueIds?.every((id) => one.installed?.valueIds?.includes(id))))
+      return `${unknown}; list the files of each release ${settings}`
+    const isTwin = (one: Piece): boolean => own.includes(one) && one.slots[0]?.directory === slots[0]?.directory
+    if (isOwn && installed?.isPlanned && policies.length > 0 && others.some(isTwin))
+      return `the cluster has no release ${installed.name}, so its policies may not apply; if it is for another cluster, pass the values of this one with --values`
+    return (
+      installed &&
+      values.unreleased[0] &&
+      `no release has ${values.unreleased[0]}; list it ${settings}, or under exclude`
+    )
+  }
+  return [...new Set(concerned.flatMap((piece) => [...doubtFailures(piece), doubtValues(piece) || []].flat()))]
+}

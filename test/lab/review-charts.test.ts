@@ -1,0 +1,321 @@
+/** `policy review` of charts that a pipeline installs, with values that the repository may not name. */
+import { renameSync, rmSync } from 'node:fs'
+import { beforeEach, expect, test } from 'vitest'
+import {
+  allowAll,
+  applied,
+  change,
+  newClient,
+  path,
+  read,
+  review,
+  webToDb,
+  write,
+} from '../support/review-repositories'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+import { callsDb, flux, list, mark, startRepositories, workload } from './review-fixtures'
+
+startRepositories()
+
+describeLab('an installed chart', () => {
+  useRenderTools()
+  const chart = (directory: string, text: string): void => {
+    write(`r/${directory}/Chart.yaml`, `apiVersion: v2\nname: ${directory.split('/').at(-1)}\nversion: 1.0.0\n`)
+    write(`r/${directory}/templates/all.yaml`, text)
+  }
+  const helm = 'labels: {helm.sh/chart: desk-1.0.0}\n  annotations: {meta.helm.sh/release-name: prod}'
+  beforeEach(() => {
+    chart('desk', read('applied.yaml'))
+    write('r/desk/values.yaml', 'worker: false\n')
+  })
+
+  test.each([
+    ['a value file beside it', () => write('r/desk/values-prod.yaml', 'worker: true\n')],
+    ['a file with its keys elsewhere', () => write('r/envs/prod.yaml', 'worker: true\n')],
+    [
+      'a policy of a dependency',
+      () => chart('desk/charts/db', `{{ if .Values.on }}\n${read('deleted/web.yaml')}{{ end }}\n`),
+    ],
+  ])('needs its values if it has %s', async (_, add) => {
+    mark(helm)
+    expect((await review('r', ...applied)).status).toBe('ready')
+    add()
+    expect((await review('r', ...applied)).warnings).toContain('the values of release prod are unknown')
+  })
+
+  test('can be joined by a chart without a release', async () => {
+    mark(helm)
+    chart('worker', workload('worker'))
+    expect((await review('r', ...applied)).warnings).toContain('the cluster has no release of worker')
+    write('r/.portolan.yaml', 'values: [{chart: worker, namespace: desk}]\n')
+    const { items, warnings } = await review('r', ...applied)
+    expect([items.map(({ title }) => title), warnings]).toEqual([['Deployment desk/worker'], ''])
+  })
+
+  test.each(['desk/values-', 'desk/values/', 'envs/'])(
+    'gets no rule if %s has the values of two environments',
+    async (place) => {
+      mark(helm)
+      for (const name of ['prod', 'staging']) write(`r/${place}${name}.yaml`, 'worker: true\n')
+      const input = [...applied, ...newClient, '--values', `r/${place}prod.yaml`]
+      const [{ id }] = (await review('r', ...input)).items
+      expect((await review('r', ...input, '--allow', id)).status).toContain('only to desk in one cluster')
+      expect((await review('r/policies', ...input, ...allowAll, '--allow', id)).written).toContain(
+        'r/policies/desk.db-deployment.networkpolicy.yaml',
+      )
+    },
+  )
+
+  test('gets the values only for the release of the reviewed namespace', async () => {
+    mark(helm)
+    write('r/desk/templates/web.yaml', workload('web', 'env: [{name: DB_URL, value: "{{ .Values.db }}"}]'))
+    const staging =
+      'namespace: staging, labels: {helm.sh/chart: desk-1.0.0}, annotations: {meta.helm.sh/release-name: staging}'
+    change('cluster.yaml', /$/, `---\n${workload('web', '').replace('{name: web}', `{name: web, ${staging}}`)}`)
+    write('prod.yaml', 'db: postgres://db.desk:5432/x\n')
+    expect((await review('r', ...applied, '--values', 'prod.yaml')).titles).toEqual([])
+  })
+
+  const install = (name: string, namespace: string, from: string): void => {
+    const marks = `namespace: ${namespace}, labels: {helm.sh/chart: ${from}-1.0.0}, annotations: {meta.helm.sh/release-name: ${name}}`
+    const closed = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: ${name}, ${marks}}, spec: {podSelector: {matchLabels: {app: none}}}}`
+    change('applied.yaml', /$/, `---\n${closed}\n`)
+  }
+
+  test('needs the values of a client elsewhere if they name the namespace', async () => {
+    mark(helm)
+    chart('export', workload('export', ''))
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'db: db.desktop\n')
+    expect((await review('r', ...applied)).status).toBe('ready')
+    write('r/export/values-prod.yaml', 'db: db.desk.svc\n')
+    expect((await review('r', ...applied)).warnings).toContain('the values of release export are unknown')
+  })
+
+  test('has its objects in the namespace of its release', async () => {
+    mark(helm)
+    chart('export', workload('export'))
+    install('export', 'finance', 'export')
+    expect((await review('r', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+  })
+
+  test('needs the values of a client whose template names the namespace', async () => {
+    mark(helm)
+    chart('export', `{{ if .Values.worker }}\n${workload('export')}{{ end }}\n`)
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'worker: true\n')
+    expect((await review('r', ...applied)).warnings).toContain('the values of release export are unknown')
+  })
+
+  test('does not rely on the policies of a release that the cluster lacks', async () => {
+    mark(helm)
+    change('r/desk/templates/all.yaml', /^ {2}name: (.*)/gm, '  name: {{ .Release.Name }}-$1')
+    const entries = ['prod', 'staging'].map((name) => `{chart: desk, namespace: desk, release: ${name}}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r', ...applied)).warnings).toContain('the cluster has no release staging')
+    expect((await review('r', ...applied, '--values', 'r/desk/values.yaml')).status).toBe('ready')
+  })
+
+  test('of several services needs a release for each value file', async () => {
+    mark(helm)
+    chart('app', workload("'{{ .Release.Name }}'", 'args: ["{{ .Values.mode }}"]'))
+    for (const name of ['web', 'db']) install(name, 'desk', 'app')
+    for (const name of ['web', 'db', 'worker']) write(`r/releases/${name}.yaml`, 'mode: a\n')
+    const entries = ['web', 'db'].map((name) => `{chart: app, release: ${name}, files: [releases/${name}.yaml]}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r', ...applied)).warnings).toMatch(/^no release has \S+worker.yaml/)
+    change('r/.portolan.yaml', /$/, 'exclude: [releases/worker.yaml]\n')
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('gets no rule if the settings have a release of another cluster', async () => {
+    mark(helm)
+    for (const name of ['prod', 'staging']) write(`r/desk/values-${name}.yaml`, 'worker: true\n')
+    const entries = ['prod', 'staging'].map(
+      (name) => `{chart: desk, release: ${name}, files: [desk/values-${name}.yaml]}`,
+    )
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    const [{ id }] = (await review('r', ...applied, ...newClient)).items
+    expect((await review('r', ...applied, ...newClient, '--allow', id)).status).toContain('values-staging.yaml')
+  })
+
+  test('counts although its name is that of a sample', async () => {
+    mark(helm)
+    renameSync(path('r/desk'), path('r/sample-app'))
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('does not take one value file for those of two releases', async () => {
+    mark(helm)
+    chart('tools', workload('web', ''))
+    install('tools', 'desk', 'tools')
+    write('r/tools/values-prod.yaml', 'worker: true\n')
+    write('desk.yaml', 'worker: false\n')
+    expect((await review('r', ...applied, '--values', 'desk.yaml')).warnings).toContain('the files of each release')
+  })
+
+  test('gets the further release that the settings name', async () => {
+    mark(helm)
+    chart('app', workload("'{{ .Release.Name }}'", ''))
+    install('web', 'desk', 'app')
+    write('r/.portolan.yaml', 'values: [{chart: app, namespace: desk, release: worker}]\n')
+    expect((await review('r', ...applied)).titles).toEqual(['unseen Deployment desk/worker'])
+  })
+
+  test('is expected for a new chart that calls a namespace without charts', async () => {
+    rmSync(path('r/desk'), { recursive: true })
+    list('desk', 'desk', read('applied.yaml'))
+    chart('report', workload('report', ''))
+    expect((await review('r/desk', ...applied)).status).toBe('ready')
+    chart('report', workload('report'))
+    expect((await review('r/desk', ...applied)).warnings).toContain('the cluster has no release of report')
+    change('r/report/templates/all.yaml', 'image: i', 'image: {{ required "tag" .Values.tag }}')
+    expect((await review('r/desk', ...applied)).warnings).toContain('the cluster has no release of report')
+  })
+
+  test.each([
+    [
+      'values that a template joins',
+      'values.yaml',
+      '{{ .Values.name }}.{{ .Values.namespace }}',
+      'name: db\nnamespace: desk\n',
+    ],
+    ['a file that a template reads', 'host.txt', '{{ .Files.Get `host.txt` }}', 'db.desk'],
+    ['a dependency', 'charts/worker/values.yaml', '{{ .Values.worker.host }}', 'host: db.desk\n'],
+  ])('is expected for a new chart with an address in %s', async (_, file, host, text) => {
+    rmSync(path('r/desk'), { recursive: true })
+    list('desk', 'desk', read('applied.yaml'))
+    chart('report', workload('report').replace('db.desk', host))
+    chart('report/charts/worker', '')
+    write(`r/report/${file}`, text)
+    expect((await review('r', ...applied)).warnings).toContain('the cluster has no release of report')
+  })
+
+  const required = (text: string): string => text.replace('image: i', 'image: {{ required "tag" .Values.tag }}')
+
+  test.each([
+    ['desk', ''],
+    ['finance', callsDb],
+  ])('is a doubt if its release in %s does not render, although it has no policy', async (namespace, settings) => {
+    mark(helm)
+    chart('export', required(workload('export', settings)))
+    install('export', namespace, 'export')
+    expect(await review('r', ...applied)).toMatchObject({
+      status: 'unknown',
+      warnings: expect.stringMatching(/export cannot be rendered[\s\S]*helm get values/),
+    })
+    write('r/export/values.yaml', 'tag: v1\n')
+    expect((await review('r', ...applied)).warnings).not.toContain('rendered')
+  })
+
+  test('is no doubt if it does not render and has nothing to do with the namespace', async () => {
+    mark(helm)
+    chart('export', required(workload('export', '')))
+    install('export', 'finance', 'export')
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('does not take the values of the reviewed release for those of a client elsewhere', async () => {
+    mark(helm)
+    chart('export', workload('export', ''))
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'db: db.desk\n')
+    write('live.yaml', 'worker: false\n')
+    for (const more of [[], ['--values', 'r/desk/values.yaml']])
+      expect((await review('r', ...applied, '--values', 'live.yaml', ...more)).warnings).toContain(
+        'the values of release export are unknown',
+      )
+  })
+
+  test('does not combine the policies of two releases that are both new', async () => {
+    change('r/desk/templates/all.yaml', /^ {2}name: (.*)/gm, '  name: {{ .Release.Name }}-$1')
+    const entries = ['prod', 'staging'].map((name) => `{chart: desk, namespace: desk, release: ${name}}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r')).warnings).toContain('the cluster has no release staging')
+  })
+
+  test('needs a release for a new value file, but not for one of another environment', async () => {
+    mark(helm)
+    for (const name of ['prod', 'staging']) write(`r/envs/${name}/desk.yaml`, 'worker: true\n')
+    write('r/.portolan.yaml', 'values: [{chart: desk, files: [envs/prod/desk.yaml]}]\n')
+    expect((await review('r', ...applied)).status).toBe('ready')
+    write('r/envs/prod/report.yaml', 'worker: true\n')
+    expect((await review('r', ...applied)).warnings).toMatch(/^no release has \S+report.yaml/)
+  })
+
+  test('can have one release name in two clusters', async () => {
+    mark(helm)
+    for (const name of ['eu', 'us']) write(`r/desk/values-${name}.yaml`, 'worker: true\n')
+    const entries = ['eu', 'us'].map((name) => `{chart: desk, release: prod, files: [desk/values-${name}.yaml]}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('is not an example that depends on it', async () => {
+    mark(helm)
+    chart('examples/full', read('deleted/deny.yaml').replace(/name: \S+/, 'name: closed'))
+    change(
+      'r/examples/full/Chart.yaml',
+      /$/,
+      'dependencies: [{name: desk, version: 1.0.0, repository: "file://../../desk"}]\n',
+    )
+    expect((await review('r', ...applied)).status).toBe('ready')
+  })
+
+  test('is upgraded with exactly the value files that rendered it', async () => {
+    const command = async (...words: string[]): Promise<string> => (await review('r', ...words)).deployment.apply.at(-1)
+    const values = `--reset-then-reuse-values --values ${path('r/desk/values-prod.yaml')}`
+    write('r/desk/values-prod.yaml', 'worker: true\n')
+    write(
+      'r/.portolan.yaml',
+      'values: [{chart: desk, namespace: desk, release: prod, files: [desk/values-prod.yaml]}]\n',
+    )
+    expect(await command()).toBe(`helm upgrade prod ${path('r/desk')} -n desk --install ${values}`)
+    mark(helm)
+    chart('export', workload('export', ''))
+    install('export', 'finance', 'export')
+    write('r/export/values-prod.yaml', 'worker: false\n')
+    const flags = ['desk', 'export'].flatMap((name) => ['--values', `r/${name}/values-prod.yaml`])
+    expect(await command(...applied, ...flags)).toBe(`helm upgrade prod ${path('r/desk')} -n desk ${values}`)
+  })
+
+  test('gets a rule only if its release uses every value file', async () => {
+    mark(helm)
+    write('r/desk/values-staging.yaml', 'worker: true\n')
+    const allow = async (file: string): Promise<string> => {
+      const input = [...applied, ...newClient, '--values', `r/desk/${file}`]
+      return (await review('r', ...input, '--allow', (await review('r', ...input)).items[0].id)).status
+    }
+    expect(await allow('values.yaml')).toContain('values-staging.yaml')
+    expect(await allow('values-staging.yaml')).toBe('ready')
+  })
+
+  test('owns its policies although Flux deploys the rest of the namespace', async () => {
+    mark(helm)
+    write('r/cluster/sync.yaml', flux('closed'))
+    list('closed', 'desk', read('deleted/deny.yaml').replace(/name: \S+/, 'name: closed'))
+    expect((await review('r', ...applied)).status).toBe('ready')
+    change('r/desk/templates/all.yaml', /---\n(?:.*\n){3} {2}name: db[\s\S]*/, '')
+    expect((await review('r', ...applied)).titles).toEqual([webToDb])
+  })
+
+  test.each([
+    "}, annotations: {argocd.argoproj.io/tracking-id: 'desk-prod:a/b:c/d'",
+    ', app.kubernetes.io/instance: short',
+  ])('has the release name of its pods under Argo CD, with %s', async (tracking) => {
+    const instance = 'app.kubernetes.io/instance'
+    change('r/desk/templates/all.yaml', /app: db/, `app: db, ${instance}: '{{ .Release.Name }}'`)
+    change('cluster.yaml', '{labels: {app: db}}', `{labels: {app: db, ${instance}: short}}`)
+    change('flows.jsonl', /"app":"db"/g, `$&,"${instance}":"short"`)
+    const marks = `labels: {helm.sh/chart: desk-1.0.0${tracking}}`
+    change('cluster.yaml', '{name: db, namespace: desk}', `{name: db, namespace: desk, ${marks}}`)
+    expect((await review('r')).status).toBe('ready')
+  })
+
+  test('does not upgrade a policy that is a hook of its first install', async () => {
+    mark(helm)
+    change('r/desk/templates/all.yaml', '  name: db\n', '$&  annotations: {helm.sh/hook: pre-install}\n')
+    expect((await review('r', ...applied)).titles).toEqual([webToDb])
+  })
+})
