@@ -78,6 +78,12 @@ describe('a plain directory', () => {
     ])
   })
 
+  test('does not take its own files for the applied policies', async () => {
+    const { out } = await run('neighbours', '--from', path('neighbours'), '--ignore-unsupported')
+    expect(out).toMatch(/^READY[\s\S]*Apply +kubectl/)
+    expect(out).not.toContain('It has the policies')
+  })
+
   test('says whether the cluster has its policies, and applies the default deny last', async () => {
     expect((await run('neighbours', ...applied)).out).toMatch(/Cluster +It has the policies of the files\.\n$/)
     change('applied.yaml', /^( +)- port: /gm, '$1- protocol: TCP\n$1  port: ')

@@ -26,7 +26,7 @@ export type Deployment = {
 }
 
 /** The commands must change the cluster that was reviewed. */
-export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context'>
+export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'from'>
 
 export function describeDeployment(
   context: Context,
@@ -97,9 +97,14 @@ export function describeDeployment(
   const orderOf = ({ kind, origin }: RawObject): string => `${kind === 'NetworkPolicy' ? '' : kind} ${origin.file}`
   const isEarly = (deny: RawObject): boolean =>
     own.some((one) => !closing.includes(one) && orderOf(one) >= orderOf(deny))
+  // A directory or a pipe can supply the very files, which shows nothing about the cluster.
+  const { networkPolicies, ciliumPolicies } = context.cluster
+  const hasManifests = [...networkPolicies.values(), ...ciliumPolicies.values()].some(
+    ({ meta }) => meta.namespace === namespace && !meta.uid && flags.from?.includes(meta.origin.file) === false,
+  )
   return {
     ...(by.length === 0 && tops.some(({ kind }) => kind === 'chart') && closing.some(isEarly) && { closesEarly: true }),
-    unapplied: context.hasObjects ? unapplied() : null,
+    unapplied: context.hasObjects && !hasManifests ? unapplied() : null,
     leftOut,
     by,
     apply: by.length > 0 || own.length === 0 ? [] : apply,

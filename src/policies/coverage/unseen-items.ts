@@ -79,7 +79,7 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
       title: (names) => `no recorded Helm release of ${names}`,
       lacks: unreleased(assessed, lasting, [...silent.keys()]),
       advice: () =>
-        'its hooks are cut off, and they often call the API server and these workloads; record an upgrade, or add the chart with --from',
+        'any hooks of its chart are cut off, and they often call the API server and these workloads; record an upgrade that replaces a pod, or accept this if it has no hooks',
     },
     {
       kind: 'renewal',

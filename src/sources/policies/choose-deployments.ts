@@ -158,7 +158,7 @@ export function chooseDeployments(
       (near.includes(one) ? near.length > 1 : !one.isPlain && !isOverlay(one) && slotsIn(one).length > 0)
     )
       doubts.push(
-        `the cluster has nothing of ${one.name}; if it is new, pass it with --from, and otherwise list it under exclude in .portolan.yaml`,
+        `the cluster has nothing of ${one.name}; if it is new, add it to a deployed kustomization or pass it with --from beside a copy of the cluster's objects, and otherwise list it under exclude in .portolan.yaml`,
       )
   // A chart without a release can be about to join one that is installed here, or to call it.
   const hasRelease = holding.some(({ pieces }) => pieces.some(({ installed }) => installed))
