@@ -9,6 +9,7 @@ import {
   path,
   read,
   review,
+  run,
   webToDb,
   write,
 } from '../support/review-repositories'
@@ -249,7 +250,8 @@ describeLab('an installed chart', () => {
     for (const name of ['eu', 'us']) write(`r/desk/values-${name}.yaml`, 'worker: true\n')
     const entries = ['eu', 'us'].map((name) => `{chart: desk, release: prod, files: [desk/values-${name}.yaml]}`)
     write('r/.portolan.yaml', `values: [${entries}]\n`)
-    expect((await review('r', ...applied)).status).toBe('ready')
+    for (const flags of [[], ['--values', 'r/desk/values-eu.yaml']])
+      expect((await review('r', ...applied, ...flags)).status).toBe('ready')
   })
 
   test('is not an example that depends on it', async () => {
@@ -265,7 +267,7 @@ describeLab('an installed chart', () => {
 
   test('is upgraded with exactly the value files that rendered it', async () => {
     const command = async (...words: string[]): Promise<string> => (await review('r', ...words)).deployment.apply.at(-1)
-    const values = `--reset-then-reuse-values --values ${path('r/desk/values-prod.yaml')}`
+    const values = `--reset-values --values ${path('r/desk/values-prod.yaml')}`
     write('r/desk/values-prod.yaml', 'worker: true\n')
     write(
       'r/.portolan.yaml',
@@ -279,6 +281,47 @@ describeLab('an installed chart', () => {
     const flags = ['desk', 'export'].flatMap((name) => ['--values', `r/${name}/values-prod.yaml`])
     expect(await command(...applied, ...flags)).toBe(`helm upgrade prod ${path('r/desk')} -n desk ${values}`)
   })
+
+  test('is upgraded in the namespace of its release', async () => {
+    write('r/.portolan.yaml', 'values: [{chart: desk, namespace: edge, release: gateway}]\n')
+    expect((await run('r')).out).toMatch(/--set\s+flags[\s\S]*helm upgrade gateway \S+ -n edge --install/)
+  })
+
+  test('can be any release of the namespace if it has no label and does not render', async () => {
+    mark('annotations: {meta.helm.sh/release-name: prod}')
+    rmSync(path('r/desk'), { recursive: true })
+    list('policies', 'desk', read('applied.yaml'))
+    chart('app', required(workload('web', '')))
+    expect((await review('r/policies', ...applied)).warnings).toContain('the cluster has no release of app')
+  })
+
+  test('does not take the values that the release has for those of the repository', async () => {
+    mark(helm)
+    for (const file of ['r/desk/values-prod.yaml', 'live.yaml']) write(file, 'worker: true\n')
+    const input = [...applied, '--values', 'live.yaml']
+    expect((await review('r', ...input)).warnings).toMatch(/^no release has \S+values-prod.yaml/)
+    expect((await review('r', ...input, '--values', 'r/desk/values-prod.yaml')).status).toBe('ready')
+  })
+
+  test.each([
+    ['its HelmRelease', '{db: db.desk}', '{}'],
+    ['its defaults', '{}', 'db: db.desk'],
+  ])(
+    'is a doubt until it is excluded, if it needs a Secret and %s can name the namespace',
+    async (_, inline, defaults) => {
+      rmSync(path('r/desk'), { recursive: true })
+      list('desk', 'desk', read('applied.yaml'))
+      chart('export', workload('export', ''))
+      write('r/export/values.yaml', defaults)
+      const source = 'chart: {spec: {chart: ./export, sourceRef: {kind: GitRepository, name: flux-system}}}'
+      const release = `{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: export}, spec: {${source}, values: ${inline}, valuesFrom: [{kind: Secret, name: export}]}}\n`
+      list('finance', 'finance', release)
+      write('r/cluster/sync.yaml', `${flux('desk')}---\n${flux('finance')}`)
+      expect((await review('r', ...applied)).warnings).toContain('HelmRelease finance/export cannot be rendered')
+      write('r/.portolan.yaml', 'exclude: [export]\n')
+      expect((await review('r', ...applied)).status).toBe('ready')
+    },
+  )
 
   test('gets a rule only if its release uses every value file', async () => {
     mark(helm)

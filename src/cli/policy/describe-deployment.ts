@@ -28,6 +28,8 @@ export type Deployment = {
 /** The commands must change the cluster that was reviewed. */
 export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'from'>
 
+const resetValues = '--reset-values'
+
 export function describeDeployment(
   context: Context,
   namespace: string,
@@ -74,10 +76,11 @@ export function describeDeployment(
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
   const upgrade = ({ installed, values }: Piece, chart: string): readonly string[] => {
-    // With --reuse-values, Helm would ignore the chart's new defaults.
+    // Helm would otherwise keep the chart's old defaults, or a value that a file no longer has.
+    const reset = values?.given ? resetValues : '--reset-then-reuse-values'
     const command =
-      shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${namespace}` +
-      `${installed?.isPlanned ? ' --install' : ''} --reset-then-reuse-values${helmOptions}${option('--values', values?.given)}`
+      shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${installed?.namespace ?? namespace}` +
+      `${installed?.isPlanned ? ' --install' : ''} ${reset}${helmOptions}${option('--values', values?.given)}`
     return [`${command} --dry-run=server`, command]
   }
   const applyAll = (isPlain: boolean, directory: string): readonly string[] =>
@@ -128,6 +131,9 @@ export function printDeployment(
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
     ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
+    ...(isDue && apply.some((command) => command.includes(resetValues))
+      ? ["Add your pipeline's --set flags, because the release keeps only the given values."]
+      : []),
     ...(isDue && closesEarly
       ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']
       : []),

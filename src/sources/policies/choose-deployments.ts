@@ -138,7 +138,7 @@ export function chooseDeployments(
     best === undefined || isAside
       ? []
       : [
-          `${best.rank === ranks.gitOps ? 'no Flux Kustomization or Application of the repository deploys' : 'the kustomization above does not list'} ${(isShown ? shownPath : first[0]?.name) ?? directory}; if something else deploys it, name it under paths in .portolan.yaml`,
+          `${best.rank === ranks.gitOps ? 'no Flux Kustomization or Application of the repository deploys' : 'the kustomization above does not list'} ${(isShown ? shownPath : first[0]?.name) ?? directory}; if something else deploys it, name only it under paths in .portolan.yaml`,
         ]
   // From the root, the review chooses the place. Any other directory is the user's choice.
   const obstacles = relative(root, directory) === '' && first.length > 0 && !isShown ? [...doubts] : []
@@ -160,23 +160,24 @@ export function chooseDeployments(
       doubts.push(
         `the cluster has nothing of ${one.name}; if it is new, add it to a deployed kustomization or pass it with --from beside a copy of the cluster's objects, and otherwise list it under exclude in .portolan.yaml`,
       )
-  // A chart without a release can be about to join one that is installed here, or to call it.
+  const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
+  const hasHelm = owning.some((mark) => mark.startsWith('Release'))
+  // A chart without a release can be about to join one that is installed here, or to call it. One that fails can be any release.
   const hasRelease = holding.some(({ pieces }) => pieces.some(({ installed }) => installed))
   const mayJoin = (piece: Piece): boolean =>
     piece.values !== undefined &&
     !piece.installed &&
     !piece.isSample &&
     (piece.objects.some(isUnplaced) || piece.failures.length > 0) &&
-    (hasRelease || namesService(repository, piece, scope))
+    (hasRelease || (hasHelm && piece.failures.length > 0) || namesService(repository, piece, scope))
   for (const one of repository.marks.has(scope.namespace) ? candidates : [])
     if (!holding.includes(one) && one.pieces.some(mayJoin))
       doubts.push(
         `the cluster has no release of ${one.name}; give its namespace under values in .portolan.yaml, or list it under exclude`,
       )
-  const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
   const hasOtherSource =
     shown.length > 0 ||
-    (owning.some((mark) => mark.startsWith('Release')) &&
+    (hasHelm &&
       candidates.some(
         (one) => !holding.includes(one) && one.pieces.some(({ by, slots }) => !by && slots[0]?.kind === 'chart'),
       ))

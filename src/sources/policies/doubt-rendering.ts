@@ -5,7 +5,7 @@ import type { Piece } from './trace-policies'
 
 const settings = 'under values in .portolan.yaml'
 const passValues = `pass its value files or the output of helm get values -o yaml with --values, or list them ${settings}`
-const workloadKind = /^(?:.*[{,] *)?["']?kind["']?: *["']?(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout)\b/m
+const workloadKind = /(?:^|[{,]\s*)["']?kind["']?: *["']?(?:Deployment|StatefulSet|DaemonSet|CronJob|Job|Rollout)\b/m
 
 /** `taken` supply the policies. A piece of another namespace matters only if it names a Service of this one. */
 export function doubtRendering(
@@ -14,7 +14,7 @@ export function doubtRendering(
   taken: readonly Deployment[],
   scope: Scope,
 ): readonly string[] {
-  const { textOf, marks } = repository
+  const { textOf, marks, isExcluded } = repository
   const pieces = possible.flatMap((one) => one.pieces)
   const own = taken.flatMap((one) => one.pieces).filter((piece) => holds(repository, piece, scope))
   const concerned = pieces.filter(
@@ -26,19 +26,20 @@ export function doubtRendering(
   const doubtFailures = (piece: Piece): readonly string[] => {
     const { slots, failures, by, entry, values } = piece
     const isOwn = own.includes(piece)
-    const matters = (file: string): boolean =>
-      workloadKind.test(textOf(file) ?? '') || (isOwn && mayHavePolicy(textOf(file) ?? ''))
-    const isNeeded = (): boolean =>
-      values !== undefined ||
-      slots.some(
-        ({ namespace = scope.namespace, files }) => (!isOwn || namespace === scope.namespace) && files.some(matters),
-      ) ||
-      (isOwn && slots.length > 0 && (hasApplied(repository, piece, scope) || (!by && taken.length === 1)))
-    return failures.flatMap(({ reason, file }) =>
-      (file === undefined ? isNeeded() : matters(file))
-        ? `${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`
-        : [],
+    const hasWorkload = (file: string): boolean => workloadKind.test(textOf(file) ?? '') && !isExcluded(file)
+    const hasPolicy = (file: string): boolean => isOwn && mayHavePolicy(textOf(file) ?? '')
+    const sources = slots.flatMap((slot) =>
+      isOwn && (slot.namespace ?? scope.namespace) !== scope.namespace ? [] : slot.files,
     )
+    const isSource = isOwn && slots.length > 0 && (hasApplied(repository, piece, scope) || (!by && taken.length === 1))
+    return failures.flatMap(({ reason, file }) => {
+      const files = file === undefined ? sources : [file]
+      const doubt = `${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`
+      if (files.some(hasPolicy) || (file === undefined && (isSource || values))) return doubt
+      return files.some(hasWorkload)
+        ? `${doubt}; to review without its workloads, list ${file ?? slots[0]?.directory} under exclude in .portolan.yaml`
+        : []
+    })
   }
   const doubtValues = (piece: Piece): string | undefined => {
     const { values, installed, slots, policies, failures } = piece
@@ -62,7 +63,7 @@ export function doubtRendering(
     return (
       installed &&
       values.unreleased[0] &&
-      `no release has ${values.unreleased[0]}; list it ${settings}, or under exclude`
+      `no release has ${values.unreleased[0]}; pass it with --values, or list it ${settings} or under exclude`
     )
   }
   return [...new Set(concerned.flatMap((piece) => [...doubtFailures(piece), doubtValues(piece) || []].flat()))]

@@ -9,7 +9,7 @@ import { valueFilesBeside } from '../repository/chart-variants'
 import type { TracedRepository } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
 import { listBelow } from '../repository/render-chart'
-import type { Settings } from '../repository/settings'
+import type { Settings, ValueSet } from '../repository/settings'
 
 /**
  * `files` are those of environments, and no release is known to use the `unused` ones. Of those, the `unreleased` ones are more than
@@ -67,7 +67,13 @@ export function findValueFiles(
       ...[...rendered, ...flags].map((file) => resolve(file)),
     ]
     const unused = files.filter((file) => !used.includes(resolve(file)) && !/example|sample/.test(basename(file)))
-    const versions = new Set([...used, resolve(chart, 'values.yaml')].map(withoutEnvironment))
+    const pathsIn = (set: ValueSet): readonly string[] => set.files.map((file) => resolve(boundary.directory, file))
+    // Two entries for one release are those of two clusters.
+    const active = listed.filter((set) => pathsIn(set).some((file) => used.includes(file)))
+    const twins = listed.filter((set) =>
+      active.some((one) => one.release === set.release && one.namespace === set.namespace),
+    )
+    const versions = new Set([...used, ...twins.flatMap(pathsIn)].map(withoutEnvironment))
     return {
       files,
       unused,

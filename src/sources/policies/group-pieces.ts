@@ -1,5 +1,5 @@
 /** Groups the pieces of a repository by what deploys them, and finds the namespaces of their objects. */
-import { relative, resolve, sep } from 'node:path'
+import { join, relative, resolve, sep } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
@@ -114,14 +114,24 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
 }
 
 /** Whether a piece has the DNS name of a Service in the namespace, or a value from which a template can build one. */
-export function namesService({ textOf }: Repository, { values, slots, objects }: Piece, { namespace }: Scope): boolean {
+export function namesService(
+  { textOf, root }: Repository,
+  { values, slots, objects, by }: Piece,
+  { namespace }: Scope,
+): boolean {
   const name = new RegExp(`[\\w}]\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`)
-  const part = new RegExp(`namespace["']?: *["']?${namespace}(?![\\w-])`, 'i')
-  const texts = (values ? [...values.files, ...values.own] : slots.flatMap(({ files }) => files)).map((file) =>
-    (textOf(file) ?? '').replaceAll(/\.Values(?:\.\w+)+/g, ''),
+  const part = new RegExp(`namespace\\W{1,6}${namespace}(?![\\w-])`, 'i')
+  const files = [
+    ...(values
+      ? [...values.files, ...values.own]
+      : slots.flatMap((slot) => [...slot.files, join(slot.directory, 'values.yaml')])),
+    ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),
+  ]
+  const texts = [...files.map(textOf), JSON.stringify(by?.release)].map((text = '') =>
+    text.replaceAll(/\.Values(?:\.\w+)+/g, ''),
   )
   return (
-    texts.some((text) => name.test(text) || (values && part.test(text))) ||
+    texts.some((text) => name.test(text) || (slots[0]?.kind === 'chart' && part.test(text))) ||
     name.test(JSON.stringify(objects.map(({ value }) => value)))
   )
 }

@@ -15,8 +15,6 @@ import { readPolicyFiles, rejectChangedFiles, writeFiles } from '../policy-direc
 import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
 import { createBoundary, isWithin, realPathOf } from '../repository/boundary'
-import { isAtOrBelow } from '../repository/glob'
-import { readSettings } from '../repository/settings'
 import { withScratchDirectory } from '../run-render-tool'
 import type { Marks } from './applied-marks'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
@@ -70,8 +68,7 @@ export async function openPolicies(
   const plain = await readPolicyFiles(given, mayRead).catch((error: unknown) =>
     error instanceof Failure ? error : Promise.reject(error),
   )
-  const { exclude } = await readSettings(root)
-  const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
+  const { isExcluded } = repository
   const isKept = ([key]: readonly [string, string]): boolean =>
     isExcluded(directory) || !isExcluded(join(directory, key))
   const [read, edits] = [new Map<string, string>(), new Map<string, string>()]
@@ -178,7 +175,9 @@ async function readRepository(
   { root, directory, marks }: Pick<Repository, 'root' | 'directory' | 'marks'>,
   options: ReadOptions,
 ): Promise<Repository> {
-  const traced = existsSync(root) ? await tracePolicies(root, options) : { pieces: [], textOf: () => undefined }
+  const traced = existsSync(root)
+    ? await tracePolicies(root, options)
+    : { pieces: [], textOf: () => undefined, isExcluded: () => false }
   return groupPieces(traced, root, directory, marks)
 }
 

@@ -15,6 +15,7 @@ import {
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import type { InstalledRelease, ReadOptions } from '../read-text'
 import type { Delivery, RepositoryLayout } from '../repository/find-units'
+import { isAtOrBelow } from '../repository/glob'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
@@ -51,7 +52,11 @@ export type Piece = Pick<Delivery, 'entry' | 'by'> & {
 }
 
 /** `textOf` returns a file as it was when it was first read, and nothing for one that is absent or outside the repository. */
-export type Traced = { readonly pieces: readonly Piece[]; readonly textOf: (file: string) => string | undefined }
+export type Traced = {
+  readonly pieces: readonly Piece[]
+  readonly textOf: (file: string) => string | undefined
+  readonly isExcluded: (path: string) => boolean
+}
 
 const maxSlots = 5000
 
@@ -64,7 +69,8 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
-  const valueFilesOf = findValueFiles(repository, await readSettings(root), options.values ?? [], textOf)
+  const settings = await readSettings(root)
+  const valueFilesOf = findValueFiles(repository, settings, options.values ?? [], textOf)
   const pieces = deliveries.flatMap((delivery) => {
     const { entry, by, parts } = delivery
     const slots = slotsOf(delivery, layout)
@@ -107,7 +113,7 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       entry: `${slot.directory}/`,
     }))
   })
-  return { pieces, textOf }
+  return { pieces, textOf, isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)) }
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
