@@ -59,6 +59,17 @@ describeLab('a kustomization that may be deployed', () => {
     expect((await review('r', ...applied)).warnings).toContain('apps cannot be rendered')
   })
 
+  test.each([
+    ['a patch', 'patches: [{path: more.txt}]'],
+    ['a generator', 'configMapGenerator: [{name: c, files: [url=more.txt]}]'],
+  ])('is reported if it no longer builds, and %s names the namespace', async (_, field) => {
+    list('apps', 'finance', workload('export', ''), 'gone.yaml')
+    write('r/apps/more.txt', workload('export'))
+    expect((await review('r', ...applied)).status).toBe('ready')
+    change('r/apps/kustomization.yaml', /$/, field)
+    expect((await review('r', ...applied)).warnings).toContain('apps cannot be rendered')
+  })
+
   test('names a new policy as it is rendered', async () => {
     change('r/desk/kustomization.yaml', /$/, 'namePrefix: prod-\n')
     change('r/desk/all.yaml', /---\n(?:.*\n){3} {2}name: db[\s\S]*/, '')

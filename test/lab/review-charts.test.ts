@@ -265,26 +265,44 @@ describeLab('an installed chart', () => {
     expect((await review('r', ...applied)).status).toBe('ready')
   })
 
-  test('is upgraded with exactly the value files that rendered it', async () => {
-    const command = async (...words: string[]): Promise<string> => (await review('r', ...words)).deployment.apply.at(-1)
-    const values = `--reset-values --values ${path('r/desk/values-prod.yaml')}`
-    write('r/desk/values-prod.yaml', 'worker: true\n')
-    write(
-      'r/.portolan.yaml',
-      'values: [{chart: desk, namespace: desk, release: prod, files: [desk/values-prod.yaml]}]\n',
-    )
-    expect(await command()).toBe(`helm upgrade prod ${path('r/desk')} -n desk --install ${values}`)
+  test('gets a command only if that leaves the values of its release alone', async () => {
     mark(helm)
-    chart('export', workload('export', ''))
-    install('export', 'finance', 'export')
-    write('r/export/values-prod.yaml', 'worker: false\n')
-    const flags = ['desk', 'export'].flatMap((name) => ['--values', `r/${name}/values-prod.yaml`])
-    expect(await command(...applied, ...flags)).toBe(`helm upgrade prod ${path('r/desk')} -n desk ${values}`)
+    expect((await review('r', ...applied)).deployment.apply.at(-1)).toBe(
+      `helm upgrade prod ${path('r/desk')} -n desk --reset-then-reuse-values`,
+    )
+    write('r/desk/values-prod.yaml', 'worker: true\n')
+    const { out } = await run('r', '--values', 'r/desk/values-prod.yaml')
+    expect(out).toMatch(/^READY[\s\S]*with\s+your\s+pipeline/)
+    expect(out).not.toContain('helm upgrade')
   })
 
-  test('is upgraded in the namespace of its release', async () => {
-    write('r/.portolan.yaml', 'values: [{chart: desk, namespace: edge, release: gateway}]\n')
-    expect((await run('r')).out).toMatch(/--set\s+flags[\s\S]*helm upgrade gateway \S+ -n edge --install/)
+  test('needs a shared layer of values too', async () => {
+    mark(helm)
+    for (const file of ['values', 'prod/values']) write(`r/envs/${file}.yaml`, 'worker: true\n')
+    const { warnings } = await review('r', ...applied, '--values', 'r/envs/prod/values.yaml')
+    expect(warnings).toMatch(/^no release has \S+envs\/values.yaml/)
+  })
+
+  test('does not take one value file for those of every namespace', async () => {
+    mark(helm)
+    change('r/desk/templates/all.yaml', /^/, '# {{ .Values.worker }}\n')
+    chart('export', workload('export', ''))
+    install('export', 'finance', 'export')
+    write('export.yaml', 'mode: a\n')
+    expect((await run('r', '-A', ...applied, '--values', 'export.yaml', '-o', 'json')).out).toContain(
+      'the files of each release',
+    )
+  })
+
+  test('is a doubt under Argo CD if it fails and has its workloads in a dependency', async () => {
+    rmSync(path('r/desk'), { recursive: true })
+    list('policies', 'desk', read('applied.yaml'))
+    chart('shop', '')
+    chart('shop/charts/web', required(workload('web', '')))
+    const application = (name: string): string =>
+      `{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: ${name}, namespace: argocd}, spec: {source: {repoURL: "https://example.com/r.git", path: ${name}}, destination: {namespace: desk}}}\n`
+    write('r/argo/all.yaml', ['shop', 'policies'].map(application).join('---\n'))
+    expect((await review('r', ...applied)).warnings).toMatch(/shop cannot be rendered.*list shop under exclude/)
   })
 
   test('can be any release of the namespace if it has no label and does not render', async () => {

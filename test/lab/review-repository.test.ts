@@ -297,8 +297,8 @@ describeLab('the marks in the cluster', () => {
   })
 
   test.each([
-    ['meta.helm.sh/release-name: prod', 'both', 'helm upgrade prod '],
-    ['meta.helm.sh/release-name: prod', 'both/prod', 'helm upgrade prod '],
+    ['meta.helm.sh/release-name: prod', 'both', 'both/prod'],
+    ['meta.helm.sh/release-name: prod', 'both/prod', 'both/prod'],
     ["argocd.argoproj.io/tracking-id: 'prod:networking.k8s.io/NetworkPolicy:desk/prod-db'", 'both', 'Application prod'],
   ])('choose the chart with %s from %s', async (annotation, directory, next) => {
     mark(annotation)
@@ -308,7 +308,7 @@ describeLab('the marks in the cluster', () => {
     const allows = items.flatMap(({ id }) => ['--allow', id])
     const { status, written, deployment } = await review(directory, ...input, ...allows)
     expect([status, written.filter((one) => !one.startsWith('both/prod/'))]).toEqual(['ready', []])
-    expect([...deployment.by, ...deployment.apply][0]).toContain(next)
+    expect([...deployment.by, ...(deployment.charts ?? [])][0]).toContain(next)
   })
 
   test('name the release of a chart', async () => {

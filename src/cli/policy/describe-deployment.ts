@@ -21,14 +21,14 @@ export type Deployment = {
   readonly leftOut: readonly LeftOutPolicy[]
   readonly by: readonly string[]
   readonly apply: readonly string[]
+  /** The charts that only the user's pipeline can deploy, because they have values. There are no commands then. */
+  readonly charts?: readonly string[]
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
 }
 
 /** The commands must change the cluster that was reviewed. */
 export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'from'>
-
-const resetValues = '--reset-values'
 
 export function describeDeployment(
   context: Context,
@@ -75,13 +75,16 @@ export function describeDeployment(
     ) &&
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
+  // Only the pipeline knows all value files and flags, so no command changes the values of a release.
+  const valued = view.pieces.filter(
+    ({ values, policies, installed }) =>
+      !installed?.owner.startsWith('Application') && values?.given && policies.length > 0,
+  )
   const upgrade = ({ installed, values }: Piece, chart: string): readonly string[] => {
-    // Helm would otherwise keep the chart's old defaults, or a value that a file no longer has.
-    const reset = values?.given ? resetValues : '--reset-then-reuse-values'
-    const command =
-      shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${installed?.namespace ?? namespace}` +
-      `${installed?.isPlanned ? ' --install' : ''} ${reset}${helmOptions}${option('--values', values?.given)}`
-    return [`${command} --dry-run=server`, command]
+    const command = shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${installed?.namespace ?? namespace}`
+    // With --reuse-values, Helm would ignore the chart's new defaults.
+    const flags = values?.given ? [] : [' --dry-run=server', '']
+    return flags.map((flag) => `${command} --reset-then-reuse-values${helmOptions}${flag}`)
   }
   const applyAll = (isPlain: boolean, directory: string): readonly string[] =>
     steps(shellCommand` ${isPlain ? '-f' : '-k'} ${directory}`)
@@ -110,13 +113,14 @@ export function describeDeployment(
     unapplied: context.hasObjects && !hasManifests ? unapplied() : null,
     leftOut,
     by,
-    apply: by.length > 0 || own.length === 0 ? [] : apply,
+    ...(valued.length > 0 && { charts: [...new Set(valued.flatMap(({ slots }) => slots[0]?.directory ?? []))] }),
+    apply: by.length > 0 || valued.length > 0 || own.length === 0 ? [] : apply,
   }
 }
 
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply, closesEarly }: Deployment,
+  { unapplied, leftOut, by, apply, charts, closesEarly }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
   const namesOf = (isPruned: boolean): readonly string[] =>
@@ -131,9 +135,7 @@ export function printDeployment(
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
     ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
-    ...(isDue && apply.some((command) => command.includes(resetValues))
-      ? ["Add your pipeline's --set flags, because the release keeps only the given values."]
-      : []),
+    ...(isDue && charts ? [`Deploy ${joinWithLimit(charts, 3)} with your pipeline, which has all the values.`] : []),
     ...(isDue && closesEarly
       ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']
       : []),

@@ -1,4 +1,5 @@
 /** The reasons why a repository can deploy something else than the review has rendered. */
+import { relative } from 'node:path'
 import { mayHavePolicy } from '#policies/files/policy-manifest'
 import { type Deployment, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
@@ -14,7 +15,7 @@ export function doubtRendering(
   taken: readonly Deployment[],
   scope: Scope,
 ): readonly string[] {
-  const { textOf, marks, isExcluded } = repository
+  const { root, textOf, marks, isExcluded } = repository
   const pieces = possible.flatMap((one) => one.pieces)
   const own = taken.flatMap((one) => one.pieces).filter((piece) => holds(repository, piece, scope))
   const concerned = pieces.filter(
@@ -26,18 +27,21 @@ export function doubtRendering(
   const doubtFailures = (piece: Piece): readonly string[] => {
     const { slots, failures, by, entry, values } = piece
     const isOwn = own.includes(piece)
-    const hasWorkload = (file: string): boolean => workloadKind.test(textOf(file) ?? '') && !isExcluded(file)
+    const hasWorkload = (file: string): boolean => workloadKind.test(textOf(file) ?? '')
     const hasPolicy = (file: string): boolean => isOwn && mayHavePolicy(textOf(file) ?? '')
     const sources = slots.flatMap((slot) =>
       isOwn && (slot.namespace ?? scope.namespace) !== scope.namespace ? [] : slot.files,
     )
     const isSource = isOwn && slots.length > 0 && (hasApplied(repository, piece, scope) || (!by && taken.length === 1))
-    return failures.flatMap(({ reason, file }) => {
+    return failures.flatMap(({ reason, file, isRemote }) => {
       const files = file === undefined ? sources : [file]
       const doubt = `${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`
       if (files.some(hasPolicy) || (file === undefined && (isSource || values))) return doubt
-      return files.some(hasWorkload)
-        ? `${doubt}; to review without its workloads, list ${file ?? slots[0]?.directory} under exclude in .portolan.yaml`
+      const path = file ?? slots[0]?.directory ?? root
+      // A chart can have its workloads in a dependency or a helper.
+      const isChart = !file && !isRemote && slots[0]?.kind === 'chart'
+      return !isExcluded(path) && (isChart || files.some(hasWorkload))
+        ? `${doubt}; to review without its workloads, list ${relative(root, path) || '.'} under exclude in .portolan.yaml`
         : []
     })
   }
@@ -50,7 +54,7 @@ export function doubtRendering(
         one.installed &&
         (one.installed.namespace === installed?.namespace
           ? one.installed.name !== installed.name
-          : concerned.includes(one)),
+          : !scope.isOnly || concerned.includes(one)),
     )
     const file = (isOwn ? values.policy : undefined) ?? values.files[0] ?? (failures[0] && slots[0]?.directory)
     const unknown = `the values of ${installed ? `release ${installed.name}` : 'the release'} are unknown, and can matter because of ${file}`

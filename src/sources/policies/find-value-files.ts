@@ -22,8 +22,7 @@ export type ValueFiles = Readonly<Record<'files' | 'unused' | 'unreleased' | 'ow
 export const environment =
   /\b(?:dev(?:elop\w*)?|sta?g(?:e|ing)?|test(?:ing)?|qa|uat|(?:pre)?pro?d(?:uction)?|local|sandbox)(?![a-z])/
 
-const withoutEnvironment = (path: string): string =>
-  path.replaceAll('_', '-').replace(new RegExp(`${environment.source}|ya?ml$|\\W`, 'g'), '')
+const anyEnvironment = (path: string): string => path.replaceAll('_', '-').replace(new RegExp(environment, 'g'), '*')
 
 /** A file that is not named as a value file is one if the chart knows most of its keys. */
 export function findValueFiles(
@@ -73,11 +72,11 @@ export function findValueFiles(
     const twins = listed.filter((set) =>
       active.some((one) => one.release === set.release && one.namespace === set.namespace),
     )
-    const versions = new Set([...used, ...twins.flatMap(pathsIn)].map(withoutEnvironment))
+    const versions = new Set([...used, ...twins.flatMap(pathsIn)].map(anyEnvironment))
     return {
       files,
       unused,
-      unreleased: unused.filter((file) => !versions.has(withoutEnvironment(resolve(file)))),
+      unreleased: unused.filter((file) => !versions.has(anyEnvironment(resolve(file)))),
       own: pathsOf(/(?:^|\/)(?:templates\/|values\.yaml$)/),
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??

@@ -113,6 +113,12 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
   )
 }
 
+/** Any text of a kustomization can be a path, such as that of a patch or of `KEY=PATH` in a generator. */
+function filesOf({ files, directory, spec = {}, kustomization }: Slot): readonly string[] {
+  const named = JSON.stringify(spec).match(/[\w./-]+(?=")/g) ?? []
+  return [...files, kustomization ?? join(directory, 'values.yaml'), ...named.map((name) => join(directory, name))]
+}
+
 /** Whether a piece has the DNS name of a Service in the namespace, or a value from which a template can build one. */
 export function namesService(
   { textOf, root }: Repository,
@@ -122,12 +128,10 @@ export function namesService(
   const name = new RegExp(`[\\w}]\\.${namespace}(?![\\w-]|\\.(?!svc\\b))`)
   const part = new RegExp(`namespace\\W{1,6}${namespace}(?![\\w-])`, 'i')
   const files = [
-    ...(values
-      ? [...values.files, ...values.own]
-      : slots.flatMap((slot) => [...slot.files, join(slot.directory, 'values.yaml')])),
+    ...(values ? [...values.files, ...values.own] : slots.flatMap(filesOf)),
     ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),
   ]
-  const texts = [...files.map(textOf), JSON.stringify(by?.release)].map((text = '') =>
+  const texts = [...files.map(textOf), JSON.stringify([by?.release, by?.overlays])].map((text = '') =>
     text.replaceAll(/\.Values(?:\.\w+)+/g, ''),
   )
   return (

@@ -41,12 +41,16 @@ export type TracedPolicy = { readonly object: RawObject; readonly source?: RawOb
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
 export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly installed?: InstalledRelease | undefined
-  /** Set for a chart that no object of the repository deploys. `given` are the value files that rendered it. */
+  /** Set for a chart that no object of the repository deploys. `given` are the user's value files. */
   readonly values: (ValueFiles & { readonly given: readonly string[] | undefined }) | undefined
   readonly slots: readonly Slot[]
   readonly objects: readonly RawObject[]
   readonly policies: readonly TracedPolicy[]
-  readonly failures: readonly { readonly reason: string; readonly file?: string | undefined }[]
+  readonly failures: readonly {
+    readonly reason: string
+    readonly file?: string | undefined
+    readonly isRemote?: boolean
+  }[]
   readonly isWhole: boolean
   readonly isSample: boolean
 }
@@ -84,7 +88,9 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
         )
         .filter(({ origin }) => has(origin.file))
       const failures = [
-        ...parts.flatMap((part) => ('reason' in part ? { reason: part.reason } : [])),
+        ...parts.flatMap((part) =>
+          'reason' in part ? { reason: part.reason, isRemote: 'hosts' in part || 'pull' in part } : [],
+        ),
         ...units
           .flatMap(({ text }) => text.findings)
           .filter(({ code, origin }) => has(origin?.file) && /^(?:source\.un|manifest\.(?:broken|dupl))/.test(code))
