@@ -276,11 +276,47 @@ describeLab('an installed chart', () => {
     expect(out).not.toContain('helm upgrade')
   })
 
+  test('names every directory with policies for the pipeline, and the default deny last', async () => {
+    write('r/.portolan.yaml', 'values: [{chart: desk, namespace: desk}]\n')
+    list('rules', 'desk', read('deleted/web.yaml').replace(/name: \S+/, 'name: more'))
+    expect((await review('r')).deployment).toMatchObject({ apply: [], pipeline: [path('r/rules'), path('r/desk')] })
+  })
+
+  test('has the releases of the settings whose workloads run without marks', async () => {
+    const [closed, ...rules] = read('applied.yaml')
+      .split('---\n')
+      .filter((one) => one.includes('kind:'))
+    rmSync(path('r/desk'), { recursive: true })
+    list('rules', 'desk', rules.join('---\n'))
+    chart(
+      'app',
+      `${workload('NAME', '')}---\n${closed.replace(/name: \S+/, 'name: only-NAME')}`.replaceAll(
+        'NAME',
+        '{{ .Release.Name }}',
+      ),
+    )
+    const entries = ['web', 'db'].map((name) => `{chart: app, namespace: desk, release: ${name}}`)
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect(await review('r')).toMatchObject({ status: 'ready', warnings: '' })
+  })
+
+  test('can have one value file in two namespaces', async () => {
+    mark(helm)
+    install('prod', 'finance', 'desk')
+    change('r/desk/templates/all.yaml', /^ {2}namespace: desk\n/gm, '')
+    write('r/desk/values-prod.yaml', 'worker: true\n')
+    const entries = ['desk', 'finance'].map(
+      (name) => `{chart: desk, namespace: ${name}, files: [desk/values-prod.yaml]}`,
+    )
+    write('r/.portolan.yaml', `values: [${entries}]\n`)
+    expect((await run('r', '-A', ...applied)).out).toMatch(/^desk +READY/m)
+  })
+
   test('needs a shared layer of values too', async () => {
     mark(helm)
     for (const file of ['values', 'prod/values']) write(`r/envs/${file}.yaml`, 'worker: true\n')
     const { warnings } = await review('r', ...applied, '--values', 'r/envs/prod/values.yaml')
-    expect(warnings).toMatch(/^no release has \S+envs\/values.yaml/)
+    expect(warnings).toMatch(/^no release has \S+envs\/values.yaml; list it for its chart/)
   })
 
   test('does not take one value file for those of every namespace', async () => {

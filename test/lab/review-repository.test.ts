@@ -308,7 +308,7 @@ describeLab('the marks in the cluster', () => {
     const allows = items.flatMap(({ id }) => ['--allow', id])
     const { status, written, deployment } = await review(directory, ...input, ...allows)
     expect([status, written.filter((one) => !one.startsWith('both/prod/'))]).toEqual(['ready', []])
-    expect([...deployment.by, ...(deployment.charts ?? [])][0]).toContain(next)
+    expect([...deployment.by, ...(deployment.pipeline ?? [])][0]).toContain(next)
   })
 
   test('name the release of a chart', async () => {

@@ -21,8 +21,8 @@ export type Deployment = {
   readonly leftOut: readonly LeftOutPolicy[]
   readonly by: readonly string[]
   readonly apply: readonly string[]
-  /** The charts that only the user's pipeline can deploy, because they have values. There are no commands then. */
-  readonly charts?: readonly string[]
+  /** Replaces the commands if a chart has values: all directories with policies, the default deny's last. */
+  readonly pipeline?: readonly string[]
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
 }
@@ -76,10 +76,7 @@ export function describeDeployment(
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
   // Only the pipeline knows all value files and flags, so no command changes the values of a release.
-  const valued = view.pieces.filter(
-    ({ values, policies, installed }) =>
-      !installed?.owner.startsWith('Application') && values?.given && policies.length > 0,
-  )
+  const needsPipeline = view.pieces.some(({ values, policies }) => values?.given && policies.length > 0)
   const upgrade = ({ installed, values }: Piece, chart: string): readonly string[] => {
     const command = shellCommand`helm upgrade ${installed?.name ?? 'RELEASE'} ${chart} -n ${installed?.namespace ?? namespace}`
     // With --reuse-values, Helm would ignore the chart's new defaults.
@@ -88,7 +85,12 @@ export function describeDeployment(
   }
   const applyAll = (isPlain: boolean, directory: string): readonly string[] =>
     steps(shellCommand` ${isPlain ? '-f' : '-k'} ${directory}`)
-  const tops = view.pieces.flatMap((piece) => (piece.slots[0] ? { ...piece.slots[0], piece } : []))
+  const closes = ({ policies }: Piece): number =>
+    Number(policies.some(({ object }) => closing.some(({ origin }) => origin.file === object.origin.file)))
+  const tops = view.pieces
+    .toSorted((a, b) => closes(a) - closes(b))
+    .flatMap((piece) => (piece.slots[0] ? { ...piece.slots[0], piece } : []))
+  const sources = tops.filter(({ piece }) => piece.policies.length > 0)
   const apply =
     isListed && !isWhole
       ? steps(pathsOf(own), pathsOf(others))
@@ -113,14 +115,14 @@ export function describeDeployment(
     unapplied: context.hasObjects && !hasManifests ? unapplied() : null,
     leftOut,
     by,
-    ...(valued.length > 0 && { charts: [...new Set(valued.flatMap(({ slots }) => slots[0]?.directory ?? []))] }),
-    apply: by.length > 0 || valued.length > 0 || own.length === 0 ? [] : apply,
+    ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),
+    apply: by.length > 0 || needsPipeline || own.length === 0 ? [] : apply,
   }
 }
 
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply, charts, closesEarly }: Deployment,
+  { unapplied, leftOut, by, apply, pipeline, closesEarly }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
   const namesOf = (isPruned: boolean): readonly string[] =>
@@ -135,7 +137,7 @@ export function printDeployment(
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
     ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
-    ...(isDue && charts ? [`Deploy ${joinWithLimit(charts, 3)} with your pipeline, which has all the values.`] : []),
+    ...(isDue && pipeline ? [`Deploy ${pipeline.join(', then ')} with your pipeline, which has all the values.`] : []),
     ...(isDue && closesEarly
       ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']
       : []),

@@ -1,6 +1,9 @@
 /** The reasons why a repository can deploy something else than the review has rendered. */
 import { relative } from 'node:path'
-import { mayHavePolicy } from '#policies/files/policy-manifest'
+import { printRef } from '#base/finding'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { isNetworkPolicy, mayHavePolicy, refOfManifest } from '#policies/files/policy-manifest'
+import { isWithin } from '../repository/boundary'
 import { type Deployment, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
 
@@ -62,13 +65,15 @@ export function doubtRendering(
     if (file && others.some((one) => installed?.valueIds?.every((id) => one.installed?.valueIds?.includes(id))))
       return `${unknown}; list the files of each release ${settings}`
     const isTwin = (one: Piece): boolean => own.includes(one) && one.slots[0]?.directory === slots[0]?.directory
-    if (isOwn && installed?.isPlanned && policies.length > 0 && others.some(isTwin))
+    const isRunning = (one: RawObject): boolean =>
+      !isNetworkPolicy(one) && marks.get(scope.namespace)?.has(printRef(refOfManifest(one))) === true
+    if (isOwn && installed?.isPlanned && policies.length > 0 && others.some(isTwin) && !piece.objects.some(isRunning))
       return `the cluster has no release ${installed.name}, so its policies may not apply; if it is for another cluster, pass the values of this one with --values`
-    return (
-      installed &&
-      values.unreleased[0] &&
-      `no release has ${values.unreleased[0]}; pass it with --values, or list it ${settings} or under exclude`
-    )
+    const [spare] = values.unreleased
+    if (!installed || spare === undefined) return undefined
+    // --values gives a file outside the chart to every chart.
+    const flag = isWithin(slots[0]?.directory ?? root, spare) ? 'pass it with --values, or ' : ''
+    return `no release has ${spare}; ${flag}list it for its chart ${settings}, or under exclude`
   }
   return [...new Set(concerned.flatMap((piece) => [...doubtFailures(piece), doubtValues(piece) || []].flat()))]
 }

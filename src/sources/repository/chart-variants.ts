@@ -93,8 +93,8 @@ export async function renderVariants(
       release: name,
       namespace,
     }))
-    const [{ release, paths, files } = {}] = given
-    const valueIds = files && release === undefined ? (paths ?? [`${plain.name} ${files}`]) : undefined
+    const [{ release, namespace: place, paths, files } = {}] = given
+    const valueIds = files && release === undefined ? (paths ?? [`${plain.name} ${place} ${files}`]) : undefined
     const isApplied = (object: RawObject): boolean => objects.includes(`${object.kind} ${refOfManifest(object).name}`)
     for (const part of await render(sets, false, [`the values of release ${name} are not known`]))
       if (isLabeled || ('text' in part && part.text.value.some(isApplied)))
