@@ -115,7 +115,7 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
 
 /** Any text of a kustomization can be a path, such as that of a patch or of `KEY=PATH` in a generator. */
 function filesOf({ files, directory, spec = {}, kustomization }: Slot): readonly string[] {
-  const named = JSON.stringify(spec).match(/[\w./-]+(?=")/g) ?? []
+  const named = JSON.stringify(spec).match(/[\w./-]{1,255}(?=")/g) ?? []
   return [...files, kustomization ?? join(directory, 'values.yaml'), ...named.map((name) => join(directory, name))]
 }
 
