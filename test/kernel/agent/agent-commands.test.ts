@@ -6,6 +6,7 @@ import { openDatapath } from '#agent/kernel/datapath/datapath'
 import type { CapturedOutput } from '#cli/capture'
 import { datapathVersion } from '#enforce/bpf/traffic-policy/datapath-maps'
 import { runWords } from '../../run-words'
+import { asNobody } from '../as-nobody'
 import { type BpffsFolder, createBpffsFolder } from '../datapath/bpffs-directory'
 import { allowAll, bringUp, createPair, denyAll, hostIp, pings, requestOf, workloadIp } from '../datapath/datapath-lab'
 import { describeKernel } from '../describe-kernel'
@@ -172,17 +173,16 @@ describeKernel('agent commands on a node', () => {
     mkdirSync(mine)
     chownSync(mine, 65534, 65534)
     chownSync(directory.path, 65534, 65534)
-    const caps = '+bpf,+net_admin,+perfmon'
-    const as = (set: readonly string[]): ReturnType<typeof spawnSync> => {
-      const [program = '', ...args] = inside(pair.host, ['setpriv', '--reuid=65534', '--clear-groups', ...set])
+    const as = (...capabilities: readonly string[]): ReturnType<typeof spawnSync> => {
+      const [program = '', ...args] = inside(pair.host, asNobody(...capabilities))
       return spawnSync(program, [...args, ...attachAlone(mine)], { encoding: 'utf8' })
     }
-    const without = as(['--bounding-set=-all', '--inh-caps=-all'])
+    const without = as()
     expect(without.stdout).toMatch(
       /tp_counters.* failed: it is not permitted; run with the capabilities BPF, NET_ADMIN and/,
     )
     expect(treeOf(mine)).toEqual([])
-    const enough = as([`--inh-caps=-all,${caps}`, `--ambient-caps=-all,${caps}`, `--bounding-set=-all,${caps}`])
+    const enough = as('bpf', 'net_admin', 'perfmon')
     expect(enough.stdout, String(enough.stderr)).toBe('slot 1 is new\n')
   })
 

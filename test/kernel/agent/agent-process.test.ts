@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { type AgentWorld, agentWorld } from '../../agent/agent-fixture'
 import { attachment, binding, echo, policy, rest } from '../../agent/traffic-objects'
+import { asNobody } from '../as-nobody'
 import { createBpffsFolder } from '../datapath/bpffs-directory'
 import { bringUp, createPair, hostIp, pings } from '../datapath/datapath-lab'
 import { describeKernel } from '../describe-kernel'
@@ -148,7 +149,7 @@ describeKernel('the agent process', () => {
     ])
     for (const path of [join(files.from, '..'), files.from]) chmodSync(path, 0o777)
     const status = join(files.from, '..', 'status-of-nobody')
-    const nobody = ['setpriv', '--reuid=65534', '--clear-groups', '--bounding-set=-all', '--inh-caps=-all']
+
     const agent = spawnAgent(
       [
         '--node',
@@ -164,7 +165,7 @@ describeKernel('the agent process', () => {
         '--metrics-listen',
         '127.0.0.1:0',
       ],
-      { namespace: node.host, before: nobody },
+      { namespace: node.host, before: asNobody() },
     )
     running.push(agent)
     await until(

@@ -7,6 +7,7 @@ import { loadNative } from '#agent/kernel/native'
 import { insideNamespace } from '#agent/kernel/netlink/network-namespace'
 import { type LinkEvent, listInterfaces, watchLinks } from '#agent/kernel/netlink/rtnetlink'
 import { defaultDatapathSizes } from '#enforce/bpf/traffic-policy/datapath-maps'
+import { asNobody } from '../as-nobody'
 import { describeKernel } from '../describe-kernel'
 import { createNamespaces, endWithUs, inside, removeNamespaces } from '../namespace'
 import { mustRun, runCommand, waitUntil } from '../run-command'
@@ -292,21 +293,8 @@ describeKernel('attaching interfaces', () => {
     expect(
       refused.ok ? [] : refused.reasons.map((reason) => /^loading the program .+ failed: the verifier/.test(reason)),
     ).toEqual([true])
-    const without = spawnSync(
-      'setpriv',
-      [
-        '--bounding-set=-all',
-        '--inh-caps=-all',
-        '--reuid=65534',
-        '--clear-groups',
-        process.execPath,
-        '--import',
-        'tsx',
-        '-e',
-        preflightScript,
-      ],
-      { encoding: 'utf8' },
-    )
+    const [program = '', ...args] = [...asNobody(), process.execPath, '--import', 'tsx', '-e', preflightScript]
+    const without = spawnSync(program, args, { encoding: 'utf8' })
     expect(without.stdout).toMatch(/run with the capabilities BPF, NET_ADMIN and PERFMON/)
   })
 })
