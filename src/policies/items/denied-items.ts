@@ -142,7 +142,7 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     ...(isUsual ? [] : describeVolume(needs)),
     ...cautions,
     ...(needs.every((need) => !hasPassed(need) && isDeniedToday(assessed, need))
-      ? ['the applied policies block it, and --deny records that this is wanted']
+      ? ['the applied policies block it: --allow restores it, and --deny keeps it blocked']
       : []),
     ...distinct((need) =>
       assessed
