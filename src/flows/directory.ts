@@ -70,6 +70,16 @@ export type KnownWorkload = Workload & {
   readonly ports: readonly KnownPort[]
 }
 
+/** A name that was used again has the labels of its latest namespace. */
+export type KnownNamespace = {
+  readonly name: string
+  readonly labels: Labels
+  /** Its creation, or else the time at which it was first recorded. */
+  readonly firstSeen: Instant
+  /** Null while it exists, and if only flows show it. */
+  readonly deletedAt: Instant | null
+}
+
 export type Period = { readonly from: Instant; readonly until: Instant }
 
 export type GapReason = 'outage' | 'restart' | 'lost' | 'restore'
@@ -101,6 +111,8 @@ export type Directory = {
   readonly services: readonly KnownService[]
   readonly nodes: readonly KnownNode[]
   readonly workloads: readonly KnownWorkload[]
+  /** The namespaces that a broker has recorded, including deleted ones. */
+  readonly namespaces?: readonly KnownNamespace[]
   /** Which workloads ran. The time before `since` is unknown. Absent for files, and for brokers before 0.6.0. */
   readonly history?: History
 }
@@ -116,11 +128,13 @@ export function joinDirectories(first: Directory, second: Directory): Directory 
   }
   const nodes = new Set(first.nodes.map(({ name }) => name))
   const history = first.history ?? second.history
+  const namespaces = first.namespaces ?? second.namespaces
   return {
     pods: [...first.pods, ...second.pods.filter(isNew(first.pods))],
     services: [...first.services, ...second.services.filter(isNew(first.services))],
     nodes: [...first.nodes, ...second.nodes.filter(({ name }) => !nodes.has(name))],
     workloads: joinWorkloads(first.workloads, second.workloads),
+    ...(namespaces !== undefined && { namespaces }),
     ...(history !== undefined && { history }),
   }
 }
@@ -165,6 +179,8 @@ export type DirectoryIndex = Directory & {
   readonly podsByName: ReadonlyMap<string, readonly KnownPod[]>
   readonly podsByNamespace: ReadonlyMap<string, readonly KnownPod[]>
   readonly servicesByName: ReadonlyMap<string, readonly KnownService[]>
+  /** An endpoint pool adds the namespaces whose labels only Hubble's flows have. */
+  readonly namespacesByName: Map<string, KnownNamespace>
   readonly nodesByAddress: ReadonlyMap<string, KnownNode>
   readonly holdersByAddress: ReadonlyMap<string, readonly IpOwner[]>
   /** Keyed by `kind namespace/name`. */
@@ -173,7 +189,7 @@ export type DirectoryIndex = Directory & {
   readonly apiServers: ReadonlyMap<string, readonly KnownPort[]>
 }
 
-export function indexDirectory(directory: Directory): DirectoryIndex {
+export function indexDirectory(directory: Directory | DirectoryIndex): DirectoryIndex {
   const { pods, services, nodes, workloads } = directory
   const named = (one: { readonly namespace: string; readonly name: string }): string => `${one.namespace}/${one.name}`
   const apiServer = services.filter((one) => named(one) === apiServerName)
@@ -183,6 +199,10 @@ export function indexDirectory(directory: Directory): DirectoryIndex {
     podsByName: groupBy(pods, named),
     podsByNamespace: groupBy(pods, ({ namespace }) => namespace),
     servicesByName: groupBy(services, named),
+    namespacesByName: new Map([
+      ...('namespacesByName' in directory ? directory.namespacesByName : []),
+      ...(directory.namespaces ?? []).map((namespace) => [namespace.name, namespace] as const),
+    ]),
     nodesByAddress: new Map(
       nodes.flatMap((node) => node.addresses.map((address) => [canonicalAddress(address), node])),
     ),

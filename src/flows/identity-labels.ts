@@ -1,4 +1,5 @@
 /** Reads a pod's namespace and labels from the labels of its Cilium identity. */
+import { namespaceLabelPrefix } from '#objects/model/cilium-policy'
 import type { Labels } from './ip-owner'
 
 /** Omits the labels that Cilium adds: namespace, namespace labels, cluster and service account. */
@@ -11,6 +12,19 @@ export function podLabelsOfIdentity(identity: readonly string[]): Labels | null 
       return at < 0 ? [label, ''] : [label.slice(0, at), label.slice(at + 1)]
     })
   return identity.some((label) => label.startsWith('k8s:')) ? Object.fromEntries(own) : null
+}
+
+const namespacePrefix = `k8s:${namespaceLabelPrefix}`
+
+/** Undefined if the identity has none. Every namespace has a label with its name, so they were then filtered out. */
+export function namespaceLabelsOfIdentity(identity: readonly string[]): Labels | undefined {
+  const entries = identity
+    .filter((label) => label.startsWith(namespacePrefix))
+    .map((label): [string, string] => {
+      const [key = '', value = ''] = label.slice(namespacePrefix.length).split('=')
+      return [key, value]
+    })
+  return entries.length > 0 ? Object.fromEntries(entries) : undefined
 }
 
 export function clusterOfIdentity(identity: readonly string[]): string | undefined {

@@ -7,6 +7,7 @@ import { chooseIpOwner } from './choose-ip-owner'
 import { type DirectoryIndex, findPod, hasSeveralInstances, type KnownNode, type KnownPod } from './directory'
 import { isUntranslated } from './flow-detail'
 import { identifyPeer, type PeerIdentity, templateLabelsOf, workloadByPodName } from './identify-peer'
+import type { Instant } from './instant'
 import type { Labels, Workload } from './ip-owner'
 import type { ObservedFlow } from './observed-flow'
 import { stableLabels } from './stable-labels'
@@ -74,6 +75,7 @@ function timePart(
 }
 
 function buildOwnEnd({ index, counts }: EndpointPool, { pod, lastSeen }: ObservedFlow): LocalEndpoint {
+  noteNamespace(index, pod, lastSeen)
   const known = findPod(index, pod, lastSeen)
   const workload = pod.workload ?? known?.workload ?? (known ? null : workloadByPodName(index, pod))
   const labels = pod.labels ?? known?.labels ?? templateLabelsOf(index, { ...pod, workload })
@@ -103,8 +105,20 @@ export function peerEndpointOf(ends: EndpointPool, recorded: ObservedFlow): Peer
   const given: Given = peer ?? nobody
   const known = find(ends.peers.get(key), given, peerAddress)
   if (known !== undefined) return known
+  if (peer !== null && peer.cluster === undefined) noteNamespace(ends.index, peer, flow.lastSeen)
   const end = { id: ends.counts.peers++, identity: identifyPeer(ends.index, flow) }
   return remember(ends.peers, key, { given, address: peerAddress, end })
+}
+
+/** The first pod that shows the labels of a namespace decides, so that all its flows are evaluated alike. */
+function noteNamespace(
+  { namespacesByName }: DirectoryIndex,
+  { namespace: name, namespaceLabels }: Pick<ObservedFlow['pod'], 'namespace' | 'namespaceLabels'>,
+  firstSeen: Instant,
+): void {
+  if (name === null || namespaceLabels === undefined || namespacesByName.has(name)) return
+  const labels = { ...namespaceLabels, 'kubernetes.io/metadata.name': name }
+  namespacesByName.set(name, { name, labels, firstSeen, deletedAt: null })
 }
 
 function peerKey({ index }: EndpointPool, { peer, outcome, peerAddress, lastSeen, detail }: ObservedFlow): string {

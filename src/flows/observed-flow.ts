@@ -1,5 +1,6 @@
 /** The flow fields that generation and audits need, from any source. A stored flow has this shape. */
 import type { Peer, StoredFlow } from './flow'
+import type { Labels } from './ip-owner'
 
 /** Cilium entities that are not pods. */
 export type PeerEntity = 'host' | 'remote-node' | 'kube-apiserver' | 'ingress'
@@ -13,11 +14,15 @@ export type ObservedPeer = Omit<Peer, 'resolvedAt'> & {
   readonly isLocal?: boolean
   /** Set for a pod in another cluster of a Cilium cluster mesh. */
   readonly cluster?: string
+  /** The labels of its namespace, if Hubble recorded them. */
+  readonly namespaceLabels?: Labels | undefined
 }
 
 export type ObservedPod = StoredFlow['pod'] & {
   /** Absent if the flow does not say. The known pod's spec is used then. */
   readonly isHostNetwork?: boolean
+  /** The labels of its namespace, if Hubble recorded them. */
+  readonly namespaceLabels?: Labels | undefined
 }
 
 export type ObservedFlow = Pick<

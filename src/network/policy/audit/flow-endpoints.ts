@@ -24,6 +24,7 @@ import type { Meta } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import type { Protocol } from '#objects/model/service'
 import { calledServiceOfPeer } from './called-service'
+import { recordedNamespaceLabels } from './recorded-namespace-labels'
 
 export type AuditEndpoint = {
   readonly endpoint: Endpoint
@@ -123,7 +124,7 @@ function backendPlaces(
 export function podAuditEndpoint(policyIndex: PolicyIndex, end: AuditEndpoint, labels: Labels): AuditEndpoint {
   if (end.endpoint.kind !== 'pod') return end
   const { pod } = end.endpoint
-  const endpoint = { kind: 'pod', pod: { ...pod, meta: { ...pod.meta, labels } } } as const
+  const endpoint = { ...end.endpoint, pod: { ...pod, meta: { ...pod.meta, labels } } } as const
   return { ...end, endpoint, of: classOf(policyIndex, endpoint) }
 }
 
@@ -176,7 +177,8 @@ function podEndpoint(policyIndex: PolicyIndex, index: DirectoryIndex, facts: Pod
     hostIPs: [],
     isReady: true,
   }
-  return { kind: 'pod', pod }
+  const namespaceLabels = recordedNamespaceLabels(policyIndex, index, namespace)
+  return { kind: 'pod', pod, ...(namespaceLabels !== undefined && { namespaceLabels }) }
 }
 
 function withoutStable(labels: Labels): Labels {

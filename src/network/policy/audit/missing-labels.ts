@@ -64,6 +64,7 @@ export function missingNamespaceReason(
 ): string | undefined {
   if (peer.endpoint.kind !== 'pod' || peer.isOnHost || policyIndex.cluster.namespaces.has(peer.namespace))
     return undefined
+  if (peer.endpoint.namespaceLabels !== undefined) return undefined
   const asks = ({ rules }: CompiledPolicy): boolean =>
     rules.some(({ peers }) => peers !== 'any' && peers.some(usesNamespaceLabels))
   const found = policies.find(asks)
