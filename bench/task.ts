@@ -30,7 +30,7 @@ import type { Cluster } from '#objects/model/cluster'
 import type { EndpointSlice } from '#objects/model/endpoint-slice'
 import type { Pod } from '#objects/model/pod'
 import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/needs/gather-flows'
+import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
 import { buildMatrix } from '../test/support/model-shortcuts'
 import { bigFlows } from './big-flows'
 

@@ -25,8 +25,8 @@ import { policyFindings } from '#network/policy/rules/findings'
 import { endpointSliceFindings } from '#network/services/endpointslices/findings'
 import { servicePlanFindings } from '#network/services/plan/findings'
 import { manifestFindings } from '#objects/manifests/findings'
-import { reviewFindings } from '#policies/findings'
-import { generateFindings } from '#policies/generate/findings'
+import { generateFindings } from '#policies/findings/generate-findings'
+import { reviewFindings } from '#policies/findings/review-findings'
 import { sourceFindings } from '#sources/findings'
 
 export const findingCodes: FindingTable = {

@@ -9,12 +9,12 @@ import { type Directory, indexDirectory, joinDirectories } from '#flows/director
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { createEndpointPool, peerEndpointOf } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { type Denial, decisionsFile, parseDecisions } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/policy-files'
 import type { ReviewItem } from '#policies/items/describe-item'
 import { choiceVerbs } from '#policies/items/item'
-import type { FlowQuery } from '#policies/needs/flow-query'
 import type { Choices } from '#policies/plans/choose-items'
-import { type Denial, decisionsFile, parseDecisions } from '#policies/plans/decisions'
+import type { FlowQuery } from '#policies/record/flow-query'
 import { queryReview, type ReviewReport, type ReviewRequest } from './review-namespace'
 
 type Input = Pick<ReviewRequest, 'files' | 'rendering' | 'directory'>

@@ -4,7 +4,7 @@ import { emptyDirectory } from '#flows/directory'
 import { type FlowFilter, matchAllFlowsFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
 import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/needs/gather-flows'
+import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
 import { describePostgres, describeStores } from './describe-stores'
 import { egress, ingest, noon, putPod, second } from './fixtures'
 

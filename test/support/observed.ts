@@ -4,13 +4,9 @@ import { type Directory, emptyDirectory, type KnownPod, type KnownService } from
 import { type Instant, parseInstant } from '#flows/instant'
 import type { ObservedFlow, ObservedPeer } from '#flows/observed-flow'
 import type { WorkloadFilter } from '#policies/generate/choose-targets'
-import {
-  type GenerateOptions,
-  type GenerationResult,
-  generatePolicies,
-  type PolicyKind,
-} from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/needs/gather-flows'
+import { type GenerateOptions, type GenerationResult, generatePolicies } from '#policies/generate/generate-policies'
+import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
+import type { PolicyKind } from '#policies/record/policy-name'
 
 export const at = (text: string): Instant => parseInstant(text) ?? Number.NaN
 

@@ -16,8 +16,8 @@ import { type Instant, microsPerSecond, parseInstant, printDay } from '#flows/in
 import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import { printPeriod } from '#flows/recorded-period'
 import { isFromManifest, type Pod } from '#objects/model/pod'
-import { type OwnedPod, ownerOfPod, type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import type { PodInventory } from '#policies/needs/select-pods'
+import { type OwnedPod, ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
 
 export type WorkloadCoverage = {
   /** Why the record can lack its connections. A gap ends when a pod is captured from a later start. */

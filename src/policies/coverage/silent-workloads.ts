@@ -4,9 +4,9 @@ import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { selectRules } from '#network/policy/evaluate/select-rules'
-import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import { endpointOfOwner } from '#policies/needs/revisions'
-import type { PodInventory } from '#policies/needs/select-pods'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { endpointOfOwner } from '#policies/record/revisions'
+import type { PodInventory } from '#policies/record/select-pods'
 
 export type PolicyChange = {
   readonly before?: PolicyIndex

@@ -5,8 +5,8 @@ import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
+import { versionsOf } from '#policies/needs/deployed-objects'
 import type { ParsedFiles } from './policy-files'
-import { versionsOf } from './rendering'
 
 const kinds = [
   'networkPolicies',

@@ -22,7 +22,7 @@ import { parseDocument } from '#objects/manifests/text/parse-document'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
 import type { Cluster } from '#objects/model/cluster'
-import { reviewFinding } from '#policies/findings'
+import { reviewFinding } from '#policies/findings/review-findings'
 import { findNode, parseNode, parseYamlPath, type YamlPath } from './edit-yaml'
 import {
   inNamespace,

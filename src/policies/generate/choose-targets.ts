@@ -3,35 +3,14 @@
 import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
 import { explainBadName } from '#objects/manifests/kinds/names'
-import type { LabelSelector } from '#objects/model/selector'
-import { lastingWorkload, ownerOfPod, type PodOwner } from '#policies/needs/pod-owners'
-import {
-  areValidLabels,
-  labelAdvice,
-  type PodInventory,
-  type PodSelection,
-  selectionOf,
-} from '#policies/needs/select-pods'
-import { hasSidecar } from '#policies/rules/mesh-rules'
-import { policyName } from '#policies/rules/policy-name'
-import { type GenerateCode, generateFinding } from './findings'
+import { type GenerateCode, generateFinding } from '#policies/findings/generate-findings'
+import { lastingWorkload, ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { policyName } from '#policies/record/policy-name'
+import { areValidLabels, labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
+import { type TargetWorkload, targetOf } from '#policies/rules/workload-drafts'
 
 /** An empty choice selects every workload. `kind` is needed only when the name is ambiguous. */
 export type WorkloadFilter = { readonly namespace?: string; readonly kind?: string; readonly name?: string }
-
-export type TargetWorkload = {
-  readonly namespace: string
-  /** `Pod` for a pod without a controller. */
-  readonly kind: string
-  readonly name: string
-  readonly selector: LabelSelector
-  readonly isHostNetwork: boolean
-  readonly hasSidecar: boolean
-  /** True when flows were recorded at the workload's own pods. */
-  readonly isRecorded: boolean
-  /** Other workloads that the selector also matches, sorted, such as `Deployment canary`. */
-  readonly alsoSelects: readonly string[]
-}
 
 export type ChosenTargets = {
   readonly targets: readonly TargetWorkload[]
@@ -72,13 +51,6 @@ export function chooseTargets(inventory: PodInventory, choice: WorkloadFilter, i
     ),
   )
   return { targets, findings, known: owners.map(({ key }) => key) }
-}
-
-export function targetOf({ owner, selector, others }: PodSelection): TargetWorkload {
-  const { namespace, kind, name, isHostNetwork, isRecorded, labelSets } = owner
-  const alsoSelects = others.map((one) => `${one.kind} ${one.name}`)
-  const isInMesh = [...labelSets.values()].some(hasSidecar)
-  return { namespace, kind, name, selector, isHostNetwork, hasSidecar: isInMesh, isRecorded, alsoSelects }
 }
 
 /** A policy selects all pods and runs of a workload, so the name of one stands for all. */

@@ -5,7 +5,6 @@
 import { getOrAdd } from '#base/get-or-add'
 import { worldAddress } from '#flows/address'
 import { dnsPort } from '#flows/identify-peer'
-import type { Instant } from '#flows/instant'
 import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { backendsOf } from '#flows/service-backends'
@@ -13,53 +12,14 @@ import { stableLabels } from '#flows/stable-labels'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import { nameOfWorkload } from '#network/policy/audit/flow-endpoints'
 import { matchesSelector } from '#objects/model/selector'
-import { collectedConnections, type FlowCollector, type ObservedConnection } from '#policies/needs/gather-flows'
-import { ownerOfPod } from '#policies/needs/pod-owners'
-import type { PodInventory } from '#policies/needs/select-pods'
-import { describeUnselectablePeer } from '#policies/needs/unattributed-peers'
+import { collectedConnections, type FlowCollector, type ObservedConnection } from '#policies/record/gather-flows'
+import { ownerOfPod } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
+import { describeUnselectablePeer } from '#policies/record/unattributed-peers'
 import { type PeerRule, peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from '#policies/rules/peer-rules'
 import { addRule, type PolicyPort, portText, type RuleDraft, type RuleDrafts } from '#policies/rules/rule-draft'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
-import type { TargetWorkload } from './choose-targets'
-
-/** A denied connection, which produces no rule. */
-export type DeniedConnection = {
-  readonly text: string
-  hits: number
-  lastSeen: Instant
-}
-
-/** A pod whose connection a policy may have denied. `namespace` is absent if only the pod's IP is known. */
-export type DeniedPod = { readonly isEgress: boolean; readonly namespace?: string; readonly port: PolicyPort }
-
-export type WorkloadRuleDrafts = {
-  readonly target: TargetWorkload
-  readonly ingress: RuleDrafts
-  readonly egress: RuleDrafts
-  readonly refused: Map<string, DeniedConnection>
-  /** Services whose backends are unknown. */
-  readonly unknownBackends: Set<string>
-  /** Services of which only the recorded backends are known. */
-  readonly partlyKnown: Set<string>
-  /** The IPs that rules allow in place of a pod or Service, with notes about their owners. */
-  readonly unattributed: Map<string, Set<string>>
-  /** The addresses that were denied on each ingress port, by `port/protocol`. */
-  readonly deniedClients: Map<string, Set<string>>
-  readonly deniedPods: DeniedPod[]
-  /** The egress ports that carry DNS queries, as `port/protocol`. */
-  readonly dnsPorts: Set<string>
-  /** The names that the DNS rule passes. By default, all. */
-  lookups?: readonly string[]
-  /** The recorded peers that no selector can match. */
-  readonly unselectable: Set<string>
-  /** The DNS names that rules allow by address. */
-  readonly pinnedNames: { readonly host: string; readonly address: string }[]
-  /** The time range of the flows that became rules. */
-  firstSeen?: Instant
-  lastSeen?: Instant
-  /** Set if the rules include the declared dependencies. */
-  isDeclared?: boolean
-}
+import { emptyRuleDrafts, type TargetWorkload, type WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 
 type Collecting = {
   readonly inventory: PodInventory
@@ -94,23 +54,6 @@ export function draftRulesForWorkload(
   }
   for (const one of all) for (const drafts of [one.ingress, one.egress]) dropCovered(drafts)
   return all
-}
-
-export function emptyRuleDrafts(target: TargetWorkload): WorkloadRuleDrafts {
-  return {
-    target,
-    ingress: new Map(),
-    egress: new Map(),
-    refused: new Map(),
-    unknownBackends: new Set(),
-    partlyKnown: new Set(),
-    unattributed: new Map(),
-    deniedClients: new Map(),
-    deniedPods: [],
-    dnsPorts: new Set(),
-    pinnedNames: [],
-    unselectable: new Set(),
-  }
 }
 
 /** Returns the policies that apply to a pod: its workload's own or, if there is none, those whose selector matches it. */

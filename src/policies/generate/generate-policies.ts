@@ -2,37 +2,38 @@
 
 import { type Finding, type ObjectRef, printRef } from '#base/finding'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
-import type { PluginView } from '#network/policy/evaluate/plugin-view'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
 import { describeCutOff } from '#policies/coverage/silent-workloads'
-import { contradictionFindings } from '#policies/needs/contradicted-peers'
-import { markDroppedDatagrams } from '#policies/needs/dropped-datagrams'
-import { collectedConnections, type FlowCollector, type FlowSkipReason } from '#policies/needs/gather-flows'
-import { lastingWorkload } from '#policies/needs/pod-owners'
-import { type RecycledIpFilter, settleRecycledIps } from '#policies/needs/recycled-ips'
-import { buildPodInventory, labelAdvice, type PodInventory } from '#policies/needs/select-pods'
-import { unattributedFindings } from '#policies/needs/unattributed-peers'
+import { generateFinding } from '#policies/findings/generate-findings'
+import { contradictionFindings } from '#policies/record/contradicted-peers'
+import { markDroppedDatagrams } from '#policies/record/dropped-datagrams'
+import { collectedConnections, type FlowCollector, type FlowSkipReason } from '#policies/record/gather-flows'
+import { lastingWorkload } from '#policies/record/pod-owners'
+import { type PolicyKind, policyName } from '#policies/record/policy-name'
+import { buildPodInventory, labelAdvice, type PodInventory } from '#policies/record/select-pods'
+import { unattributedFindings } from '#policies/record/unattributed-peers'
 import { keepAppliedRules } from '#policies/rules/applied-rules'
+import type { ClusterOptions } from '#policies/rules/cluster-options'
 import { addDeclaredRules, type DeclaredTraffic, unseenAddresses } from '#policies/rules/declared-rules'
 import { hasFqdns, pinnedNameFindings } from '#policies/rules/fqdn-rules'
 import { type MergeMode, mergeRules } from '#policies/rules/merge-rules'
 import { rulesForIstiod } from '#policies/rules/mesh-rules'
-import { type PolicyKind, policyName } from '#policies/rules/policy-name'
 import { printPolicy } from '#policies/rules/policy-text'
 import { mergePublicClients, publicClientFindings } from '#policies/rules/public-clients'
 import { renderCiliumPolicy } from '#policies/rules/render-cilium-policy'
 import { renderNetworkPolicy } from '#policies/rules/render-network-policy'
 import { addRule, type RuleDraft, unintendedPeersOf } from '#policies/rules/rule-draft'
 import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
-import { chooseTargets, isWorkloadSelected, type TargetWorkload, type WorkloadFilter } from './choose-targets'
-import { draftRulesForWorkload, type WorkloadRuleDrafts } from './draft-rules-for-workload'
-import { generateFinding } from './findings'
+import type { TargetWorkload, WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import { chooseTargets, isWorkloadSelected, type WorkloadFilter } from './choose-targets'
+import { draftRulesForWorkload } from './draft-rules-for-workload'
+import { type RecycledIpFilter, settleRecycledIps } from './recycled-ips'
 import { type DraftEngine, type VerifiedPolicies, verifyPolicies } from './verify-policies'
 
-export type { PolicyKind } from '#policies/rules/policy-name'
+export type { PolicyKind } from '#policies/record/policy-name'
 
-export type GenerateOptions = {
+export type GenerateOptions = ClusterOptions & {
   readonly kind: PolicyKind
   readonly choice: WorkloadFilter
   /** Also allows these connections, and gives every chosen workload a policy. */
@@ -47,12 +48,7 @@ export type GenerateOptions = {
   readonly captureGaps?: readonly Finding[]
   /** Decides about the flows that the collector held back. By default, none of them gets a rule. */
   readonly recycledIps?: RecycledIpFilter
-  readonly view?: PluginView | undefined
-  /** The tunnel addresses of each node, from which it reaches the pods of other nodes. */
-  readonly tunnelAddresses?: (node: string) => readonly string[]
   readonly engine?: DraftEngine
-  /** The `labels` setting of Cilium, if that is the engine. */
-  readonly ciliumLabels?: string | undefined
   /** A draft keeps the rules of the NetworkPolicy that it replaces. */
   readonly applied?: Cluster['networkPolicies']
 }

@@ -8,9 +8,9 @@ import { type AuditVerdict, evaluateFlow, type RunningAudit, startAudit } from '
 import { kubernetesSemantics } from '#network/policy/evaluate/kubernetes-semantics'
 import { preparePolicies } from '#network/policy/evaluate/prepare-policies'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import type { PolicyKind } from '#policies/record/policy-name'
 import { both, generate } from '../../../test/support/observed'
 import { anyFlow, flowBetween, type Member, members, podFlow, smallCluster } from '../../../test/support/random-flows'
-import type { PolicyKind } from './generate-policies'
 
 const seed = Number(process.env.PORTOLAN_SEED ?? 62)
 const runs = { seed, numRuns: 40, verbose: 0 } as const

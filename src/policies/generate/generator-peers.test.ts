@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest'
-import { addFlowsToCollector, createFlowCollector } from '#policies/needs/gather-flows'
-import { buildPodInventory } from '#policies/needs/select-pods'
+import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
+import { buildPodInventory } from '#policies/record/select-pods'
 import { both, directory, generate, knownPod, knownService, observed, policyOf } from '../../../test/support/observed'
 import { verifyPolicies } from './verify-policies'
 

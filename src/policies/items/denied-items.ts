@@ -6,8 +6,8 @@ import { memoize } from '#base/memoize'
 import { containsIp } from '#base/prefix'
 import { joinWithLimit, pluralize } from '#base/text'
 import { podsByAddress } from '#network/policy/audit/pod-range'
-import { calicoAdvice } from '#policies/files/calico-advice'
-import { jobNameLabel } from '#policies/needs/lasting-selectors'
+import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import { isDeniedToday, leftOutAllowing } from '#policies/assessment/denied-today'
 import {
   addNeed,
   forwardedClients,
@@ -21,11 +21,11 @@ import {
   portTitle,
   workloadEnd,
 } from '#policies/needs/need'
-import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import { labelAdvice, selectionOf } from '#policies/needs/select-pods'
-import { type Assessed, ownObstacles } from '#policies/standing/assess-files'
-import { isDeniedToday, leftOutAllowing } from '#policies/standing/denied-today'
+import { jobNameLabel } from '#policies/record/lasting-selectors'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { labelAdvice, selectionOf } from '#policies/record/select-pods'
 import type { Obstacle } from '#policies/standing/judge-need'
+import { calicoAdvice } from './calico-advice'
 import { type Grouped, groupNeeds } from './group-needs'
 import { type Item, itemId } from './item'
 import { describeUse, describeVolume, mostlyFails, whyUnusual } from './usual'

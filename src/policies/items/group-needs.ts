@@ -2,8 +2,8 @@
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import { microsPerSecond } from '#flows/instant'
+import type { Assessed } from '#policies/assessment/assess-files'
 import { hasPassed, isGuessed, type Need, type NeedGroup, needTitle, portTitle } from '#policies/needs/need'
-import type { Assessed } from '#policies/standing/assess-files'
 import { countUse } from './usual'
 
 export type Grouped = NeedGroup & { readonly needs: readonly [Need, ...Need[]]; readonly isScan?: boolean }

@@ -3,7 +3,7 @@
 import { sha256Hex } from '#base/hash'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import type { Need, Widening } from '#policies/needs/need'
-import type { PodOwner } from '#policies/needs/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 
 export const itemKinds = ['denied', 'open', 'unseen', 'unused', 'fragile'] as const
 export type ItemKind = (typeof itemKinds)[number]

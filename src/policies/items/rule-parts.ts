@@ -11,9 +11,9 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
+import { type Assessed, ownDirections } from '#policies/assessment/assess-files'
 import type { Need, Use } from '#policies/needs/need'
 import { ownersOf } from '#policies/needs/need'
-import { type Assessed, ownDirections } from '#policies/standing/assess-files'
 
 import { hopOf, nextPair } from '#policies/standing/judge-need'
 

@@ -3,10 +3,10 @@ import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { pluralize, printBytes } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
+import type { Assessed } from '#policies/assessment/assess-files'
 import { type Need, ownersOf } from '#policies/needs/need'
-import type { PodOwner } from '#policies/needs/pod-owners'
-import { dayMicros, type Traffic } from '#policies/needs/traffic'
-import type { Assessed } from '#policies/standing/assess-files'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { dayMicros, type Traffic } from '#policies/record/traffic'
 
 /** `count` includes the `failed` attempts. */
 export type UseCounts = Pick<Traffic, 'firstSeen' | 'lastSeen' | 'bytes' | 'days'> & {

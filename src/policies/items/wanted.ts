@@ -2,10 +2,10 @@
 import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
+import type { Assessed } from '#policies/assessment/assess-files'
+import type { Denial } from '#policies/decisions/decisions'
 import { type End, hasPassed, type Need, ownersOf, publicClients } from '#policies/needs/need'
-import type { PodOwner } from '#policies/needs/pod-owners'
-import type { Denial } from '#policies/plans/decisions'
-import type { Assessed } from '#policies/standing/assess-files'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { itemId } from './item'
 
 /** Whether a workload was deleted. Without the objects of its namespace, that is unknown. */

@@ -6,10 +6,10 @@ import { addressBitsOf, containsIp, parsePrefix, printPrefix } from '#base/prefi
 import type { PeerIdentity } from '#flows/identify-peer'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { type AuditEndpoint, peerDestinations, resolvedPod } from '#network/policy/audit/flow-endpoints'
+import { ownerOfPod } from '#policies/record/pod-owners'
 import { type DeclaredEnd, type DeclaredTraffic, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { labelsText, type RulePeer } from '#policies/rules/rule-draft'
 import { addNeed, anyAddress, type End, hasPassed, keyOfNeed, type Need, namedEnd, type Use, workloadEnd } from './need'
-import { ownerOfPod } from './pod-owners'
 import { endOf, type NeedSources, serviceGroup } from './recorded-needs'
 
 type Port = Pick<EndpointPair, 'protocol' | 'port'>

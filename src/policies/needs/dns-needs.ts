@@ -3,13 +3,13 @@ import { dnsPort, isLoopback, type PeerIdentity } from '#flows/identify-peer'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { dnsSpecsOf, firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import { keyOf } from '#objects/model/meta'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { endpointOfOwner } from '#policies/record/revisions'
 import { type DeclaredEnd, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { anyNamespace, type RulePeer } from '#policies/rules/rule-draft'
 import { addDeclaredNeeds, declaredPlaces } from './declared-needs'
 import { addNeed, hasPassed, type Need, type NeedGroup, namedEnd, type Use, workloadEnd } from './need'
-import type { PodOwner } from './pod-owners'
 import type { NeedSources } from './recorded-needs'
-import { endpointOfOwner } from './revisions'
 
 const protocols = ['UDP', 'TCP'] as const
 const maxNameservers = 3

@@ -6,10 +6,10 @@ import { pluralize } from '#base/text'
 import { classifyAddress } from '#flows/address'
 import { type AddressIdentity, isLinkLocal, type PeerIdentity } from '#flows/identify-peer'
 import { microsPerSecond } from '#flows/instant'
+import type { ObservedConnection } from '#policies/record/gather-flows'
 import { rulesOfPeer } from '#policies/rules/peer-rules'
 import { minPublicClients } from '#policies/rules/public-clients'
 import { placesOfIdentity } from './declared-needs'
-import type { ObservedConnection } from './gather-flows'
 import {
   addNeed,
   anyAddress,

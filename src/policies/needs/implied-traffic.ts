@@ -6,9 +6,9 @@ import { workloadOfPod } from '#flows/pod-workload'
 import { stableLabels } from '#flows/stable-labels'
 import { resolvePort } from '#objects/model/pod'
 import { isHeadless } from '#objects/model/service'
+import type { PodInventory } from '#policies/record/select-pods'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import { hasSidecar, rulesForIstiod } from '#policies/rules/mesh-rules'
-import type { PodInventory } from './select-pods'
 
 /** An operator's replicas find each other through the headless Service of their subdomain, as those of a StatefulSet do. */
 export function replicaTraffic({ cluster }: Context, namespace: string): readonly DeclaredTraffic[] {

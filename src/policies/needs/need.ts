@@ -3,11 +3,11 @@ import { getOrAdd } from '#base/get-or-add'
 import type { PortRange } from '#base/port-range'
 import type { Instant } from '#flows/instant'
 import type { EndpointPair } from '#network/policy/audit/denials'
+import type { ObservedConnection } from '#policies/record/gather-flows'
+import type { PodOwner } from '#policies/record/pod-owners'
+import type { Traffic } from '#policies/record/traffic'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
-import type { ObservedConnection } from './gather-flows'
-import type { PodOwner } from './pod-owners'
-import type { Traffic } from './traffic'
 
 export type End = {
   /** Stays the same through releases and runs. */

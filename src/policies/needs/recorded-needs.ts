@@ -8,8 +8,13 @@ import { connectedPort, type LocalEndpoint } from '#flows/intern-endpoints'
 import { endpointPairsOfConnection, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { Cluster } from '#objects/model/cluster'
+import { collectedConnections, type ObservedConnection } from '#policies/record/gather-flows'
+import { ownerOfPod, ownerOfService, type PodOwner } from '#policies/record/pod-owners'
+import type { Revisions } from '#policies/record/revisions'
+import type { PodInventory } from '#policies/record/select-pods'
+import type { Traffic } from '#policies/record/traffic'
+import type { SetAside, TrafficRecord } from '#policies/record/traffic-record'
 import { peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from '#policies/rules/peer-rules'
-import { collectedConnections, type ObservedConnection } from './gather-flows'
 import {
   addNeed,
   type End,
@@ -20,11 +25,6 @@ import {
   type Use,
   workloadEnd,
 } from './need'
-import { ownerOfPod, ownerOfService, type PodOwner } from './pod-owners'
-import type { Revisions } from './revisions'
-import type { PodInventory } from './select-pods'
-import type { Traffic } from './traffic'
-import type { SetAside, TrafficRecord } from './traffic-record'
 
 export type NeedSources = {
   readonly inventory: PodInventory

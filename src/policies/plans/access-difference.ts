@@ -15,10 +15,10 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { findExternalRanges } from '#network/policy/matrix/external-ranges'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
+import { type Assessed, directions } from '#policies/assessment/assess-files'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
-import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import { type Assessed, directions } from '#policies/standing/assess-files'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 
 /** One endpoint of a class. */
 export type Member = { readonly title: string; readonly endpoint: Endpoint; readonly owner?: PodOwner }

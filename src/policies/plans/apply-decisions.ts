@@ -2,17 +2,17 @@
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { Assessed } from '#policies/assessment/assess-files'
+import { appendDecisions, decisionsFile, printDecision } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/policy-files'
-import { type Edits, listInKustomization, removeParts, withEdits, writeAllowRules } from '#policies/files/write-rules'
 import { sideEffectsOf } from '#policies/items/denied-items'
 import type { Item, RulePart } from '#policies/items/item'
 import { addressesOf, deniedId, isDecided, openId, undeclared, unknownId } from '#policies/items/wanted'
 import { type Need, needTitle } from '#policies/needs/need'
-import type { Assessed } from '#policies/standing/assess-files'
 import { findExcess } from './check-plan'
 import { type Choices, type Chosen, chooseItems, type Review } from './choose-items'
 import { chooseRules } from './choose-rules'
-import { appendDecisions, decisionsFile, printDecision } from './decisions'
+import { type Edits, listInKustomization, removeParts, withEdits, writeAllowRules } from './write-rules'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
 export type Decided = Review & { readonly taken: readonly Item[]; readonly leftOut: readonly string[] }

@@ -2,17 +2,17 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { isUnseenItemId } from '#policies/coverage/unseen-items'
+import type { Assessed } from '#policies/assessment/assess-files'
+import { decisionsFile } from '#policies/decisions/decisions'
 import { admittedItems } from '#policies/items/admitted-items'
 import { missingDefaultDeny } from '#policies/items/default-deny-items'
 import { deniedItem, deniedItems, undecidedNeeds, unknownItem } from '#policies/items/denied-items'
 import { alone } from '#policies/items/group-needs'
 import { type ChoiceVerb, choiceVerbs, type Item, itemId, verbsOf } from '#policies/items/item'
 import { narrowestParts } from '#policies/items/rule-parts'
+import { isUnseenItemId } from '#policies/items/unseen-items'
 import { deniedId, isDeniedByUser, openId, unknownId } from '#policies/items/wanted'
 import { isGuessed } from '#policies/needs/need'
-import type { Assessed } from '#policies/standing/assess-files'
-import { decisionsFile } from './decisions'
 
 /** The ids for each verb. `allow` also takes `all` and `usual`. */
 export type Choices = Readonly<Partial<Record<ChoiceVerb, readonly string[] | undefined>>>

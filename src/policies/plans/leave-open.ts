@@ -3,14 +3,14 @@ import { printRef } from '#base/finding'
 import { recordOf } from '#base/json'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { selectTarget } from '#policies/files/write-rules'
+import { type Assessed, directions, hasDefaultDeny } from '#policies/assessment/assess-files'
 import type { Item } from '#policies/items/item'
 import { namedEnd, workloadEnd } from '#policies/needs/need'
-import type { PodOwner } from '#policies/needs/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
-import { type Assessed, directions, hasDefaultDeny } from '#policies/standing/assess-files'
 import type { ChosenRules } from './check-plan'
+import { selectTarget } from './write-rules'
 
 export function leaveOpen(assessed: Assessed, item: Item, owner: PodOwner): readonly ChosenRules[] {
   const { policyIndex, endpointOf, newcomer, parsed } = assessed

@@ -7,13 +7,13 @@ import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
 import { matchesSelector } from '#objects/model/selector'
 import type { Protocol } from '#objects/model/service'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import { type GenerateCode, generateFinding } from '#policies/generate/findings'
-import { ownerOfPod, type SelectedPod } from '#policies/needs/pod-owners'
-import type { PodInventory } from '#policies/needs/select-pods'
+import { type GenerateCode, generateFinding } from '#policies/findings/generate-findings'
+import { ownerOfPod, type SelectedPod } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
 import { type PeerRuleWithoutPorts, rulePeerOf, rulesOfPeer } from './peer-rules'
 import { addRule, type PolicyPort, type RulePeer } from './rule-draft'
 import { rulesOfSeenService } from './seen-rules'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 export type DeclaredEnd =
   /** A client uses `service`, so its rule follows the Service's selector. `via` is set if it calls the ClusterIP. */

@@ -6,9 +6,9 @@ import { compareText, joinWithLimit } from '#base/text'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import { generateFinding } from '#policies/generate/findings'
+import { generateFinding } from '#policies/findings/generate-findings'
 import type { RuleDrafts } from './rule-draft'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 export function hasFqdns(drafts: RuleDrafts): boolean {
   return [...drafts.values()].some(({ peer }) => peer.kind === 'fqdn')

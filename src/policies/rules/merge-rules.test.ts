@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { generatePolicies } from '#policies/generate/generate-policies'
-import { addFlowsToCollector, createFlowCollector } from '#policies/needs/gather-flows'
+import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
 import { both, directory, generate, knownPod, observed, policyOf } from '../../../test/support/observed'
 
 const scrape = (namespace: string, app: string, host: number, decision = 'ALLOW') =>

@@ -2,9 +2,9 @@
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
-import type { DeniedPod, WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import { generateFinding } from '#policies/generate/findings'
+import { generateFinding } from '#policies/findings/generate-findings'
 import { addRule, anyNamespace, type PolicyPort, portText, type RuleDrafts } from './rule-draft'
+import type { DeniedPod, WorkloadRuleDrafts } from './workload-drafts'
 
 export const mergeModes = ['namespace', 'port'] as const
 export type MergeMode = (typeof mergeModes)[number]

@@ -1,6 +1,6 @@
 /** An Istio sidecar keeps one connection to istiod open for a long time, so a recording often lacks it. */
 import type { Labels } from '#flows/ip-owner'
-import type { PodInventory } from '#policies/needs/select-pods'
+import type { PodInventory } from '#policies/record/select-pods'
 import type { RuleDraftAddition } from './rule-draft'
 
 /** The injector adds this label. */

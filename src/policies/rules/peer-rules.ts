@@ -14,9 +14,9 @@ import { backendPortNumbers, backendsOf, endpointsAtServicePort, targetPortOf } 
 import { stableLabels } from '#flows/stable-labels'
 import { clusterLabelKey } from '#network/cilium/identities/label'
 import { apiServerPort } from '#network/policy/audit/flow-endpoints'
-import type { ObservedConnection } from '#policies/needs/gather-flows'
-import { type OwnedPod, ownerOfPod, type PodOwner } from '#policies/needs/pod-owners'
-import { passingKeys } from '#policies/needs/revisions'
+import type { ObservedConnection } from '#policies/record/gather-flows'
+import { type OwnedPod, ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { passingKeys } from '#policies/record/revisions'
 import {
   areValidLabels,
   isValidNamespace,
@@ -25,7 +25,7 @@ import {
   selectableLabels,
   selectionOf,
   withoutReleaseLabels,
-} from '#policies/needs/select-pods'
+} from '#policies/record/select-pods'
 import type { PolicyPort, RulePeer } from './rule-draft'
 
 export type PeerRule = PeerRuleWithoutPorts & {

@@ -2,9 +2,9 @@
 import type { Finding } from '#base/finding'
 import { compareText, joinWithLimit } from '#base/text'
 import { classifyAddress, worldAddress } from '#flows/address'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import { generateFinding } from '#policies/generate/findings'
+import { generateFinding } from '#policies/findings/generate-findings'
 import { addRule, keyOfPeer, type RuleDraft } from './rule-draft'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 /** The number of public clients from which a port counts as public. Fewer are more likely to be an allow list. */
 export const minPublicClients = 5

@@ -1,8 +1,7 @@
 /** Renders a CiliumNetworkPolicy (cilium.io/v2). Labels get a source prefix, and hosts and the API server become entities. */
 import type { SelectorPeer } from '#objects/model/network-policy'
 import type { LabelSelector } from '#objects/model/selector'
-import { policyHeaderComments, policyMetadata } from '#policies/generate/describe-target'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
+import { policyHeaderComments, policyMetadata } from './describe-target'
 import { hasFqdns } from './fqdn-rules'
 import type { CommentedPolicy, CommentedRule } from './policy-text'
 import { renderIpBlock, renderSelector as renderLabelSelector } from './render-network-policy'
@@ -16,6 +15,7 @@ import {
   type SortedRule,
   sortRules,
 } from './rule-draft'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 export function renderCiliumPolicy(rules: WorkloadRuleDrafts): CommentedPolicy {
   const { target } = rules

@@ -2,10 +2,10 @@
 import { printPrefix } from '#base/prefix'
 import type { IpBlockPeer, NetworkPolicyPeer } from '#objects/model/network-policy'
 import type { LabelSelector } from '#objects/model/selector'
-import { policyHeaderComments, policyMetadata } from '#policies/generate/describe-target'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
+import { policyHeaderComments, policyMetadata } from './describe-target'
 import type { CommentedPolicy, CommentedRule } from './policy-text'
 import { anyNamespace, hostCidr, type RuleDrafts, type RulePeer, type SortedRule, sortRules } from './rule-draft'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 export function renderNetworkPolicy(rules: WorkloadRuleDrafts): CommentedPolicy {
   const { target } = rules

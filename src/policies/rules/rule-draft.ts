@@ -7,8 +7,8 @@ import { type Instant, printWithoutZone } from '#flows/instant'
 import type { Labels } from '#flows/ip-owner'
 import type { IpBlockPeer, NetworkPolicyPeer } from '#objects/model/network-policy'
 import type { SelectorExpression } from '#objects/model/selector'
-import { printOwner } from '#policies/needs/pod-owners'
-import type { PodSelection } from '#policies/needs/select-pods'
+import { printOwner } from '#policies/record/pod-owners'
+import type { PodSelection } from '#policies/record/select-pods'
 
 export type PolicyPort = { readonly protocol: string; readonly port: number | string; readonly endPort?: number }
 

@@ -7,7 +7,7 @@ import { seenDestination } from '#network/policy/evaluate/hops'
 import { keyOf } from '#objects/model/meta'
 import { matchesSelector } from '#objects/model/selector'
 import type { Protocol } from '#objects/model/service'
-import { type PodInventory, withoutReleaseLabels } from '#policies/needs/select-pods'
+import { type PodInventory, withoutReleaseLabels } from '#policies/record/select-pods'
 import { type PeerRule, rulesOfPeer } from './peer-rules'
 
 /** Undefined if they see the backend. */

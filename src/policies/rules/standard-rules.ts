@@ -6,11 +6,11 @@ import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
-import type { WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import type { PodInventory } from '#policies/needs/select-pods'
+import type { PodInventory } from '#policies/record/select-pods'
 import { rulesOfPeer } from './peer-rules'
 import { addRule, portText, type RuleDraftAddition, type RuleDrafts, type RulePeer } from './rule-draft'
 import { rulesOfSeenService } from './seen-rules'
+import type { WorkloadRuleDrafts } from './workload-drafts'
 
 /** A node reaches a pod on another node from its tunnel address, which a flow that names the node need not have. */
 export function allowTunnelAddresses(

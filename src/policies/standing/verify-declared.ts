@@ -10,9 +10,9 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { trafficOfDeclared } from '#policies/needs/declared-traffic'
 import type { Need } from '#policies/needs/need'
-import { createRevisions } from '#policies/needs/revisions'
-import { buildPodInventory } from '#policies/needs/select-pods'
-import { createTrafficRecord } from '#policies/needs/traffic-record'
+import { createRevisions } from '#policies/record/revisions'
+import { buildPodInventory } from '#policies/record/select-pods'
+import { createTrafficRecord } from '#policies/record/traffic-record'
 import { judgeNeed } from './judge-need'
 
 export type DeclaredVerification = { readonly connections: number; readonly denied: readonly string[] }

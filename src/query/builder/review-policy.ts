@@ -18,7 +18,7 @@ import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
-import { withOnlyPolicies } from '#policies/needs/flow-engine'
+import { withOnlyPolicies } from '#policies/record/flow-engine'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 import { verifyDeclared } from '#policies/standing/verify-declared'
 import { deniedDeclaredFindings } from '#query/policy/generate'

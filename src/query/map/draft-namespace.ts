@@ -2,7 +2,7 @@
 
 import type { Context } from '#diagnosis/context/context'
 import { QueryError } from '#diagnosis/context/query-error'
-import type { PolicyKind } from '#policies/generate/generate-policies'
+import type { PolicyKind } from '#policies/record/policy-name'
 import type { RecordedFlows } from '#query/builder/recorded-flows'
 import { queryGenerate } from '#query/policy/generate'
 

@@ -19,8 +19,8 @@ import {
 } from '#network/policy/audit/audit'
 import type { AuditExample } from '#network/policy/audit/examples'
 import type { Gap } from '#objects/model/gap'
-import { withEngineOfFlows } from '#policies/needs/flow-engine'
-import { type FlowQuery, flowGaps } from '#policies/needs/flow-query'
+import { withEngineOfFlows } from '#policies/record/flow-engine'
+import { type FlowQuery, flowGaps } from '#policies/record/flow-query'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 
 type WithTimes<Group> = Omit<Group, 'examples'> & {

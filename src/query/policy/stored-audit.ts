@@ -16,7 +16,7 @@ import { type PolicyIndex, preparePolicies } from '#network/policy/evaluate/prep
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { type CiliumVersion, ciliumVersions, defaultCiliumVersion } from '#objects/model/cilium-version'
-import type { FlowQuery } from '#policies/needs/flow-query'
+import type { FlowQuery } from '#policies/record/flow-query'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 
 /** `semantics` is empty for an object that all engines share, such as a Namespace. */

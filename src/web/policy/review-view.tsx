@@ -3,7 +3,7 @@
 import { ArrowLeft, Download, Undo2 } from 'lucide-react'
 import type { ChangeEvent, ReactNode } from 'react'
 import { Link } from 'wouter'
-import { decisionsFile, parseDecisions } from '#policies/plans/decisions'
+import { decisionsFile, parseDecisions } from '#policies/decisions/decisions'
 import type { NamespaceReview } from '#wire/review-record'
 import { isBlocking } from '#wire/review-sections'
 import { useServer } from '../api/use-server'

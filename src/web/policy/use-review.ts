@@ -1,7 +1,7 @@
 /** The state of a namespace's review. The tab keeps the files, and sends them with each decision. */
 import { keepPreviousData, useMutation, useQuery } from '@tanstack/react-query'
 import { useMemo } from 'react'
-import { decisionsFile } from '#policies/plans/decisions'
+import { decisionsFile } from '#policies/decisions/decisions'
 import type { NamespaceReview, NamespaceReviewRequest } from '#wire/review-record'
 import { ApiError, api, bodyOf, queryClient } from '../api/client'
 import { useStoredText } from './use-stored-text'

@@ -1,10 +1,10 @@
 /** Portolan does not edit Calico's policies, so an item gives the rule and its place. */
 import { printRef } from '#base/finding'
 import { printIp } from '#base/ip'
+import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import type { Need } from '#policies/needs/need'
-import { selectionOf } from '#policies/needs/select-pods'
-import { type Assessed, ownObstacles } from '#policies/standing/assess-files'
-import { findPolicyPlace, lineOfField } from './policy-files'
+import { selectionOf } from '#policies/record/select-pods'
 
 /** Only a rule that denies needs this, because a NetworkPolicy can allow what Calico's policies leave undecided. */
 export function calicoAdvice(assessed: Assessed, need: Need): readonly string[] {

@@ -5,7 +5,7 @@ import { chooseIpOwner, rejectionReason } from '#flows/choose-ip-owner'
 import type { DirectoryIndex } from '#flows/directory'
 import type { IpOwner, PeerKind, RejectionReason } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { generateFinding } from '#policies/generate/findings'
+import { generateFinding } from '#policies/findings/generate-findings'
 
 type Owner = { readonly kind: PeerKind; readonly namespace: string; readonly name: string }
 

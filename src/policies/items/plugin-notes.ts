@@ -4,8 +4,8 @@ import { joinWithLimit } from '#base/text'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { reviewFinding } from '#policies/findings'
-import type { Assessed } from './assess-files'
+import type { Assessed } from '#policies/assessment/assess-files'
+import { reviewFinding } from '#policies/findings/review-findings'
 
 export function pluginNotes(assessed: Assessed): readonly Finding[] {
   const { policyIndex, subjects, context, needs, namespace, inventory, endpointOf } = assessed

@@ -1,6 +1,7 @@
 /** Finds the workloads about which the record says too little. */
-import type { PodOwner } from '#policies/needs/pod-owners'
-import type { Assessed } from '#policies/standing/assess-files'
+
+import type { Assessed } from '#policies/assessment/assess-files'
+import type { PodOwner } from '#policies/record/pod-owners'
 
 /** The workloads of the namespace about which the record says too little, with the reason. */
 export function unseenWorkloads(assessed: Assessed): ReadonlyMap<PodOwner, string> {

@@ -6,7 +6,7 @@ import type { DirectoryIndex } from '#flows/directory'
 import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { IpOwner } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { generateFinding } from '#policies/generate/findings'
+import { generateFinding } from '#policies/findings/generate-findings'
 
 /** The warnings about contradicted peer labels, keyed by the `namespace/name` of the affected workload. */
 export type ContradictedPeerLabels = Map<string, Set<string>>

@@ -11,30 +11,34 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import type { Meta } from '#objects/model/meta'
-import { type TargetWorkload, targetOf } from '#policies/generate/choose-targets'
-import { emptyRuleDrafts, type WorkloadRuleDrafts } from '#policies/generate/draft-rules-for-workload'
-import type { RulePart } from '#policies/items/item'
-import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import { labelAdvice, selectionOf } from '#policies/needs/select-pods'
-import { clusterOptionsOf } from '#policies/rules/cluster-options'
-import { addLookups, hasFqdns } from '#policies/rules/fqdn-rules'
-import { type PolicyKind, policyName } from '#policies/rules/policy-name'
-import { type CommentedPolicy, printPolicy } from '#policies/rules/policy-text'
-import { renderCiliumPolicy } from '#policies/rules/render-cilium-policy'
-import { renderNetworkPolicy } from '#policies/rules/render-network-policy'
-import { addRule, type RuleDraftAddition } from '#policies/rules/rule-draft'
-import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
 import {
   type Assessed,
   type Assessment,
   defaultDenyName,
   directions,
   isEditable,
-} from '#policies/standing/assess-files'
-import { joinPeers, printCompact, withoutRepetition } from './compact-yaml'
-import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from './edit-yaml'
-import { findPolicyPlace, splitDocuments } from './policy-files'
-import type { Home } from './rendering'
+} from '#policies/assessment/assess-files'
+import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
+import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
+import { findPolicyPlace, splitDocuments } from '#policies/files/policy-files'
+import type { Home } from '#policies/files/rendering'
+import type { RulePart } from '#policies/items/item'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { type PolicyKind, policyName } from '#policies/record/policy-name'
+import { labelAdvice, selectionOf } from '#policies/record/select-pods'
+import { clusterOptionsOf } from '#policies/rules/cluster-options'
+import { addLookups, hasFqdns } from '#policies/rules/fqdn-rules'
+import { type CommentedPolicy, printPolicy } from '#policies/rules/policy-text'
+import { renderCiliumPolicy } from '#policies/rules/render-cilium-policy'
+import { renderNetworkPolicy } from '#policies/rules/render-network-policy'
+import { addRule, type RuleDraftAddition } from '#policies/rules/rule-draft'
+import { allowDns, allowTunnelAddresses, rulesForDns } from '#policies/rules/standard-rules'
+import {
+  emptyRuleDrafts,
+  type TargetWorkload,
+  targetOf,
+  type WorkloadRuleDrafts,
+} from '#policies/rules/workload-drafts'
 
 /** The documents of each changed or new file. */
 export type Edits = Map<string, string[]>

@@ -11,10 +11,10 @@ import { isIdentityLabel, parseLabelFilter } from '#network/cilium/identities/la
 import type { PluginView } from '#network/policy/evaluate/plugin-view'
 import { explainBadName } from '#objects/manifests/kinds/names'
 import { type LabelSelector, matchesSelector, type SelectorExpression } from '#objects/model/selector'
-import type { PolicyKind } from '#policies/rules/policy-name'
 import { type FlowCollector, indexObservedPods, recordedPods } from './gather-flows'
 import { fewestLabels, jobNameLabel, selectJob } from './lasting-selectors'
 import { groupPodOwners, type PodOwner, type PodOwners } from './pod-owners'
+import type { PolicyKind } from './policy-name'
 
 export type PodSelection = {
   readonly selector: LabelSelector

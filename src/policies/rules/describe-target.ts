@@ -1,10 +1,9 @@
 /** Builds a generated policy's name, labels, annotations and header comments. */
 import { compareText, joinWithLimit, pluralize } from '#base/text'
 import { printInstant, printWithoutZone } from '#flows/instant'
-import { unseenAddresses } from '#policies/rules/declared-rules'
-import { policyName } from '#policies/rules/policy-name'
-import type { TargetWorkload } from './choose-targets'
-import type { WorkloadRuleDrafts } from './draft-rules-for-workload'
+import { policyName } from '#policies/record/policy-name'
+import { unseenAddresses } from './declared-rules'
+import type { TargetWorkload, WorkloadRuleDrafts } from './workload-drafts'
 
 export function policyMetadata({ target, firstSeen, lastSeen }: WorkloadRuleDrafts): object {
   const { namespace, kind, name } = target

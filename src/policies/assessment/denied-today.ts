@@ -10,8 +10,8 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Need } from '#policies/needs/need'
+import { directions, hopOf } from '#policies/standing/judge-need'
 import type { Assessed, Assessment } from './assess-files'
-import { directions, hopOf } from './judge-need'
 
 export function isDeniedToday(assessment: Assessment, { uses }: Need): boolean {
   const { evaluator, today } = appliedOf(assessment)

@@ -8,17 +8,17 @@ import type { Workload } from '#flows/ip-owner'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { workloadKeyOf } from '#flows/pod-workload'
 import { backendsOf } from '#flows/service-backends'
-import { generateFinding } from '#policies/generate/findings'
-import { rulesOfPeer } from '#policies/rules/peer-rules'
+import { generateFinding } from '#policies/findings/generate-findings'
 import {
   addFlowsToCollector,
   collectedConnections,
   type FlowCollector,
   type ObservedConnection,
   type RecycledFlow,
-} from './gather-flows'
-import { lastingWorkload } from './pod-owners'
-import type { PodInventory } from './select-pods'
+} from '#policies/record/gather-flows'
+import { lastingWorkload } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
+import { rulesOfPeer } from '#policies/rules/peer-rules'
 
 /** `all` omits the rule for every recycled IP. A function says whether the current policies deny a flow. */
 export type RecycledIpFilter = 'all' | ((flow: ObservedFlow) => boolean)

@@ -8,11 +8,11 @@ import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant } from '#flows/instant'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { platformObjectsOf } from '#objects/model/platform-object'
-import { workloadsOf } from '#policies/files/rendering'
-import { type Item, itemId } from '#policies/items/item'
-import { isGone } from '#policies/items/wanted'
-import { type PodOwner, printOwner } from '#policies/needs/pod-owners'
-import type { Assessed } from '#policies/standing/assess-files'
+import type { Assessed } from '#policies/assessment/assess-files'
+import { workloadsOf } from '#policies/needs/deployed-objects'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { type Item, itemId } from './item'
+import { isGone } from './wanted'
 
 /** `subject` is a workload or a Certificate. `details` are its reasons or its likely connections. */
 type Lack = {
