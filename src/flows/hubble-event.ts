@@ -47,6 +47,8 @@ export type HubbleEvent = {
   readonly icmp: { readonly type: number; readonly code: number } | undefined
   /** Undefined if the event has no TCP flags. */
   readonly isSyn: boolean | undefined
+  /** The TCP flag with which the packet ends its connection. */
+  readonly closing: 'FIN' | 'RST' | undefined
   readonly source: HubbleEndpoint
   readonly destination: HubbleEndpoint
   readonly direction: 'INGRESS' | 'EGRESS' | undefined
@@ -79,6 +81,15 @@ export type HubbleEntry =
   /** A Hubble status or debug message, or a flow without a verdict. */
   | { readonly kind: 'other' }
 
+export function isDrop({ verdict }: HubbleEvent): boolean {
+  return verdict === 'DROPPED' || verdict === 'ERROR'
+}
+
+export function isPolicyDrop({ dropReason }: HubbleEvent): boolean {
+  return dropReason === 'POLICY_DENIED' || dropReason === 'POLICY_DENY'
+}
+
+const closingFlags = ['RST', 'FIN'] as const
 const otherEntries = ['lost_events', 'node_status', 'agent_event', 'debug_event']
 
 export function isHubbleRow(row: JsonRow): boolean {
@@ -118,6 +129,7 @@ export function decodeHubbleEntry(entry: JsonRow, reading: RowReporter): HubbleE
       ? { type: numberIn(header, 'type') ?? 0, code: numberIn(header, 'code') ?? 0 }
       : undefined,
     isSyn: flags && flags.SYN === true,
+    closing: closingFlags.find((flag) => flags?.[flag] === true),
     source: endpointOf(flow, 'source', portField(header, 'source_port', reading)),
     destination: endpointOf(flow, 'destination', portField(header, 'destination_port', reading)),
     direction: direction === 'INGRESS' || direction === 'EGRESS' ? direction : undefined,

@@ -5,6 +5,7 @@ import { canonicalAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
 import { isUntranslated } from './flow-detail'
+import { workloadOfFormerReplica } from './former-replica'
 import type { Labels, Workload } from './ip-owner'
 import type { ObservedFlow, ObservedPeer } from './observed-flow'
 import { stableLabels } from './stable-labels'
@@ -201,16 +202,16 @@ const podSuffixes = Object.entries({
   Job: /-[a-z0-9]{5}$/,
 })
 
-/** The known workload of a deleted pod whose flow has only its name, as with Hubble's field masks. */
+/** The known workload of a deleted pod whose flow names none. With Hubble's field masks, the flow has only its name. */
 export function workloadByPodName(
-  { workloadsByName }: DirectoryIndex,
+  index: DirectoryIndex,
   { namespace, name, labels }: Pick<ObservedFlow['pod'], 'namespace' | 'name' | 'labels'>,
 ): Workload | null {
-  if (labels !== null) return null
+  if (labels !== null) return workloadOfFormerReplica(index, { namespace, name, labels })
   const owners = podSuffixes.flatMap(([kind, suffix]) =>
     suffix.test(name) ? { kind, name: name.replace(suffix, '') } : [],
   )
-  return owners.find((owner) => workloadsByName.has(`${owner.kind} ${namespace}/${owner.name}`)) ?? null
+  return owners.find((owner) => index.workloadsByName.has(`${owner.kind} ${namespace}/${owner.name}`)) ?? null
 }
 
 /** Stands in for the labels of a deleted pod whose flow names only its workload. */

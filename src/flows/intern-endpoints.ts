@@ -4,7 +4,7 @@ import { addToGroup } from '#base/group-by'
 import { isAddressInAny, parsePrefixOrIp } from '#base/prefix'
 import { canonicalAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
-import { type DirectoryIndex, findPod, hasSeveralInstances, type KnownNode, type KnownPod } from './directory'
+import { type DirectoryIndex, findPod, hasSeveralInstances, type KnownPod } from './directory'
 import { isUntranslated } from './flow-detail'
 import { identifyPeer, type PeerIdentity, templateLabelsOf, workloadByPodName } from './identify-peer'
 import type { Instant } from './instant'
@@ -51,7 +51,7 @@ export function createEndpointPool(index: DirectoryIndex): EndpointPool {
     index,
     own: new Map(),
     peers: new Map(),
-    resolveForwarding: createForwardingResolver(index.nodes),
+    resolveForwarding: createForwardingResolver(index),
     counts: { own: 0, peers: 0 },
   }
 }
@@ -196,10 +196,10 @@ export function connectedPort({ direction, ownPort, peerPort }: ObservedFlow): n
 }
 
 /**
- * Returns a function that restores an external client's address where the Hubble reader, which does not know the nodes,
+ * Returns a function that restores a client's address where the Hubble reader, which does not know the nodes,
  * mistook it for a forwarding node.
  */
-function createForwardingResolver(nodes: readonly KnownNode[]): (flow: ObservedFlow) => ObservedFlow {
+function createForwardingResolver({ nodes, holdersByAddress }: DirectoryIndex): (flow: ObservedFlow) => ObservedFlow {
   const isPodNetwork = matcherOf(nodes.flatMap(({ podNetworks = [] }) => podNetworks))
   const isNode = matcherOf(nodes.flatMap(({ addresses }) => addresses))
   // Where pods have addresses of the nodes' network, a node has no other address to forward from.
@@ -211,6 +211,8 @@ function createForwardingResolver(nodes: readonly KnownNode[]): (flow: ObservedF
   return (flow) => {
     const { worldSource, pod } = flow
     if (worldSource === undefined) return flow
+    const owner = chooseIpOwner(holdersByAddress.get(worldSource) ?? [], flow.lastSeen)
+    if (owner.kind === 'resolved' && owner.peerKind === 'pod') return { ...flow, peerAddress: worldSource }
     if (isPodNetwork(worldSource) || isNode(worldSource)) return { ...flow, peerAddress: worldAddress }
     // Trust the nodes' pod CIDRs only if they contain this pod, because the network plugin may not use them.
     const isKnown = isPodNetwork(pod.address ?? '') || isNodeNetwork(pod.address ?? '')

@@ -1,11 +1,15 @@
 /**
- * Joins the events of one connection, from any number of nodes. The client's node reports FORWARDED for a packet that the
- * server's node then denies, so no single event proves that a connection succeeded.
+ * Joins the events of one connection, from any number of nodes, for files and for live readers. The client's node reports
+ * FORWARDED for a packet that the server's node then denies, so no single event proves that a connection succeeded.
  */
+import { addToGroup } from '#base/group-by'
 import { type CoverageMeter, createCoverageMeter } from './export-coverage'
-import { directionOf, observedFlowsOf, requestOf, whyNoConnection } from './file/hubble-row'
+import { whyNoConnection } from './file/hubble-row'
 import { type RowReporter, reportMissingField, skipRow } from './file/row'
-import type { HubbleEvent } from './hubble-event'
+import { createAddressOwners } from './hubble/address-owners'
+import { addRequest, type Connection, flowsOf, type JoinedFlow, openConnection } from './hubble/connection'
+import { createEventOrienter, type OrientedEvent, socketKey } from './hubble/orient-event'
+import { type HubbleEvent, isDrop, isPolicyDrop } from './hubble-event'
 import { type Instant, microsPerSecond } from './instant'
 import type { ObservedFlow } from './observed-flow'
 
@@ -17,169 +21,174 @@ export type HubbleEventJoiner = {
   readonly takeOldest: () => readonly ObservedFlow[]
   /** Returns and clears all flows: one per connection, verdict, observing pod and name. */
   readonly take: () => readonly ObservedFlow[]
+  /**
+   * A live reader calls this instead of the two above. It returns each flow as soon as its outcome is known, and again at
+   * intervals while its connection lasts. `readThrough` is the time up to which all events of a node have been added.
+   */
+  readonly takeSettled: (readThrough: (node: string | null) => Instant) => readonly SettledFlow[]
+  /** Notes that events of a node, or of all, are missing. The reply to a waiting SYN may have been among them. */
+  readonly noteGap: (node?: string) => void
   readonly meter: CoverageMeter
 }
 
-type Connection = {
-  readonly client: string
-  readonly server: string
-  firstSeen: Instant
-  lastSeen: Instant
-  isDropped: boolean
-  /** The client's node, if it recorded a SYN. */
-  synNode: string | null | undefined
-  hasArrived: boolean
-  /** Until a request is seen, the flows come from replies, which show less. */
-  hasRequest: boolean
-  flows: { -readonly [Field in keyof ObservedFlow]: ObservedFlow[Field] }[]
-  /** The flows of each kind of event, so that only the first event of a kind is converted. */
-  readonly byKind: Map<string, Connection['flows']>
-}
+/** `isRepeat` marks further traffic on a connection whose flow was already taken. */
+export type SettledFlow = { readonly joined: JoinedFlow; readonly isRepeat: boolean }
 
 /** Covers clock skew between nodes and the backoff of SYN retransmissions. A later event is another connection. */
 const maxGapMicros = 120 * microsPerSecond
+const answerTimeoutMicros = 5 * microsPerSecond
+const repeatMicros = 300 * microsPerSecond
+
 /** The most connections that stay when the idle ones are released. One that has not arrived waits for another node's file. */
-const [keptArrived, keptWaiting, releaseEvery] = [10_000, 30_000, 200]
+const keptConnections = { arrived: 10_000, waiting: 30_000 }
+const minOpenedPerRelease = 200
 
 export function createHubbleJoin(): HubbleEventJoiner {
+  /** By the sockets of the client and the server. */
   const connections = new Map<string, Connection[]>()
-  let [flowCount, opened, now] = [0, 0, 0]
+  /** The connections with events that a live reader has not yet taken. */
+  const changed = new Set<Connection>()
   /** The nodes whose export contains replies. An export can be filtered, so a missing reply proves nothing on other nodes. */
   const nodesWithReplies = new Set<string | null | undefined>()
+  /** For each client socket, the number of held connections with a request. */
+  const requestCounts = new Map<string, number>()
+  const orient = createEventOrienter()
+  const owners = createAddressOwners()
+  let flowCount = 0
+  let openedSinceRelease = 0
+  let now = 0
 
-  function connectionOf({ protocol, source, destination }: HubbleEvent, time: Instant): Connection {
-    const [client, server] = [source, destination].map(({ address, port }) => `${protocol} ${address} ${port}`) as [
-      string,
-      string,
-    ]
+  function add(event: HubbleEvent, reading: RowReporter): undefined {
+    const why = whyNoConnection(event)
+    if (why !== undefined) return skipRow(reading, why)
+    const { time } = event
+    if (time === undefined) return reportMissingField('its time', reading)
+    const { request, sender } = orient(event)
+    if (isStray(event, sender)) return skipRow(reading, 'late packets of connections that had ended')
+    const connection = connectionOf(request, time)
+    now = time
+    changed.add(connection)
+    if (isDrop(event)) connection.isDropped ||= sender !== 'server'
+    else connection.hasArrived ||= event.isReply === true || event.isSyn === false
+    if (event.isReply === true && event.protocol === 'TCP') nodesWithReplies.add(event.node)
+    if (sender === 'client' && !connection.hasRequest) {
+      connection.hasRequest = true
+      connection.kinds = []
+      countRequest(connection, 1)
+    }
+    if (sender !== 'client' && connection.hasRequest) return
+    for (const { flow } of addRequest(connection, request, time, reading)) {
+      owners.note(flow)
+      flowCount += 1
+    }
+  }
+
+  function connectionOf({ protocol, source, destination, node }: HubbleEvent, time: Instant): Connection {
+    const client = socketKey(protocol, source)
+    const server = socketKey(protocol, destination)
     const key = client + server
-    const all = connections.get(key)
-    const known = all?.findLast((one) => time > one.firstSeen - maxGapMicros && time < one.lastSeen + maxGapMicros)
+    const known = connections
+      .get(key)
+      ?.findLast(({ firstSeen, lastSeen }) => time > firstSeen - maxGapMicros && time < lastSeen + maxGapMicros)
     if (known !== undefined) {
       known.firstSeen = Math.min(known.firstSeen, time)
       known.lastSeen = Math.max(known.lastSeen, time)
       return known
     }
-    const state = { isDropped: false, synNode: undefined, hasArrived: false, hasRequest: false }
-    const connection: Connection = {
-      client,
-      server,
-      firstSeen: time,
-      lastSeen: time,
-      ...state,
-      flows: [],
-      byKind: new Map(),
-    }
-    if (all === undefined) connections.set(key, [connection])
-    else all.push(connection)
-    opened += 1
+    const connection = openConnection(client, server, node, time)
+    addToGroup(connections, key, connection)
+    openedSinceRelease += 1
     return connection
   }
 
-  function addFlows(connection: Connection, request: HubbleEvent, time: Instant, reading: RowReporter): void {
-    const { source, destination, verdict, dnsNames } = request
-    const kind = `${directionOf(request)} ${verdict} ${source.pod} ${source.labels[0]} ${destination.pod} ${destination.labels[0]} ${dnsNames}`
-    const flows =
-      connection.byKind.get(kind) ??
-      observedFlowsOf(request, time, reading).map((flow) => {
-        const known = connection.flows.find((one) => isSameRecord(one, flow))
-        if (known === undefined) connection.flows.push(flow)
-        flowCount += 1
-        return known ?? flow
-      })
-    if (flows.length > 0) connection.byKind.set(kind, flows)
-    for (const flow of flows as Connection['flows']) {
-      flow.firstSeen = Math.min(flow.firstSeen, time)
-      flow.lastSeen = Math.max(flow.lastSeen, time)
-      if (request.isSyn === true && connection.hasRequest && flow.direction === 'EGRESS')
-        connection.synNode = request.node
-      // A flow that was only inferred for the server does not show that the packet got there.
-      if (flow.direction === 'INGRESS' && flow.decision !== 'DROP' && directionOf(request)) connection.hasArrived = true
-    }
+  function countRequest({ client }: Connection, change: number): void {
+    const count = (requestCounts.get(client) ?? 0) + change
+    if (count === 0) requestCounts.delete(client)
+    else requestCounts.set(client, count)
   }
 
-  function release(kept: { arrived: number; waiting: number }): readonly ObservedFlow[] {
-    const all = [...connections.values()].flat()
-    const clients = new Set(all.flatMap(({ hasRequest, client }) => (hasRequest ? client : [])))
-    const isOver = ({ hasArrived, lastSeen }: Connection): boolean =>
-      hasArrived && Math.abs(now - lastSeen) > maxGapMicros
-    const stays = new Set(
-      all.toReversed().filter((one) => !isOver(one) && kept[one.hasArrived ? 'arrived' : 'waiting']-- > 0),
-    )
-    const flows = all.flatMap((connection) => {
-      const { client, server, flows, isDropped, hasArrived, hasRequest, synNode } = connection
-      if (stays.has(connection)) return []
-      // NAT can give a reply another server than its request had, and a packet without `is_reply` can be misread.
-      if (!hasRequest && (clients.has(client) || connections.get(server + client)?.some((one) => one.hasRequest)))
-        return []
-      // The first event of a connection can lack the name.
-      const named = flows.filter((flow) => flow.detail || !flows.some((one) => one.detail && isSameEnds(one, flow)))
-      const hasFailed = (isDropped || nodesWithReplies.has(synNode)) && !hasArrived
-      return hasFailed ? named.map((flow) => ({ ...flow, decision: 'DROP' })) : named
-    })
-    for (const [key, held] of connections) {
-      const left = held.filter((connection) => stays.has(connection))
-      if (left.length === 0) connections.delete(key)
-      else if (left.length < held.length) connections.set(key, left)
-    }
-    opened = 0
+  function conclude(connection: Connection): readonly JoinedFlow[] {
+    const { client, server, isDropped, hasArrived, hasRequest, synNode } = connection
+    // NAT can give a reply another server than its request had, and a packet without `is_reply` can be misread.
+    if (!hasRequest && (requestCounts.has(client) || connections.get(server + client)?.some((one) => one.hasRequest)))
+      return []
+    return flowsOf(connection, (isDropped || nodesWithReplies.has(synNode)) && !hasArrived, owners)
+  }
+
+  /** The connections that are over, and the oldest of those for which there is no room. Empty until enough are new. */
+  function listOldest(): readonly Connection[] {
+    if (openedSinceRelease < Math.max(minOpenedPerRelease, connections.size / 3)) return []
+    openedSinceRelease = 0
+    const room = { ...keptConnections }
+    const isOver = ({ hasArrived, lastSeen, taken }: Connection): boolean =>
+      (hasArrived || taken !== undefined) && Math.abs(now - lastSeen) > maxGapMicros
+    const newestFirst = [...connections.values()].flat().reverse()
+    return newestFirst.filter((one) => isOver(one) || room[one.hasArrived ? 'arrived' : 'waiting']-- <= 0).reverse()
+  }
+
+  function forget(connection: Connection): void {
+    const key = connection.client + connection.server
+    const others = connections.get(key)?.filter((other) => other !== connection) ?? []
+    if (others.length === 0) connections.delete(key)
+    else connections.set(key, others)
+    if (connection.hasRequest) countRequest(connection, -1)
+    changed.delete(connection)
+  }
+
+  function release(released: readonly Connection[]): readonly ObservedFlow[] {
+    const flows = released.flatMap(conclude).map(({ flow }) => flow)
+    for (const connection of released) forget(connection)
     return flows
   }
 
+  function takeSettled(readThrough: (node: string | null) => Instant): readonly SettledFlow[] {
+    const oldest = new Set(listOldest())
+    const settled: SettledFlow[] = []
+    for (const connection of changed) {
+      const { synNode, node, firstSeen } = connection
+      if (readThrough(synNode ?? node) < firstSeen + answerTimeoutMicros && !oldest.has(connection)) continue
+      settled.push(...takeNew(connection, conclude(connection)))
+      changed.delete(connection)
+    }
+    for (const connection of oldest) forget(connection)
+    return settled
+  }
+
   return {
+    add,
+    takeSettled,
     meter: createCoverageMeter(),
     flowCount: () => flowCount,
-    add(event, reading) {
-      const why = whyNoConnection(event)
-      if (why !== undefined) return skipRow(reading, why)
-      if (event.time === undefined) return reportMissingField('its time', reading)
-      const isDropped = event.verdict === 'DROPPED' || event.verdict === 'ERROR'
-      const isRequest = event.isReply === false || (event.isReply === undefined && (isDropped || !event.source.port))
-      // Without `is_reply`, the lower port is taken for the server's.
-      const isReply = event.isReply ?? (!isRequest && (event.source.port ?? 0) < (event.destination.port ?? 0))
-      const request = isReply ? requestOf(event) : event
-      const connection = connectionOf(request, event.time)
-      now = event.time
-      if (isDropped) connection.isDropped ||= !isReply
-      else connection.hasArrived ||= provesArrival(event)
-      if (event.isReply === true && event.protocol === 'TCP') nodesWithReplies.add(event.node)
-      if (isRequest && !connection.hasRequest) {
-        connection.hasRequest = true
-        connection.flows = []
-        connection.byKind.clear()
+    takeOldest: () => release(listOldest()),
+    take: () => release([...connections.values()].flat()),
+    noteGap(node) {
+      for (const connection of changed) {
+        const isWaiting = connection.taken === undefined
+        if (isWaiting && (node === undefined || connection.synNode === node)) connection.synNode = undefined
       }
-      if (isRequest === connection.hasRequest) addFlows(connection, request, event.time, reading)
     },
-    takeOldest: () =>
-      opened < Math.max(releaseEvery, connections.size / 2)
-        ? []
-        : release({ arrived: keptArrived, waiting: keptWaiting }),
-    take: () => release({ arrived: 0, waiting: 0 }),
   }
 }
 
-/** Returns a key that is the same for the requests and replies of one connection. */
-export function connectionKey({ protocol, source, destination, isReply }: HubbleEvent): string {
-  const [client, server] = isReply === true ? [destination, source] : [source, destination]
-  return `${protocol} ${client.address} ${client.port} ${server.address} ${server.port}`
+/**
+ * Whether a packet shows no need for a connection. A policy that drops the client's data does show one, because it cuts a
+ * connection that is older than the record.
+ */
+function isStray(event: HubbleEvent, sender: OrientedEvent['sender']): boolean {
+  if (!isDrop(event)) return event.closing === 'RST' && event.isReply !== true
+  if (event.isSyn !== false) return sender === 'server' && event.isReply !== true
+  return sender === 'server' || event.closing !== undefined || !(isPolicyDrop(event) || event.dropReason === undefined)
 }
 
-/** Whether the event proves that the connection reached its destination: a reply, or a TCP packet after the handshake. */
-export function provesArrival({ isReply, isSyn }: HubbleEvent): boolean {
-  return isReply === true || isSyn === false
-}
-
-function isSameRecord(one: ObservedFlow, other: ObservedFlow): boolean {
-  return isSameEnds(one, other) && one.detail?.dnsName === other.detail?.dnsName
-}
-
-function isSameEnds(one: ObservedFlow, other: ObservedFlow): boolean {
-  return (
-    one.pod.name === other.pod.name &&
-    one.peer?.name === other.peer?.name &&
-    one.peer?.entity === other.peer?.entity &&
-    one.outcome?.kind === other.outcome?.kind &&
-    one.direction === other.direction &&
-    one.decision === other.decision
-  )
+function takeNew(connection: Connection, flows: readonly JoinedFlow[]): readonly SettledFlow[] {
+  connection.taken ??= new Map()
+  const { taken } = connection
+  return flows.flatMap((joined) => {
+    const { direction, decision, detail, lastSeen } = joined.flow
+    const key = `${direction} ${decision} ${detail?.dnsName ?? ''}`
+    const takenAt = taken.get(key)
+    if (takenAt !== undefined && lastSeen - takenAt < repeatMicros) return []
+    taken.set(key, lastSeen)
+    return { joined, isRepeat: takenAt !== undefined }
+  })
 }

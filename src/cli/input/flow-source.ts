@@ -2,6 +2,7 @@
 import { type Command, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
+import { isCaptureGap } from '#flows/capture-gaps'
 import { emptyDirectory } from '#flows/directory'
 import { coverageFinding } from '#flows/export-coverage'
 import { flowsFileReader } from '#flows/file/read-flows-file'
@@ -143,7 +144,8 @@ function refuseForeign(file: string, { count, isBlank, found }: FileFacts): void
   const remedy =
     'use the output of portolan flows -o json, of the broker’s API, of hubble observe -o json, or of logcli -o jsonl'
   if (isBlank) throw new Failure('input.unreadable', `${name} is empty; ${remedy}`)
-  const [first] = found.filter(({ severity }) => severity !== 'info')
+  // A report of lost events is a gap in the record, and no sign of a wrong file.
+  const first = found.find((finding) => finding.severity !== 'info' && !isCaptureGap(finding))
   if (count > 0 || first === undefined) return
   throw new Failure(
     'input.unreadable',

@@ -1,10 +1,11 @@
 /** A Hubble event as a flow of the pod at which it was observed. */
 
 import { parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { classifyAddress, worldAddress } from '../address'
 import type { Direction, PeerResolutionOutcome } from '../flow'
 import type { HubbleEndpoint, HubbleEvent, HubbleVerdict } from '../hubble-event'
-import { clusterOfIdentity, podLabelsOfIdentity, podOfIdentity } from '../identity-labels'
+import { clusterOfIdentity, namespaceLabelsOfIdentity, podLabelsOfIdentity, podOfIdentity } from '../identity-labels'
 import type { Instant } from '../instant'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from '../observed-flow'
 import { dnsDetail, protocolOf, type RowReporter, reportMissingField, reportMissingPort, skipRow } from './row'
@@ -26,20 +27,20 @@ export function whyNoConnection({
   return direction === undefined && point !== undefined && isReply === undefined ? 'packets in transit' : undefined
 }
 
-/** Turns a reply into the request that it answers. */
-export function requestOf(reply: HubbleEvent): HubbleEvent {
-  return { ...reply, source: reply.destination, destination: reply.source, dnsNames: reply.sourceNames }
+/** The ends of a request at which the event shows it. If a field mask hides which end was observed, both count. */
+export function observedSidesOf(request: HubbleEvent): readonly Direction[] {
+  const { source, destination, point, verdict } = request
+  const side = directionOf(request)
+  // The packet is leaving a node that only forwards it, and the destination's node has not evaluated it yet.
+  if (side === 'INGRESS' && !destination.isLocal && transitPoints.includes(point)) return []
+  // Between two pods of one node, Hubble's only trace is that of the delivery.
+  const hasLeftClient = point === 'TO_ENDPOINT' || (side === 'INGRESS' && verdict !== 'AUDIT')
+  return side === undefined || (source.isLocal && destination.isLocal && hasLeftClient) ? ['EGRESS', 'INGRESS'] : [side]
 }
 
-/**
- * Converts a request to a flow for each name of its destination. If a field mask hides which end was observed, both ends get
- * their flows.
- */
+/** Converts a request to a flow for each observed end, and for each name of its destination. */
 export function observedFlowsOf(event: HubbleEvent, time: Instant, reading: RowReporter): readonly ObservedFlow[] {
-  const side = directionOf(event)
-  // The packet is leaving a node that only forwards it, and the destination's node has not evaluated it yet.
-  const isTransit = side === 'INGRESS' && !event.destination.isLocal && transitPoints.includes(event.point)
-  const sides = isTransit ? [] : side === undefined ? (['EGRESS', 'INGRESS'] as const) : [side]
+  const sides = observedSidesOf(event)
   const flows = sides.flatMap((direction) => {
     const flow = flowAt(event, { direction, time }, reading)
     if (flow === undefined) return []
@@ -50,7 +51,7 @@ export function observedFlowsOf(event: HubbleEvent, time: Instant, reading: RowR
   if (flows.length > 0) return flows
   if (sides.some((one) => (one === 'EGRESS' ? event.source : event.destination).namespace !== null))
     reportMissingField('the pod_name of its endpoint', reading)
-  else skipRow(reading, isTransit ? 'packets in transit' : 'events at no pod')
+  else skipRow(reading, sides.length === 0 ? 'packets in transit' : 'events at no pod')
   return flows
 }
 
@@ -70,7 +71,15 @@ function flowAt(
     firstSeen: time,
     lastSeen: time,
     hits: 1,
-    pod: { namespace, name: own.pod, uid, address, workload, labels: podLabelsOfIdentity(own.labels) },
+    pod: {
+      namespace,
+      name: own.pod,
+      uid,
+      address,
+      workload,
+      labels: podLabelsOf(own.labels),
+      namespaceLabels: namespaceLabelsOf(own.labels),
+    },
     direction,
     protocol,
     ownPort: own.port,
@@ -82,6 +91,10 @@ function flowAt(
     ...peerOf(peer, clusterOfIdentity(own.labels)),
   }
 }
+
+/** The events of a stream share the label list of each endpoint. */
+const podLabelsOf = memoize(podLabelsOfIdentity)
+const namespaceLabelsOf = memoize(namespaceLabelsOfIdentity)
 
 const transitPoints: readonly (string | undefined)[] = ['TO_OVERLAY', 'TO_NETWORK']
 const echoRequests = [8, 128]
@@ -144,7 +157,16 @@ function peerOf(
     if (pod !== undefined) {
       const identity = `identity-${end.identity ?? 0}`
       return {
-        peer: { kind: 'pod', ...pod, name: identity, isUnnamed: true, uid, workload, ...remote },
+        peer: {
+          kind: 'pod',
+          ...pod,
+          name: identity,
+          isUnnamed: true,
+          namespaceLabels: namespaceLabelsOf(end.labels),
+          uid,
+          workload,
+          ...remote,
+        },
         outcome: resolved,
       }
     }
@@ -158,7 +180,8 @@ function peerOf(
       name,
       uid,
       workload,
-      labels: podLabelsOfIdentity(end.labels),
+      labels: podLabelsOf(end.labels),
+      namespaceLabels: namespaceLabelsOf(end.labels),
       ...remote,
       ...(end.isLocal && { isLocal: true }),
     },

@@ -5,8 +5,8 @@ import { basename, dirname, extname, join } from 'node:path'
 export type FilePosition = { readonly inode: number; readonly offset: number }
 
 export type FileFollower = {
-  /** Passes the complete lines written since the last call. Throws if the file cannot be opened. */
-  readonly read: (take: (line: string) => void) => void
+  /** Passes the complete lines written since the last call, and returns false if more are waiting. Throws if the file cannot be opened. */
+  readonly read: (take: (line: string) => void) => boolean
   readonly position: () => FilePosition | undefined
   readonly close: () => void
 }
@@ -56,9 +56,10 @@ export function followFile(path: string, saved: FilePosition | undefined, onGap:
         for (const line of chunk.toString('utf8', 0, end).split('\n')) if (line.trim() !== '') take(line)
         if (end > 0) continue
         const next: Generation | undefined = isRotated ? nextGeneration(path, file.inode, mtimeMs) : undefined
-        if (next === undefined) return
+        if (next === undefined) return true
         file = open(next.path, 0)
       }
+      return false
     },
     position: () => file && { inode: file.inode, offset: file.offset },
     close: () => file && closeSync(file.fd),

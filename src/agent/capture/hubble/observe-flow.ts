@@ -1,0 +1,66 @@
+/** Converts a flow of Hubble to what an agent reports. */
+import { canonicalIp } from '#base/ip'
+import { escapeControlCharacters } from '#base/text'
+import { worldAddress } from '#flows/address'
+import { isHostName } from '#flows/flow-detail'
+import type { JoinedFlow } from '#flows/hubble/connection'
+import type { SettledFlow } from '#flows/join-hubble-events'
+import type { ObservedFlow } from '#flows/observed-flow'
+import type { CaptureClock } from '../capture-clock'
+import type { FlowObservation } from '../flow-source'
+
+/**
+ * Returns undefined if a field would make the broker reject the whole report, or if the observed end is unknown: a report
+ * may contain only the pods of its node.
+ */
+export function observeFlow({ joined, isRepeat }: SettledFlow, clock: CaptureClock): FlowObservation | undefined {
+  const { flow } = joined
+  const { direction, protocol } = flow
+  const pod = namespacedName(flow.pod)
+  const address = canonicalIp(flow.pod.address ?? '')
+  const peer = peerOf(flow)
+  const openedAt = clock.fromWall(flow.firstSeen)
+  const time = isRepeat ? clock.fromWall(flow.lastSeen) : openedAt
+  if (joined.isInferred || pod === undefined || address === undefined || peer === undefined) return undefined
+  if (!/^\w{1,16}$/.test(protocol) || openedAt < 0 || time > 4e15) return undefined
+  const decision = flow.decision === 'ALLOW' || flow.decision === 'AUDIT' ? flow.decision : 'DROP'
+  const failure = joined.isDenied ? 'denied' : 'unanswered'
+  return {
+    pod: { ...pod, address },
+    direction,
+    protocol,
+    peer,
+    decision,
+    time,
+    port: (direction === 'EGRESS' ? flow.peerPort : flow.ownPort) ?? undefined,
+    failure: decision === 'DROP' ? failure : undefined,
+    rule: decision === 'ALLOW' ? undefined : denyingPolicy(joined),
+    service: namespacedName(joined.service),
+    backend: undefined,
+    dnsName: flow.detail?.dnsName,
+    connections: isRepeat ? 0 : 1,
+    openedAt: isRepeat ? openedAt : undefined,
+    packets: undefined,
+    bytes: undefined,
+  }
+}
+
+function peerOf({ direction, peer, peerAddress }: ObservedFlow): string | undefined {
+  // Cilium's L7 proxy sends from a node address with the client's identity. The broker would resolve that address to the node.
+  if (direction === 'INGRESS' && peer?.isUnnamed) return peer.name
+  return peerAddress === worldAddress ? worldAddress : canonicalIp(peerAddress ?? '')
+}
+
+function namespacedName(
+  given: JoinedFlow['service'],
+): { readonly namespace: string; readonly name: string } | undefined {
+  const namespace = given?.namespace ?? ''
+  const name = given?.name ?? ''
+  return isHostName(namespace) && /^[!-~]{1,253}$/.test(name) ? { namespace, name } : undefined
+}
+
+function denyingPolicy({ deniedBy }: JoinedFlow): string | undefined {
+  if (deniedBy === undefined) return undefined
+  const name = [deniedBy.namespace, deniedBy.name].filter((part) => part !== null).join('/')
+  return escapeControlCharacters(`${deniedBy.kind ?? 'policy'} ${name}`).slice(0, 600)
+}
