@@ -25,7 +25,7 @@ const reportLagMicros = 15 * microsPerSecond
 type Read = { readonly time: Instant; readonly flows: readonly StoredFlow[] }
 const cacheOf = memoize((_: Store) => new LRUCache<string, Read>({ max: 1000 }))
 
-async function readFlows(
+export async function readFlows(
   { store }: Broker,
   since: Instant,
   conditions: readonly FlowCondition[],

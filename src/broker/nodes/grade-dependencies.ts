@@ -10,6 +10,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { registrableDomainOf } from '#query/map/registrable-domain-of'
 import type { Broker } from '../broker'
 import { isRefusedByStandbys, readEarlierFlows, respondsToOthers } from './dependency-past'
+import { hasOnlyHarmlessLeftovers } from './harmless-leftovers'
 
 const usual = { severity: 'info', isUsual: true } as const
 
@@ -30,6 +31,7 @@ export async function gradeDependencies(
     }
     const isRefused = kind === 'refused' && severity !== 'info'
     if (isRefused && (await isRefusedByStandbys(broker, cluster, one))) changes.set(one, usual)
+    if (await hasOnlyHarmlessLeftovers(broker, one)) changes.set(one, usual)
     if (kind !== 'unresolved') continue
     const lookup = { name: detail?.lookup ?? '', pod: `${pod.namespace}/${pod.name}` }
     if (cluster !== undefined && isScaledToZeroName(cluster, lookup)) changes.set(one, usual)

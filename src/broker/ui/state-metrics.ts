@@ -11,6 +11,7 @@ import { recordedCauseOf } from '#query/map/recorded-cause'
 import { mapNodeResolver } from '#query/map/top-connections'
 import { readAuditDenials } from '../audit/read-audit-denials'
 import type { Broker } from '../broker'
+import { hasOnlyLeftovers } from '../nodes/harmless-leftovers'
 import { readDependenciesOfRange, recentFailureMicros } from '../nodes/read-dependencies'
 import { directoryFor } from './map-route'
 import type { UiBackend } from './ui-backend'
@@ -66,10 +67,12 @@ export function addStateMetrics(registry: Registry, backend: UiBackend, broker: 
       auditFlows.labels(...values).set(flows)
       lastDenial.labels(...values).set(Math.floor((parseInstant(lastSeen) ?? now) / 1e6))
     }
-    for (const total of totals) {
+    for (const dependency of current) {
+      const total = totalOfDependency(dependency)
       const { health } = total
       const ends = endsOf(total)
-      const { cause } = recordedCauseOf(context, ends, health.kind)
+      // Policies deny a vacant address too, but no rule would repair the client.
+      const cause = hasOnlyLeftovers(dependency) ? health.kind : recordedCauseOf(context, ends, health.kind).cause
       // The network plugin's denials look like connections without a reply.
       const severity = cause === 'denied' && health.severity === 'error' ? 'warning' : (health.severity ?? 'info')
       const labels = { ...pairLabelsOf(ends), port: ends.port }

@@ -108,7 +108,9 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
       for (const [cause, count] of failuresOfSignals(signals ?? {}))
         if (count > 0 && isFailureOfPair(cause, series)) failures.add({ ...labels, cause }, count, now)
       if (!series.isDropped) continue
-      const { cause } = recordedCauseOf(backend.current(), ends, series.detail?.failure ?? 'dropped')
+      const cause = (await isSentToDeletedPod(broker, series))
+        ? 'deleted-pod'
+        : recordedCauseOf(backend.current(), ends, series.detail?.failure ?? 'dropped').cause
       failures.add({ ...labels, cause }, series.connections, now)
     }
   }
@@ -116,6 +118,15 @@ function startCounting(backend: UiBackend, broker: Broker): Registry {
     count(added).catch((error: unknown) => broker.log.warn({ err: error }, 'traffic metrics missed some flows'))
   })
   return registry
+}
+
+/** Policies deny a vacant address, so each rollout would otherwise show new denials. A series has one of its addresses. */
+async function isSentToDeletedPod({ store, clock }: Broker, series: ActivitySeries): Promise<boolean> {
+  const [address] = series.peerAddresses
+  if (series.isIngress || series.peer.kind !== 'unattributed' || address === undefined) return false
+  const owner = await store.holderAt(address, series.lastSeen ?? clock.now())
+  if (owner.kind !== 'rejected' || owner.nearest.kind !== 'pod') return false
+  return !owner.nearest.isHostNetwork && owner.nearest.deathReason !== 'stale'
 }
 
 /** Pairs beyond the limit share one series, so that totals stay correct. */

@@ -81,6 +81,11 @@ const expiredColumns = columnsWith({
   signals: 'null::int8[]',
 })
 
+/** Mirrors `leftoverOf`. Each rollout brings new addresses, which would displace real failures and end up in their summary. */
+const isLeftover = `direction = 'EGRESS' and (${isFailed} or protocol = 'UDP') and peer_kind is null and inferred_kind is null
+  and rejected_kind = 'pod' and rejected_reason in ('ended-before', 'started-after') and detail -> 'backend' is null
+  and (rejected_namespace, rejected_name) not in (select namespace, name from pods where death_reason = 'stale')`
+
 const totals = {
   hits: 'k.hits',
   packets: 'k.packets',
@@ -95,7 +100,7 @@ const sums = `sum(hits)::int8 as hits, sum(packets)::int8 as packets, sum(bytes)
  * scope take turns, so that the largest group is merged first. High ports are mostly negotiated, and form a few groups.
  */
 const rememberSql = (taken: string, isRelevant: string): string => `with taken as ${taken}, expired as materialized (
-    select flow_key, ${expiredColumns} from taken f where detail ->> 'lookup' is null
+    select flow_key, ${expiredColumns} from taken f where detail ->> 'lookup' is null and (${isLeftover}) is not true
   ), candidates as not materialized (
     select true as is_new, null::int4 as backend_labels_id, * from expired
     union all select false, backend_labels_id, flow_key, ${valueColumns} from remembered_flows where ${isRelevant}
