@@ -1,11 +1,12 @@
 /** Schedules the background jobs. A job never overlaps itself, and a failed run does not stop later runs. */
 
 import type { JobResult } from '#broker/store/store'
+import { silentAfterSeconds } from '#flows/agent-coverage'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import { auditPendingFlows } from './audit/audit-pending-flows'
 import type { Broker } from './broker'
 import { runPeriodically } from './clock'
-import { retireAgents, silentAfterSeconds } from './deleted-nodes'
+import { retireAgents } from './deleted-nodes'
 import { trackIncidents } from './nodes/track-incidents'
 import { cachedDirectory } from './store-directory'
 

@@ -2,11 +2,10 @@
 
 import type { StoredAgent } from '#broker/store/agents/agent-store'
 import type { JobResult } from '#broker/store/store'
+import { silentAfterSeconds } from '#flows/agent-coverage'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { Broker } from './broker'
 import { ingestLimits } from './ingest-batch'
-
-export const silentAfterSeconds = 30
 
 export function secondsSinceReport({ lastReport }: StoredAgent, now: Instant): number {
   return Math.max(0, Math.round((now - lastReport) / microsPerSecond))

@@ -1,6 +1,8 @@
 /** What the record covers: the runs of the workloads, and the present state of the agents. */
-import type { Directory } from '#flows/directory'
+import { silentAfterSeconds } from '#flows/agent-coverage'
+import type { Directory, OpenOutage } from '#flows/directory'
 import type { Broker } from './broker'
+import { secondsSinceReport } from './deleted-nodes'
 import { listAgents } from './routes/agent-routes'
 
 /** A caller that may read only `namespaces` gets all that concerns their pods, and so the same status as any other caller. */
@@ -20,5 +22,17 @@ export async function readHistory(broker: Broker, namespaces?: readonly string[]
       repliesBypassHook,
       ...(lastOutage && { lastOutage }),
     }))
-  return { ...history, workloads: history.workloads.filter(isVisible), agents }
+  const outages = (await readOutages(broker)).filter(({ node }) => nodes?.includes(node) ?? true)
+  return { ...history, until: broker.clock.now(), outages, workloads: history.workloads.filter(isVisible), agents }
+}
+
+/** An outage starts where the agent's record ends, so it keeps that time when the agent is forgotten or returns. */
+async function readOutages({ store, clock, hasNode }: Broker): Promise<readonly OpenOutage[]> {
+  const silent = (await store.agents.list())
+    .filter((agent) => secondsSinceReport(agent, clock.now()) > silentAfterSeconds)
+    .map(({ node, lastReport, delayMicros }) => ({ node, from: lastReport - delayMicros }))
+  return [...silent, ...(await store.memory.forgottenAgents())].flatMap((outage) => {
+    const exists = hasNode?.(outage.node)
+    return exists === false ? [] : { ...outage, ...(exists && { hasNode: true }) }
+  })
 }

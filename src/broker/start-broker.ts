@@ -27,6 +27,7 @@ import { acceptYamlBodies, addAuditRoutes } from './routes/audit-routes'
 import { addAuditRunRoute } from './routes/audit-run-route'
 import { addBackupRoute } from './routes/backup-route'
 import { addFlowRoutes } from './routes/flow-routes'
+import { addNamespaceRoutes } from './routes/namespace-routes'
 import { addOwnerRoutes } from './routes/owner-routes'
 import { addPodRoutes } from './routes/pod-routes'
 import { addServiceRoutes } from './routes/service-routes'
@@ -134,10 +135,17 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
   app = server
   const port = await openPort(server, options.listen)
   const passes = options.isReadOnly ? undefined : startBackgroundJobs(broker)
+  const namespaces = options.isReadOnly
+    ? undefined
+    : options.objects?.watchNamespaces?.({
+        store: (reported) => store.memory.putNamespaces(reported, clock.now()),
+        warn: (message) => log.warn(message),
+      })
   return {
     url: `${options.certificate ? 'https' : 'http'}://${printEndpoint(options.listen.address, port)}`,
     port,
     stop: async () => {
+      namespaces?.stop()
       await live.end()
       await Promise.all([
         closeServer(server),
@@ -158,6 +166,7 @@ function addRoutes(app: App, broker: Broker): void {
   addStreamRoute(app, broker)
   addOwnerRoutes(app, broker)
   addWorkloadRoutes(app, broker)
+  addNamespaceRoutes(app, broker)
   addBackupRoute(app, broker)
   addNodeRoutes(app, broker)
   app.register(async (inner) => {

@@ -17,7 +17,13 @@ export async function readStoreDirectory(store: Store): Promise<Directory> {
   for await (const page of store.streamServices({ withDeleted: true })) {
     for (const service of page) services.push(toKnownService(printServiceOwner(service)))
   }
-  return { pods, services, nodes: [], workloads: await store.memory.workloads() }
+  return {
+    pods,
+    services,
+    nodes: [],
+    workloads: await store.memory.workloads(),
+    namespaces: await store.memory.namespaces(),
+  }
 }
 
 /** The workloads in the broker's own objects, and those that the controller reported. Pods count for the owner of a ReplicaSet. */

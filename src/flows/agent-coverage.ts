@@ -10,6 +10,9 @@ export const uncapturedReasonTexts: Readonly<Record<UncapturedReason, string>> =
   'secondary-interface': 'one of its secondary networks has no veth on the node',
 }
 
+/** An agent that has not reported for longer than this has the health `silent`. */
+export const silentAfterSeconds = 30
+
 /** The part of an agent's status that describes its coverage. */
 export type AgentCoverage = {
   readonly node: string

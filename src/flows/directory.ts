@@ -89,7 +89,9 @@ export type WorkloadRecord = Workload & {
   readonly namespace: string
   /** The periods in which one of its pods ran and was captured. */
   readonly captured: readonly Period[]
-  /** The periods in which one of its pods ran and was not captured. */
+  /** The periods in which one of its pods ran and was not captured. Absent for brokers up to 0.7.0. */
+  readonly gaps?: readonly (Period & { readonly reason?: string })[]
+  /** The same without the quick restarts of agents. */
   readonly uncaptured?: readonly Period[]
   /** The reason for the latest of them, such as a `GapReason`. */
   readonly gapReason?: string
@@ -99,11 +101,18 @@ export type WorkloadRecord = Workload & {
   readonly rollouts?: readonly Instant[]
 }
 
-type History = {
+/** An agent that has stopped reporting. `hasNode` is absent unless the broker watches the Nodes. */
+export type OpenOutage = { readonly node: string; readonly from: Instant; readonly hasNode?: boolean }
+
+export type History = {
   readonly since: Instant
+  /** The broker's time. Absent for brokers up to 0.7.0. */
+  readonly until?: Instant
   readonly workloads: readonly WorkloadRecord[]
   /** Absent for brokers before 0.7.0. */
   readonly agents?: readonly AgentCoverage[]
+  /** Includes the agents that have been silent for so long that `agents` lacks them. Absent for brokers up to 0.7.0. */
+  readonly outages?: readonly OpenOutage[]
 }
 
 export type Directory = {

@@ -9,6 +9,7 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Gap } from '#objects/model/gap'
 import type { SavedLog } from './bundle/saved-log'
 import type { ChosenCluster } from './cluster/kubeconfig'
+import type { NamespaceReceiver } from './cluster/watch-namespaces'
 import { objectSourceAt, readSources } from './read-from'
 import { progressFromOptions, type ReadOptions } from './read-text'
 import { reduceMessages } from './redact/reduce-messages'
@@ -36,6 +37,8 @@ export type ObjectFeed = {
   readonly warning: () => string | undefined
   /** Only a live cluster has this. Returns undefined unless the Nodes are listed and their watch is healthy. */
   readonly hasNode?: (name: string) => boolean | undefined
+  /** Only a live cluster has this. */
+  readonly watchNamespaces?: (receiver: NamespaceReceiver) => { readonly stop: () => void }
   readonly close: () => void
 }
 

@@ -38,12 +38,23 @@ export const MemoryRecord = Type.Object({
     Type.Object(
       {
         since: time,
+        until: Type.Optional(time),
+        outages: Type.Optional(
+          Type.Array(Type.Object({ node: Type.String(), from: time, hasNode: Type.Optional(Type.Boolean()) }), {
+            description: 'The agents that have stopped reporting',
+          }),
+        ),
         workloads: Type.Array(
           Type.Object({
             namespace: Type.String(),
             kind: Type.String(),
             name: Type.String(),
             captured: Periods,
+            gaps: Type.Optional(
+              Type.Array(Type.Object({ from: time, until: time, reason: Type.Optional(Type.String()) }), {
+                description: 'When a pod ran and was not captured. `uncaptured` omits the quick restarts of agents',
+              }),
+            ),
             uncaptured: Type.Optional(Periods),
             gapReason: Type.Optional(
               Type.String({ description: 'For the last gap, such as outage, restart, lost or restore' }),

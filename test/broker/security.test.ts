@@ -132,6 +132,7 @@ describe('with tokens', () => {
       'post /api/v1/agents/{node}/reports',
       'post /api/v1/agents/{node}/state',
       'post /api/v1/flows',
+      'post /api/v1/namespaces',
       'post /api/v1/services/delete',
       'post /api/v1/workloads',
       'post /pod/mark_dead',

@@ -105,6 +105,7 @@ describePostgres('backup commands, PostgreSQL', (opened) => {
       '16-incidents',
       '17-memory',
       '18-coverage',
+      '19-namespaces',
     ])
     const { rows } = await opened().engine.query({
       text: `select tablename from pg_tables where schemaname = 'public' and tablename !~ '^(kysely|flows_)'`,

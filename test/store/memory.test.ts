@@ -250,7 +250,7 @@ describeStores('the runs of workloads', (opened) => {
     expect(await web()).toMatchObject({ lastStart: noon + 19 * minute, rollouts: [noon + 19 * minute] })
   })
 
-  test('a short restart of the agent is a gap only for a pod that started during it', async () => {
+  test('a short restart of the agent is a gap, which released CLIs get only for a pod that started during it', async () => {
     const { store } = opened()
     const pods = [
       podOf('web', noon + minute),
@@ -259,9 +259,21 @@ describeStores('the runs of workloads', (opened) => {
     await report(store, noon + 10 * minute, pods.slice(0, 1))
     await report(store, noon + 20 * minute, pods, { startedAt: noon + 10 * minute + 19 * second })
     const [late, web] = (await store.memory.history())?.workloads ?? []
-    expect(web).toMatchObject({ uncaptured: [], lastStart: noon + minute })
-    expect(late).toMatchObject({ uncaptured: [{ until: noon + 10 * minute + 19 * second }], gapReason: 'restart' })
+    expect(web).toMatchObject({ gaps: [{ reason: 'outage' }], uncaptured: [], lastStart: noon + minute })
+    expect(late).toMatchObject({ uncaptured: [{ until: noon + 10 * minute + 19 * second }], gapReason: 'outage' })
     expect(late).not.toHaveProperty('lastStart')
+  })
+
+  test('many upgrades are not joined into an outage, and displace no long one', async () => {
+    const { store } = opened()
+    const web = [podOf('web', noon - day)]
+    await report(store, noon, web)
+    for (let days = 0; days < 40; days++)
+      await report(store, noon + (days + 1) * day, web, {
+        startedAt: noon + days * day + (days === 0 ? 300 : 1) * minute,
+      })
+    const { gaps = [] } = (await store.memory.history())?.workloads[0] ?? {}
+    expect(gaps.map(({ from, until }) => (until - from) / minute)).toEqual([300, ...Array(32).fill(1)])
   })
 
   test('lost events have a time, and stay known after the agent restarts', async () => {

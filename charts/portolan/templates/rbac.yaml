@@ -43,7 +43,7 @@ kind: ClusterRole
 metadata:
   {{- include "portolan.clusterMetadata" (list . "controller") | nindent 2 }}
 rules:
-  - {apiGroups: [""], resources: [services], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [namespaces, services], verbs: [list, watch]}
   - {apiGroups: [apps], resources: [deployments, statefulsets, daemonsets], verbs: [list, watch]}
   - {apiGroups: [batch], resources: [cronjobs], verbs: [list, watch]}
   {{- if .Values.enforcement.enabled }}

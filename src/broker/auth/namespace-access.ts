@@ -12,6 +12,7 @@ const filteredRoutes = new Set([
     'pods',
     'services',
     'workloads',
+    'namespaces',
     'memory',
     'targets',
     'targets/filter',

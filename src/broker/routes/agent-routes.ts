@@ -2,6 +2,7 @@
 
 import type { SentReport, StoredAgent } from '#broker/store/agents/agent-store'
 import { createWriteQueue } from '#broker/store/write-queue'
+import { silentAfterSeconds } from '#flows/agent-coverage'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import { lateAfterSeconds } from '#flows/traffic-coverage'
@@ -16,7 +17,7 @@ import {
 import type { App } from '../app'
 import { startReportVerifier } from '../auth/verify-report'
 import type { Broker } from '../broker'
-import { isAgentOfDeletedNode, secondsSinceReport, silentAfterSeconds } from '../deleted-nodes'
+import { isAgentOfDeletedNode, secondsSinceReport } from '../deleted-nodes'
 import { ingestLimits } from '../ingest-batch'
 import { readPodPlacement } from '../read-placement'
 

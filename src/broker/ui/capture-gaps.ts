@@ -2,10 +2,11 @@
 
 import { joinWithLimit, pluralize } from '#base/text'
 import type { StoredAgent } from '#broker/store/agents/agent-store'
+import { silentAfterSeconds } from '#flows/agent-coverage'
 import { lossReasonsWithoutLostFlows } from '#flows/capture-gaps'
 import { lateAfterSeconds } from '#flows/traffic-coverage'
 import type { Broker } from '../broker'
-import { delayMicrosOf, isAgentOfDeletedNode, secondsSinceReport, silentAfterSeconds } from '../deleted-nodes'
+import { delayMicrosOf, isAgentOfDeletedNode, secondsSinceReport } from '../deleted-nodes'
 
 type AgentCondition = {
   readonly node: string

@@ -5,6 +5,7 @@ import { hostname } from 'node:os'
 import { Gauge, Registry } from 'prom-client'
 import { openClusterStore } from '#agent/controller/cluster-store'
 import { type Election, electLeader } from '#agent/controller/elect-leader'
+import { reportNamespaces } from '#agent/controller/report-namespaces'
 import { type BrokerTarget, reportServices } from '#agent/controller/report-services'
 import { reportWorkloads } from '#agent/controller/report-workloads'
 import { startController } from '#agent/controller/start-controller'
@@ -50,7 +51,9 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
       })
       const services = broker && reportServices({ client, broker, log })
       const workloads = broker && reportWorkloads({ client, broker, log })
+      const namespaces = broker && reportNamespaces({ client, broker, log })
       return () => {
+        namespaces?.stop()
         services?.stop()
         workloads?.stop()
         return controller.stop()

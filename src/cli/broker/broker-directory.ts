@@ -7,6 +7,7 @@ import { toKnownPod, toKnownService } from '#broker/directory-records'
 import { canonicalAddress } from '#flows/address'
 import type { Directory, KnownPod, KnownService } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { NamespaceList } from '#wire/namespace-record'
 import { PodOwnerRecord, ServiceOwnerRecord } from '#wire/owner-record'
 import { WorkloadList } from '#wire/workload-record'
 import { type BrokerClient, unlessOld } from './broker-client'
@@ -34,7 +35,8 @@ export async function readBrokerDirectory(client: BrokerClient, scope?: Director
     }))
   const pods = related ?? (await readPods(client, ['']))
   const workloads = (await unlessOld(client.getJson('/api/v1/workloads', WorkloadList)))?.items ?? []
-  return { pods, services, nodes: [], workloads }
+  const namespaces = (await unlessOld(client.getJson('/api/v1/namespaces', NamespaceList)))?.items ?? []
+  return { pods, services, nodes: [], workloads, namespaces }
 }
 
 /** Reads every owner of a peer's IP, and all pods in a peer's namespace, because a generated selector could match those too. */

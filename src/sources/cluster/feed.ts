@@ -18,6 +18,7 @@ import { ownContext } from './kubeconfig'
 import { readServerVersion, unreadGap } from './read-cluster'
 import { followPodConfigMaps } from './read-pod-config-maps'
 import { type ApiClient, ApiRequestError } from './request'
+import { watchNamespaces } from './watch-namespaces'
 
 export type ClusterFeed = ObjectFeed & {
   /** Resolves after the first attempt to list every kind, with the failure if the cluster was unreachable. */
@@ -170,6 +171,7 @@ export function feedFromCluster(client: ClusterClient, readsAtStart = false, kee
       const isCurrent = failure === undefined && nodes?.hasSynced() === true && nodes.error() === undefined
       return isCurrent ? nodes.objects.has(name) : undefined
     },
+    watchNamespaces: (receiver) => watchNamespaces(client, receiver),
     close() {
       clearInterval(timer)
       for (const { informer } of watched.values()) informer.close()

@@ -1,10 +1,11 @@
 /** Stores an agent's report exactly once: first its pods, then its status and flows in one transaction. */
 import { parsePrefix, printPrefix } from '#base/prefix'
 import { canonicalAddress, canonicalAddresses } from '#flows/address'
-import type { Instant } from '#flows/instant'
+import { silentAfterSeconds } from '#flows/agent-coverage'
+import { type Instant, microsPerSecond } from '#flows/instant'
 import { arrayLiteral, type Engine, type Session } from '../engines/engine'
 import { ingestPrepared } from '../ingest/ingest'
-import { microsSql, noteNodeGaps, outageMicros, type PreviousReport } from '../memory/node-gaps'
+import { microsSql, noteNodeGaps, type PreviousReport } from '../memory/node-gaps'
 import { noteUncapturedPods } from '../memory/workload-runs'
 import { jsonText } from '../name-sets'
 import { instantSql } from '../owners/pod-rows'
@@ -102,7 +103,7 @@ async function advanceAgent(session: Session, post: IncomingAgentReport): Promis
         pending_addresses = excluded.pending_addresses, 
         state = (excluded.state - 'lastOutage') || jsonb_strip_nulls(jsonb_build_object('lastOutage', case
           when a.stream <> excluded.stream and a.reported_through > 'epoch'::timestamptz + interval '1 year'
-            and $10::int8 - ${throughMicros} > ${outageMicros}
+            and $10::int8 - ${throughMicros} > ${silentAfterSeconds * microsPerSecond}
           then jsonb_build_object('from', ${throughMicros}, 'until', $10::int8) else a.state -> 'lastOutage' end)),
         pod_cidrs = case when $8::text is null then a.pod_cidrs else excluded.pod_cidrs end
       where a.stream <> excluded.stream or a.sequence < excluded.sequence

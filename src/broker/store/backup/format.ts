@@ -32,7 +32,9 @@ export const backupTables =
 const memoryTables = ['workloads', 'remembered_flows', 'workload_runs', 'uncaptured_pods', 'memory_state']
 /** The tables that 0.6.0 lacks too. It takes a chunk for a trailer only if `totalRows` is not negative. */
 export const laterTables = ['node_gaps', 'workload_starts']
-export const optionalTables = [...memoryTables, ...laterTables]
+/** The tables that 0.7.0 lacks too. It takes a line without `table` for a trailer, so their chunks have `addedTable` instead. */
+export const addedTables = ['namespaces']
+export const optionalTables = [...memoryTables, ...laterTables, ...addedTables]
 /** The tables that are not backed up, because they are rebuilt after a restore or hold only temporary data. */
 export const derivedTables = [
   'traffic_days',
@@ -53,11 +55,12 @@ export const BackupChunk = Type.Object({
   columns: Type.Array(Type.String()),
   rows: Type.Array(Type.Array(Type.Union([Type.String(), Type.Null()]))),
 })
-/** `totalRows` does not include the rows of optional tables, and `optionalRows` not those of later tables. */
+/** Each group of tables has its own count, because a version adds up only the rows that it reads. */
 export const BackupTrailer = Type.Object({
   totalRows: Type.Number(),
   optionalRows: Type.Optional(Type.Number()),
   laterRows: Type.Optional(Type.Number()),
+  addedRows: Type.Optional(Type.Number()),
 })
 export type BackupChunk = Static<typeof BackupChunk>
 

@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream'
 import { createGunzip } from 'node:zlib'
 import { Compile } from 'typebox/compile'
 import { Failure } from '#base/failure'
+import { isRecord } from '#base/json'
 import {
   BackupChunk,
   BackupHeader,
@@ -39,10 +40,11 @@ export async function* readChunks(path: string): AsyncGenerator<BackupChunk> {
   let line = 0
   let rows = 0
   let expected: number | undefined
-  for await (const value of readValues(path)) {
+  for await (const read of readValues(path)) {
+    const value: unknown = isRecord(read) && 'addedTable' in read ? { ...read, table: read.addedTable } : read
     if (++line === 1) checkHeader(path, value)
     else if (trailer.Check(value) && !('table' in value))
-      expected = value.totalRows + (value.optionalRows ?? 0) + (value.laterRows ?? 0)
+      expected = value.totalRows + (value.optionalRows ?? 0) + (value.laterRows ?? 0) + (value.addedRows ?? 0)
     else if (
       chunk.Check(value) &&
       (backupTables.includes(value.table) || optionalTables.includes(value.table)) &&

@@ -2,6 +2,7 @@
 import { isDistributed } from '../engines/distribute'
 import { type Engine, inTransaction, type Session, withoutDeadline } from '../engines/engine'
 import {
+  addedTables,
   backupFormatName,
   backupFormatVersion,
   backupTables,
@@ -62,15 +63,24 @@ async function openCursors(
   }
 }
 
+/** How a chunk begins, so that the versions which lack its table skip it. */
+const chunkStarts = {
+  totalRows: '"table"',
+  optionalRows: '"totalRows":-1,"table"',
+  laterRows: '"totalRows":0,"table"',
+  addedRows: '"totalRows":0,"addedTable"',
+}
+
+function countOf(table: string): keyof typeof chunkStarts {
+  if (addedTables.includes(table)) return 'addedRows'
+  if (laterTables.includes(table)) return 'laterRows'
+  return optionalTables.includes(table) ? 'optionalRows' : 'totalRows'
+}
+
 async function writeRows(session: Session, write: WriteLine): Promise<void> {
-  const counts = { totalRows: 0, optionalRows: 0, laterRows: 0 }
+  const counts = { totalRows: 0, optionalRows: 0, laterRows: 0, addedRows: 0 }
   for (const table of [...backupTables, ...optionalTables]) {
-    const count = laterTables.includes(table)
-      ? 'laterRows'
-      : optionalTables.includes(table)
-        ? 'optionalRows'
-        : 'totalRows'
-    const mark = { totalRows: '', optionalRows: '"totalRows":-1,', laterRows: '"totalRows":0,' }[count]
+    const count = countOf(table)
     const columns = JSON.stringify((await readColumns(session, table)).map(({ name }) => name))
     for (;;) {
       const { rows } = await session.query<{ row: string }>({
@@ -78,7 +88,7 @@ async function writeRows(session: Session, write: WriteLine): Promise<void> {
       })
       if (rows.length === 0) break
       counts[count] += rows.length
-      await write(`{${mark}"table":"${table}","columns":${columns},"rows":[${rows.map(({ row }) => row)}]}`)
+      await write(`{${chunkStarts[count]}:"${table}","columns":${columns},"rows":[${rows.map(({ row }) => row)}]}`)
     }
   }
   await write(JSON.stringify(counts))

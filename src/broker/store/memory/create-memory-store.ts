@@ -1,9 +1,10 @@
 /** Builds the memory's part of the store over a database. */
-import type { KnownWorkload } from '#flows/directory'
+import type { KnownWorkload, OpenOutage } from '#flows/directory'
 import { arrayLiteral, type Engine } from '../engines/engine'
 import { jsonText } from '../name-sets'
 import { streamPages } from '../reads/paging'
 import type { MemoryStore } from './memory-store'
+import { putNamespaces, readNamespaces } from './namespaces'
 import { readRememberedFlows, readRememberedPods } from './read-remembered'
 import { readHistory } from './workload-runs'
 
@@ -14,7 +15,13 @@ export function createMemoryStore(engine: Engine): MemoryStore {
       const text = 'select json_agg(record order by namespace, kind, name)::text as list from workloads'
       return JSON.parse((await engine.query<{ list: string | null }>({ text })).rows[0]?.list ?? '[]')
     },
+    putNamespaces: (namespaces, now) => putNamespaces(engine, namespaces, now),
+    namespaces: () => readNamespaces(engine),
     history: () => readHistory(engine),
+    async forgottenAgents() {
+      const text = 'select node, since as "from" from node_gaps where until is null order by node'
+      return (await engine.query<OpenOutage>({ text })).rows
+    },
     async nodesOf(namespaces) {
       const text =
         'select distinct node_name as node from pods where namespace = any($1::text[]) and node_name is not null'

@@ -8,9 +8,6 @@ import { reportedThrough } from '../agents/idle-reports'
 import type { Session } from '../engines/engine'
 import { instantSql } from '../owners/pod-rows'
 
-/** An agent that is silent for longer than this has had an outage. A rollout restarts an agent in less time. */
-export const outageMicros = 30_000_000
-
 /** What was stored for the agent before a report. The times are on the broker's clock. */
 export type PreviousReport = Pick<AgentState, 'lost'> & {
   readonly stream: string
@@ -50,8 +47,7 @@ export async function noteNodeGaps(
     })
   if (previous?.stream !== report.stream && started !== undefined) {
     await add('absent', 0, previous?.startedAt ?? started)
-    if (through !== undefined && through < started)
-      await add(started - through > outageMicros ? 'outage' : 'restart', through, started)
+    if (through !== undefined && through < started) await add('outage', through, started)
   }
   // The counters start again with each run. A new run first sends the reports that the last one left.
   const isSameRun = previous !== null && Math.abs((previous.startedAt ?? 0) - (started ?? 0)) < 1_000_000

@@ -37,3 +37,9 @@ export const coverageMigration: readonly string[] = [
   )`,
   markUntimedLossSql,
 ]
+
+export const namespacesMigration: readonly string[] = [
+  `create table namespaces (
+    name text collate "C" primary key, labels jsonb not null, first_seen timestamptz not null, deleted_at timestamptz
+  )`,
+]

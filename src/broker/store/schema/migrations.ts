@@ -3,7 +3,7 @@
 import { type Kysely, type Migration, sql } from 'kysely'
 import { nodeRequestSchema } from '../agents/node-requests'
 import { agentSchema } from '../agents/schema'
-import { coverageMigration, memoryMigration } from '../memory/schema'
+import { coverageMigration, memoryMigration, namespacesMigration } from '../memory/schema'
 import { incidentsMigration } from '../reads/incidents'
 import { activityRollupMigration, activityStartMigration } from './activity-schema'
 import { edgesByBatch } from './edge-batches-schema'
@@ -30,6 +30,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '16-incidents': { up: (database) => runAll(database, incidentsMigration) },
   '17-memory': { up: (database) => runAll(database, memoryMigration) },
   '18-coverage': { up: (database) => runAll(database, coverageMigration) },
+  '19-namespaces': { up: (database) => runAll(database, namespacesMigration) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {
