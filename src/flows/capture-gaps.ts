@@ -54,7 +54,7 @@ export function presentGapsOf(pod: KnownPod, agent: AgentCoverage | undefined): 
   return isCapturable(pod) ? gapsOf(pod, agent && { ...agent, lost: {} }, Number.POSITIVE_INFINITY) : []
 }
 
-function isCapturable({ isDead, isHostNetwork, nodeName, addresses }: KnownPod): boolean {
+export function isCapturable({ isDead, isHostNetwork, nodeName, addresses }: KnownPod): boolean {
   return !isDead && !isHostNetwork && nodeName !== null && addresses.length > 0
 }
 

@@ -71,8 +71,8 @@ export function coverageFinding({ events, connected, lost, unavailable }: Covera
   // A report without a time that precedes all events of its file is dated to the end, where no later start can close it.
   const dated = gaps.map((gap) => (gap.from === 0 ? { ...gap, from: end, until: end } : gap))
   const hasEvent: ExportCoverage['hasEvent'] = (node, { from, until }) =>
-    [...events].some(([name, hours]) => {
-      if (node && name !== node && name !== '') return false
+    (node ? [events.get(node), events.get('')] : [...events.values()]).some((hours) => {
+      if (hours === undefined) return false
       for (let minute = Math.floor(from / minuteMicros); minute * minuteMicros <= until; minute++)
         if (hours.get(Math.floor(minute / 60))?.minutes[minute % 60]) return true
       return false
@@ -94,11 +94,11 @@ export function exportCoverageOf(findings: readonly Finding[]): ExportCoverage |
 }
 
 /** Sorts the periods, and joins those that are only a short silence apart. */
-export function mergePeriods(periods: readonly Period[]): readonly Period[] {
+export function mergePeriods(periods: readonly Period[], silenceMicros = maxSilenceMicros): readonly Period[] {
   const merged: Span[] = []
   for (const { from, until } of periods.toSorted((a, b) => a.from - b.from)) {
     const last = merged.at(-1)
-    if (last !== undefined && from - last.until <= maxSilenceMicros) last.until = Math.max(last.until, until)
+    if (last !== undefined && from - last.until <= silenceMicros) last.until = Math.max(last.until, until)
     else merged.push({ from, until })
   }
   return merged

@@ -115,7 +115,7 @@ test('a ready namespace stays ready through 30 days of agent upgrades and node r
     shop.wait(10 * second)
     // The pod of a new node can be faster than its agent.
     if (days % 3 === 0) [node, web] = [`node-${days}`, shop.pod('web')]
-    shop.wait(10 * second)
+    shop.wait(30 * second)
     shop.start(node)
     shop.wait(60 * second)
     await shop.report(node, [web], [shop.flow(web, '192.168.9.9')])
@@ -126,6 +126,48 @@ test('a ready namespace stays ready through 30 days of agent upgrades and node r
     expect([days, await shop.run()]).toMatchObject([days, { status: 'ready', items: [] }])
   }
 }, 240_000)
+
+test('in a long record, an agent that is being upgraded is no gap, and a dead one is one item', async () => {
+  const broker = await openHttpBroker()
+  const shop = await readyShop(broker)
+  shop.wait(8 * day)
+  await shop.report('a', [shop.web], [shop.flow(shop.web, '192.168.9.9')])
+  const from = shop.now()
+  shop.wait(120 * second)
+  expect(await shop.unseen()).toEqual([])
+  shop.wait(3 * day)
+  const expectOutage = async (agents: number) => {
+    expect(await shop.unseen()).toEqual(['a gap in the record of shop/web: the agent on a is not reporting'])
+    expect(await broker.read('/api/v1/memory')).toMatchObject({
+      history: { agents: { length: agents }, outages: [{ node: 'a', from }] },
+    })
+  }
+  await expectOutage(1)
+  await broker.store.passes.sampleRuns(shop.now(), 400)
+  await broker.store.passes.sweepStale(shop.now(), { staleSeconds: 3600 })
+  await broker.store.passes.retain(shop.now(), { flowDays: 14, podDays: 7, memoryDays: 400 })
+  await expectOutage(0)
+})
+
+test('a job that always starts before the agent of its node is a gap, until one start is captured', async () => {
+  const shop = await readyShop(await openHttpBroker())
+  const runOn = async (node: string) => {
+    shop.wait(4 * day)
+    const job = { ...shop.pod('report'), workload: { kind: 'CronJob', name: 'report' } }
+    shop.wait(15 * second)
+    if (node !== 'a') shop.start(node)
+    shop.wait(60 * second)
+    const pods = [{ ...job, endedAt: shop.now() }, ...(node === 'a' ? [shop.web] : [])]
+    await shop.report(node, pods, [shop.flow(job, '192.168.9.9')])
+    await shop.report('a', [shop.web])
+  }
+  for (const node of ['b', 'c']) await runOn(node)
+  expect(await shop.unseen()).toEqual([
+    expect.stringContaining('the runs of report start before an agent captures them'),
+  ])
+  await runOn('a')
+  expect(await shop.unseen()).toEqual([])
+})
 
 test('a day that the memory lost to a full disk is a gap until a later start', async () => {
   const data = join(scratch, 'full')

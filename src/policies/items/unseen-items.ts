@@ -47,7 +47,14 @@ export function unseenItems(assessed: Assessed, silent: ReadonlyMap<PodOwner, st
     {
       kind: 'gap',
       title: (names) => `a gap in the record of ${names}`,
-      lacks: present.flatMap(([owner, { gaps }]) => (gaps.length > 0 ? lackOf(owner, gaps) : [])),
+      lacks: present.flatMap(([owner, { gaps }]) =>
+        gaps.length > 0
+          ? lackOf(
+              owner,
+              gaps.map(({ reason }) => reason),
+            )
+          : [],
+      ),
       advice: (lacks) =>
         `any connection of that time can be missing; ${coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''}fix the capture, and record a new start${restart(lacks)}`,
     },
