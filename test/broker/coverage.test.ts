@@ -258,6 +258,13 @@ test('lost events give a caller of one namespace the same item, and its acceptan
   expect(JSON.stringify(await broker.read('/api/v1/memory', { Authorization: 'Bearer team' }))).not.toMatch(
     /elsewhere|bank/,
   )
+  await broker.store.memory.putNamespaces(
+    ['shop', 'bank'].map((name) => ({ name, labels: {} })),
+    shop.now(),
+  )
+  expect(await broker.read('/api/v1/namespaces', { Authorization: 'Bearer team' })).toMatchObject({
+    items: [{ name: 'shop' }],
+  })
   await shop.run(...as('team'), '--allow', items[0]?.id ?? '')
   await lose(950)
   expect((await shop.run(...as('team'))).status).toBe('ready')

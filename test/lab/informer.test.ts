@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { electLeader } from '#agent/controller/elect-leader'
+import { reportNamespaces } from '#agent/controller/report-namespaces'
 import { reportWorkloads } from '#agent/controller/report-workloads'
 import { type ClusterClient, connectCluster, httpStatusOf } from '#sources/cluster/client'
 import { startInformer } from '#sources/cluster/informer'
@@ -165,6 +166,24 @@ function suite() {
     })
     await lab.api('DELETE', `${deployments}/web`)
     await reported(job)
+  })
+
+  test('the controller reports the labels of a namespace, and its deletion', async () => {
+    const broker = await openHttpBroker()
+    onTestFinished(broker.stop)
+    const target = { url: broker.url, token: () => undefined }
+    onTestFinished(reportNamespaces({ client: await connect(), broker: target, log: console }).stop)
+    const metadata = { name: 'pr-1', labels: { purpose: 'preview' } }
+    const reported = (deletedAt: number | null) =>
+      eventually('the namespace', async () => {
+        const all = await broker.store.memory.namespaces()
+        expect(all.find(({ name }) => name === 'pr-1')).toMatchObject({ ...metadata, deletedAt })
+      })
+    await lab.api('POST', '/api/v1/namespaces', { metadata })
+    await reported(null)
+    const terminating = await lab.api('DELETE', '/api/v1/namespaces/pr-1')
+    await lab.api('PUT', '/api/v1/namespaces/pr-1/finalize', { ...terminating, spec: { finalizers: [] } })
+    await reported(broker.clock.now())
   })
 
   test('a rotated token file is read again', async () => {

@@ -151,7 +151,9 @@ const reportedGapsOf = memoize((exported: ExportCoverage): readonly MeasuredGap[
       const hasReturned = until < spanOf(exported).until || exported.hasEvent(node, { from: until, until })
       if (reason === 'unavailable' && !hasReturned && from < until)
         return { reason: `${what} since ${printMinute(from)}`, from, ...place }
-      const lostMicros = Math.max(until - from, minLossMicros)
+      // Without a later event, nothing shows how long the loss lasted. A report without a time is dated to the end too.
+      const lostMicros =
+        until < spanOf(exported).until ? Math.max(until - from, minLossMicros) : Number.POSITIVE_INFINITY
       // A start at the very time of the report is within the gap.
       return { reason: `${what} from ${printPeriod({ from, until })}`, from, until: until + 1, lostMicros, ...place }
     })

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { type Directory, emptyDirectory, type KnownPod } from '#flows/directory'
+import { namespaceLabelsOfIdentity } from '#flows/identity-labels'
 import { parseInstant } from '#flows/instant'
 import type { ObservedFlow, ObservedPeer } from '#flows/observed-flow'
 import { ciliumSemantics } from '#network/cilium/policy/semantics'
@@ -71,6 +72,18 @@ describe('audits use the peer that was stored with the flow', () => {
   test('a policy that allows app=frontend allows a flow whose stored peer is a frontend pod', () => {
     expect(kindOf(start(fromFrontend), flow())).toBe('allowed')
   })
+
+  test.each(['k8s', 'cilium'] as const)(
+    'the namespace labels of a Hubble flow apply unless the objects have that namespace (%s)',
+    (semantics) => {
+      const namespaceLabels = namespaceLabelsOfIdentity(['k8s:io.cilium.k8s.namespace.labels.purpose=preview'])
+      const call = flow({ peer: { ...peerPod, namespace: 'pr-1', namespaceLabels } })
+      const fromPreviews = policy('  - from: [{ namespaceSelector: { matchLabels: { purpose: preview } } }]')
+      const relabeled = `${fromPreviews}\n---\n{ apiVersion: v1, kind: Namespace, metadata: { name: pr-1 } }`
+      expect(kindOf(start(fromPreviews, emptyDirectory, semantics), call)).toBe('allowed')
+      expect(kindOf(start(relabeled, emptyDirectory, semantics), call)).toBe('denied')
+    },
+  )
 
   test('the current owner of the address does not affect the verdict', () => {
     const today = {
