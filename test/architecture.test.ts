@@ -78,6 +78,14 @@ test('ARCHITECTURE.md lists every part, and no import between parts points up', 
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
+test('ARCHITECTURE.md lists every directory of src/policies, and they import in one direction', () => {
+  const steps = [...map.matchAll(/^\| `policies\/([a-z]+)` \|/gm)].map(([, name]) => name)
+  expect(steps.toSorted()).toEqual(readdirSync(join(root, 'src/policies')).sort())
+  const stepOf = (path: string): number => (path.startsWith('src/policies/') ? steps.indexOf(path.split('/')[2]) : -1)
+  const wrong = imports.filter(({ from, to }) => stepOf(from.path) >= 0 && stepOf(to) > stepOf(from.path))
+  expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
+})
+
 test('every internal import resolves to a file', () => {
   const paths = new Set(allFiles.map((file) => file.path))
   const lost = imports.filter(({ name, to }) => (name.startsWith('#') || name.startsWith('.')) && !paths.has(to))

@@ -1,59 +1,16 @@
 /** Inputs on which a review once lost a connection, or called files READY that cut one off. */
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { runWords } from './run-words'
-
-/** `name` is `GROUP/CASE`. The cases of `lab` are the namespaces of one recording. */
-function open(name: string) {
-  const [group, own] = name.split('/')
-  const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
-  const source = `test/review-files/${group === 'lab' ? group : name}`
-  if (existsSync(`${source}/policies`)) cpSync(`${source}/policies`, root, { recursive: true })
-  const inLab = own === 'shop' ? ['shop.jsonl', 'shop.yaml'] : ['flows.jsonl', 'cluster.yaml']
-  const [flows, ...objects] = {
-    code: ['flows.jsonl', 'objects.yaml'],
-    upstream: ['flows.jsonl', '../common.yaml', 'objects.yaml'],
-    outages: ['flows.jsonl', 'cluster.yaml'],
-    lab: inLab,
-  }[group].map((file) => join(source, file))
-  const from = objects.flatMap((file) => ['--from', file])
-  const namespace = group === 'lab' ? own : 'shop'
-  const run = (...words: string[]) =>
-    runWords(['policy', 'review', root, '-n', namespace, '--flows', flows, ...from, '-o', 'json', ...words])
-  const review = async (...words: string[]) => {
-    const { out, err } = await run(...words)
-    expect(out, err).not.toBe('')
-    const result = JSON.parse(out)
-    const blocking = result.items.filter(({ kind }) => kind !== 'unused' && kind !== 'fragile')
-    return { ...result, blocking, titles: blocking.map(({ kind, title }) => `${kind} ${title}`) }
-  }
-  return {
-    root,
-    from,
-    flows,
-    run,
-    review,
-    text: () =>
-      readdirSync(root)
-        .map((file) => readFileSync(join(root, file), 'utf8'))
-        .join('\n'),
-    /** Allows every item by its id. */
-    async finish() {
-      const { blocking } = await review()
-      expect((await review('--allow', 'all', ...blocking.flatMap(({ id }) => ['--allow', id]))).titles).toEqual([])
-    },
-    evaluate: async (...ends: string[]) => (await runWords(['policy', 'eval', ...ends, ...from, '--from', root])).code,
-  }
-}
+import { open } from './support/review-cases'
 
 const all = ['--allow', 'all']
 
 test.each([
   ['code/no-dns', [], 'denied 2 workloads → cluster DNS'],
-  ['code/other-namespace', all, 'denied shop/web → bank/ledger:9000'],
+  ['code/other-namespace', [], 'denied shop/web → bank/ledger:9000'],
   ['code/calico-pass', ['--semantics', 'calico', ...all], 'open ingress of shop bypasses its default deny'],
   ['code/declared-443', all, 'denied shop/web → pay.example.net:443'],
   ['code/load-balancer', all, 'denied any client → shop/web:8080'],
@@ -223,7 +180,10 @@ test('the files and the decisions of 0.6.0 stay READY, and its denials still hol
   cpSync('test/recordings/0.6.0/policies', root, { recursive: true })
   const input = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
   const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
-  expect(await review()).toMatchObject({ code: 0, out: expect.stringContaining('12 allowed, 2 denied') })
+  expect(await review()).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('12 allowed, 0 denied, 0 exempt, 0 unknown, 2 decided'),
+  })
   rmSync(join(root, 'portolan-decisions.txt'))
   expect(await review()).toMatchObject({ code: 1, out: expect.stringContaining('shop/web → shop/db:5432') })
 })

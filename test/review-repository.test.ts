@@ -4,7 +4,7 @@ import { readdirSync, rmSync, symlinkSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { emptyCluster } from '#objects/model/cluster'
-import { itemId } from '#policies/items/item'
+import { itemId } from '#policies/decisions/ids'
 import { openPolicies } from '#sources/policies/open-policies'
 import { describeDeployment } from '../src/cli/policy/describe-deployment'
 import { runWords } from './run-words'
@@ -101,8 +101,11 @@ describe('a plain directory', () => {
 
   test('applies to the cluster that was named', async () => {
     const context = createContext({ cluster: emptyCluster })
-    const view = (await openPolicies(path('deleted'), {}, true)).filesOf('desk')
-    const { apply } = describeDeployment(context, 'desk', view, { kubeconfig: 'my config', context: 'prod' })
+    const view = (await openPolicies(path('deleted'), {}, 'desk')).filesOf('desk')
+    const { apply } = describeDeployment(context, { result: { namespace: 'desk' }, leftOut: [] }, view, {
+      kubeconfig: 'my config',
+      context: 'prod',
+    })
     expect(new Set(apply.map((one) => one.split(' apply ')[0]))).toEqual(
       new Set(["kubectl --kubeconfig 'my config' --context prod"]),
     )
@@ -572,7 +575,7 @@ describe('every namespace', () => {
 
   test('gets the rule of one decision at both ends', async () => {
     const { denied } = await all()
-    expect(denied.map(({ namespace }) => namespace)).toEqual(['desk', 'finance'])
+    expect(denied.map(({ namespace }) => namespace)).toEqual(['finance'])
     expect(await all('--allow', denied[0].id)).toMatchObject({ denied: [], statuses: { desk: 'ready' } })
     expect(read('p/desk/desk.db-deployment.networkpolicy.yaml')).toContain('app: export')
     expect(read('p/finance/finance.export-deployment.networkpolicy.yaml')).toContain('app: db')

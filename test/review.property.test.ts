@@ -211,10 +211,7 @@ test(`a review loses no need, changes only what is decided, and agrees with the 
       }
       const after = accessOf([...policiesOf(review.files), closed])
       const named = keysOf(item)
-      const isLeftOpen = named.some((key) => key.startsWith('any client'))
-      const opened = [...after].filter(
-        (key) => !before.has(key) && !(verb === 'allow' && (isLeftOpen || named.includes(key))),
-      )
+      const opened = [...after].filter((key) => !before.has(key) && !(verb === 'allow' && named.includes(key)))
       expect(opened, `--${verb} ${item.title} opens only its item`).toEqual([])
       if (verb !== 'remove')
         expect(

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test } from 'vitest'
-import type { ReviewResult } from '#policies/review-namespace'
+import type { ReviewResult } from '#policies/review/report-namespace'
 import { runWords } from './run-words'
 
 const scratch = mkdtempSync(join(tmpdir(), 'unseen-'))
@@ -187,6 +187,7 @@ describe('an export of four hours, in which web starts at 11:30', () => {
       /^$/,
     ],
   ])('%s', async (_, linesAt, expected) => {
-    expect(await unseenWith(linesAt)).toMatch(expected)
+    const others = (await unseenWith(linesAt)).split('\n').filter((line) => !line.startsWith('less than a week'))
+    expect(others.join('\n')).toMatch(expected)
   })
 })

@@ -20,6 +20,7 @@ export const NamespaceReviewRequest = Type.Object(
     allow: ids,
     deny: ids,
     remove: ids,
+    reason: Type.Optional(Type.String({ maxLength: 500, description: 'Stored with the decisions' })),
   },
   { additionalProperties: false, description: 'The policy files, and the decisions of portolan policy review' },
 )
@@ -70,6 +71,8 @@ export const NamespaceReview = Type.Object({
     denied: Type.Integer(),
     exempt: Type.Integer(),
     unknown: Type.Integer(),
+    decided: Type.Integer({ description: 'The denied or unknown needs that the user has decided' }),
+    obsolete: Type.Integer({ description: 'The denied or unknown needs that nothing has any more' }),
   }),
   items: Type.Array(ReviewItem),
   findings: Type.Array(Type.Object(findingFields)),

@@ -38,24 +38,22 @@ describeLab('a Kustomize tree', () => {
       write(`apart/${name}/policy.yaml`, read('applied.yaml').replaceAll('  namespace: desk\n', ''))
       write(`apart/${name}/kustomization.yaml`, `namespace: ${name}\nresources: [policy.yaml]\n`)
     }
-    const store = await openPolicies(path('apart'), {}, false)
+    const store = await openPolicies(path('apart'), {}, undefined)
     const ports = { desk: '1111', finance: '2222' }
+    const edited = { workspace: new Map(), paths: new Map() }
     for (const [name, port] of Object.entries(ports)) {
       const file = `apart/${name}/policy.yaml`
-      store.edit(name, new Map([[path(file), read(file).replace('5432', port)]]))
-    }
-    for (const namespace of ['desk', 'finance', 'edge']) {
-      const { files, rendering } = store.filesOf(namespace)
-      const { manifests } = parsePolicyFiles(files, namespace, '', rendering)
+      const view = store.filesOf(name)
+      const input = { ...view, files: new Map([...view.files, [path(file), read(file).replace('5432', port)]]) }
+      edited.workspace.set(name, input)
+      edited.paths.set(name, new Set([path(file)]))
+      const { manifests } = parsePolicyFiles(input.files, name, '', input.rendering, 'own')
       expect([...manifests.keys()].sort()).toEqual(
-        Object.keys(ports).flatMap((name) =>
-          ['db', 'default-deny', 'web'].map((one) => `NetworkPolicy ${name}/${one}`),
-        ),
+        ['db', 'default-deny', 'web'].map((one) => `NetworkPolicy ${name}/${one}`),
       )
-      for (const [name, port] of Object.entries(ports))
-        expect(JSON.stringify(manifests.get(`NetworkPolicy ${name}/db`).value)).toContain(port)
+      expect(JSON.stringify(manifests.get(`NetworkPolicy ${name}/db`).value)).toContain(port)
     }
-    await store.write()
+    await store.write(edited)
     for (const [name, port] of Object.entries(ports)) expect(kustomize(`apart/${name}`)).toContain(port)
   })
 

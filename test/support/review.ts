@@ -4,7 +4,9 @@ import { createContext } from '#diagnosis/context/context'
 import { type Directory, emptyDirectory } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { parseCluster } from '#objects/manifests/parse-cluster'
-import { queryReview, type ReviewRequest } from '#policies/review-namespace'
+import { decisionsFile } from '#policies/decisions/decisions'
+import { idOfLack } from '#policies/items/record-lacks'
+import { queryReview, type ReviewRequest } from '#policies/review/review-namespace'
 import { type FlowWords, observed } from './observed'
 
 export const payObjects = readFileSync('test/policy/pay/app.yaml', 'utf8')
@@ -66,6 +68,8 @@ export function policy(name: string, spec: string, namespace = 'pay'): string {
 type Setting = {
   flows: ObservedFlow[]
   lacksStarts?: boolean
+  /** Unless a test is about that, the user has accepted that the record is short. */
+  mindsLength?: boolean
   objects?: string
   directory?: Directory
   files?: Record<string, string>
@@ -82,15 +86,24 @@ function withStarts({ flows, directory = emptyDirectory, lacksStarts }: Setting)
   return { ...directory, history: { ...directory.history, since, workloads: started } }
 }
 
+/** A line for the decisions that accepts a record of any length. */
+export function acceptShortRecord(namespace: string): string {
+  return `accept ${idOfLack(namespace, 'length', { subject: namespace })} a short record\n`
+}
+
 /** Keeps the files between the reviews, as a directory would. */
 export function reviewer(setting: Setting) {
   const files = new Map(Object.entries(setting.files ?? {}))
   const run = (request: Partial<ReviewRequest> = {}) => {
     const context = createContext({ cluster: parseCluster(setting.objects ?? payObjects).value })
-    const query = queryReview(context, { namespace: 'pay', files, ...request }, withStarts(setting))
+    const { namespace = 'pay' } = request
+    const accepted = setting.mindsLength ? '' : acceptShortRecord(namespace)
+    const stored = files.get(decisionsFile)?.replace(/[^\n]$/, '$&\n') ?? '# Decisions\n'
+    const given = new Map([...files, [decisionsFile, stored + accepted]])
+    const query = queryReview(context, { namespace, files: given, ...request }, withStarts(setting))
     query.add(setting.flows)
     const { result, changed } = query.finish([])
-    for (const [path, text] of changed) files.set(path, text)
+    for (const [path, text] of changed) files.set(path, text.replace(accepted, ''))
     return result
   }
   const list = (request?: Partial<ReviewRequest>) => run(request).items.map(({ kind, title }) => `${kind} ${title}`)

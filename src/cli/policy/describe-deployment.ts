@@ -5,11 +5,12 @@ import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { decisionsFile } from '#policies/decisions/decisions'
-import { deployedState, type LeftOutPolicy } from '#policies/files/deployed-state'
-import { parsePolicyFiles } from '#policies/files/policy-files'
+import { parseInput, rootOf } from '#policies/assessment/workspace'
+import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
+import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
+import type { ReviewReport } from '#policies/review/report-namespace'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { Piece } from '#sources/policies/trace-policies'
@@ -32,7 +33,7 @@ export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'from'>
 
 export function describeDeployment(
   context: Context,
-  namespace: string,
+  { leftOut, result: { namespace } }: ReviewReport,
   view: NamespaceFiles,
   flags: ApplyFlags,
 ): Deployment {
@@ -44,8 +45,7 @@ export function describeDeployment(
   const config = option('--kubeconfig', flags.kubeconfig)
   const kubectl = `kubectl${config}${option('--context', flags.context)}`
   const helmOptions = config + option('--kube-context', flags.context)
-  const parsed = parsePolicyFiles(view.files, namespace, '', view.rendering)
-  const { leftOut, unapplied } = deployedState(context.cluster, parsed, namespace)
+  const parsed = parseInput(namespace, view)
   const all = [...parsed.manifests.values()]
   const own = all.filter((one) => (namespaceOf(one) ?? namespace) === namespace)
   const pathsOf = (some: typeof all): string =>
@@ -54,7 +54,10 @@ export function describeDeployment(
     ['podSelector', 'endpointSelector'].some((key) => JSON.stringify(recordOf(spec)[key]) === '{}'),
   )
   // With -n, kubectl rejects the objects of other namespaces.
-  const objects = view.directory === undefined ? view.pieces.flatMap((piece) => piece.objects) : all
+  const objects =
+    view.directory === undefined
+      ? view.pieces.flatMap((piece) => piece.objects)
+      : plainPoliciesOf(view.files, rootOf(view), view.rendering)
   const isOther = (one: RawObject): boolean => !isUnplaced(one) && (namespaceOf(one) ?? namespace) !== namespace
   const isListed = view.directory !== undefined && parsed.homes.namespace.kustomization === undefined
   const isMixed = objects.some(
@@ -70,9 +73,7 @@ export function describeDeployment(
     )
   const isWhole =
     !view.hasExcluded &&
-    [...view.files.keys()].every(
-      (key) => key === decisionsFile || (!key.includes('/') && own.some(({ origin }) => origin.file === key)),
-    ) &&
+    [...view.files.keys()].every((key) => !key.includes('/') && own.some(({ origin }) => origin.file === key)) &&
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
   // Only the pipeline knows all value files and flags, so no command changes the values of a release.
@@ -112,7 +113,7 @@ export function describeDeployment(
   )
   return {
     ...(by.length === 0 && tops.some(({ kind }) => kind === 'chart') && closing.some(isEarly) && { closesEarly: true }),
-    unapplied: context.hasObjects && !hasManifests ? unapplied() : null,
+    unapplied: context.hasObjects && !hasManifests ? unappliedPolicies(context.cluster, parsed, namespace) : null,
     leftOut,
     by,
     ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),

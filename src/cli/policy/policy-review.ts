@@ -5,7 +5,6 @@ import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
-import type { ReviewReport } from '#policies/review-namespace'
 import { kindOfPath } from '#sources/read-text'
 import { parseBrokerUrl } from '../broker/broker-address'
 import type { CommandContext, ExitCode } from '../command'
@@ -42,6 +41,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .addOption(decision('--allow <id|usual|all>', 'Add the rule of an item to the files, or accept the item'))
     .addOption(decision('--deny <id>', 'Record that an item is unwanted'))
     .addOption(decision('--remove <id>', 'Delete an unused or open rule'))
+    .option('--reason <text>', 'Store this reason with the decisions', asText)
     .addOption(
       new Option('--direction <which>', 'Close only this direction; remembered in DIR').choices(['ingress', 'egress']),
     )
@@ -59,6 +59,8 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
 export async function runReview(io: Io, directory: string, flags: ReviewFlags, options = ''): Promise<ExitCode> {
   const { namespace, charts, download, values, output } = flags
   if (namespace === undefined && !flags.allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
+  if (flags.reason !== undefined && !flags.allow && !flags.deny && !flags.remove)
+    throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
   // Import lazily, because no other command needs the YAML editor.
   const [{ openPolicies }, { readMarks }, { parseFlowQuery }] = await Promise.all([
     import('#sources/policies/open-policies'),
@@ -72,7 +74,7 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   const store = await openPolicies(
     directory,
     { charts, download, values, ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)) },
-    namespace !== undefined,
+    namespace,
   )
   if (namespace !== undefined) store.filesOf(namespace)
   const source = await openFlowSource(io, unlimited, {
@@ -90,28 +92,14 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   const now = flags.until === undefined ? source.now : undefined
   const context = await buildQueryContext(io, flags, { objects })
   const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' }
-  const readReports = async (): Promise<readonly ReviewReport[]> => {
-    if (namespace === undefined) {
-      const { queryClusterReview } = await import('#policies/review-cluster')
-      const query = queryClusterReview(
-        context,
-        { ...request, inputOf: store.filesOf, edit: store.edit },
-        source.directory,
-      )
-      return query.finish(await source.read(query.add))
-    }
-    const { queryReview } = await import('#policies/review-namespace')
-    const query = queryReview(context, { ...request, ...store.filesOf(namespace), namespace }, source.directory)
-    const report = query.finish(await source.read(query.add))
-    store.edit(namespace, report.changed)
-    return [report]
-  }
-  const reports = await readReports()
-  await store.write()
+  const { queryClusterReview } = await import('#policies/review/review-cluster')
+  const query = queryClusterReview(context, { ...request, inputOf: store.filesOf }, source.directory)
+  const review = query.finish(await source.read(query.add))
+  await store.write(review)
   const { printReviews } = await import('./print-reviews')
   const command =
     shellCommand`portolan policy review ${directory} ` + (namespace === undefined ? '-A' : `-n ${namespace}`) + options
-  return printReviews(io, reports, {
+  return printReviews(io, review, {
     context,
     store,
     output,
@@ -147,7 +135,7 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:allow|deny|remove|output|namespace|allNamespaces)$/.test(name)
+      /^(?:allow|deny|remove|reason|output|namespace|allNamespaces)$/.test(name)
     )
       return []
     if (!option.required) return ` ${option.long}`

@@ -6,7 +6,7 @@ import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
 import { joinWithLimit, pluralize } from '#base/text'
 import { printCoveredPeriod } from '#policies/coverage/covered-time'
 import type { ReviewItem } from '#policies/items/describe-item'
-import type { ReviewReport } from '#policies/review-namespace'
+import type { ReviewReport } from '#policies/review/report-namespace'
 import { isBlocking, reviewSections, sectionOf } from '#wire/review-sections'
 
 const verdicts = {
@@ -142,7 +142,7 @@ export function printReviewMarkdown(report: ReviewReport, command: string): stri
   ].join('\n\n')}\n`
 }
 
-function headline({ result: { namespace, status, items, directions } }: ReviewReport): string {
+function headline({ result: { namespace, status, items, directions, sharedItems = [] } }: ReviewReport): string {
   const blocking = items.filter(isBlocking)
   const usual = blocking.filter(({ isUsual }) => isUsual).length
   const others = blocking.length - usual
@@ -156,18 +156,21 @@ function headline({ result: { namespace, status, items, directions } }: ReviewRe
     if (denied < usual) counts.push('the default deny is missing')
     if (denied > 0) counts.push(`${pluralize(denied, 'usual connection')} would be cut off`)
   }
+  if (sharedItems.length > 0) counts.push(`another namespace lists ${joinWithLimit(sharedItems, 5)}`)
   if (status === 'not-ready' && counts.length === 0) counts.push('the files have rules that nothing needs')
   if (counts.length > 0) return `${scope}: ${counts.join(', and ')}.`
-  return `${scope}: ${status === 'ready' ? 'under default deny, every need is allowed, exempt or decided' : 'nothing needs a decision, but the evidence is incomplete'}.`
+  return `${scope}: ${status === 'ready' ? 'under default deny, every need is allowed, exempt, decided or obsolete' : 'nothing needs a decision, but the evidence is incomplete'}.`
 }
 
 function recordedText({ period, result }: ReviewReport): string {
   return period === undefined ? 'no flows' : printCoveredPeriod(period, result.covered)
 }
 
-function needsText({ result: { needs, status } }: ReviewReport): string {
-  const accepted = status === 'ready' && needs.unknown > 0 ? ' and accepted' : ''
-  return `${needs.allowed} allowed, ${needs.denied} denied, ${needs.exempt} exempt, ${needs.unknown} unknown${accepted}`
+function needsText({ standings }: ReviewReport): string {
+  return Object.entries(standings)
+    .filter(([standing, count]) => count > 0 || (standing !== 'decided' && standing !== 'obsolete'))
+    .map(([standing, count]) => `${count} ${standing}`)
+    .join(', ')
 }
 
 function evidenceOf({ evidence, rules }: ReviewItem): string {

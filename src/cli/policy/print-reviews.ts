@@ -5,7 +5,8 @@ import { escapeControlCharacters } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { printLength } from '#flows/recorded-period'
 import { coveredPart } from '#policies/coverage/covered-time'
-import type { ReviewReport } from '#policies/review-namespace'
+import type { ReviewReport } from '#policies/review/report-namespace'
+import type { ClusterReview } from '#policies/review/review-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
@@ -26,17 +27,20 @@ type Setting = {
 
 export function printReviews(
   io: Io,
-  given: readonly ReviewReport[],
+  review: ClusterReview,
   { context, store, output, command, flags, isCluster, listsUsual }: Setting,
 ): ExitCode {
   const style = output === 'markdown' ? undefined : terminalStyle(io)
-  const reports = given.map((report) => {
-    const view = store.filesOf(report.result.namespace)
-    const deployment = describeDeployment(context, report.result.namespace, view, flags)
-    return {
-      ...report,
-      result: { ...report.result, written: [...report.changed.keys()].map(view.pathOf).sort(), deployment },
-    }
+  const writtenFor = (namespace: string): readonly string[] =>
+    [...(review.paths.get(namespace) ?? [])].map(store.filesOf(namespace).pathOf)
+  const reports = review.reports.map((report) => {
+    const { namespace } = report.result
+    const view = store.filesOf(namespace)
+    const files = review.workspace.get(namespace)?.files ?? view.files
+    const deployment = describeDeployment(context, report, { ...view, files }, flags)
+    // A decision can also edit the other end of a connection.
+    const written = new Set(isCluster ? writtenFor(namespace) : [...review.paths.keys()].flatMap(writtenFor))
+    return { ...report, result: { ...report.result, written: [...written].sort(), deployment } }
   })
   const printOne = (report: (typeof reports)[number]): string => {
     const { sentences, commands } = printDeployment(report.result.deployment, report.status === 'ok')
@@ -67,9 +71,9 @@ export function printReviews(
       ? (['unknown', 'unknown'] as const)
       : [worst?.status ?? 'ok', worst?.result.status ?? 'not-started']
   const details = started.filter(
-    ({ result, changed }) =>
+    ({ result }) =>
       result.status !== 'ready' ||
-      changed.size > 0 ||
+      result.written.length > 0 ||
       result.deployment.unapplied?.length ||
       /wide|markdown/.test(output),
   )
@@ -84,13 +88,15 @@ export function printReviews(
 /** `style` is undefined for Markdown. */
 function printRows(reports: readonly ReviewReport[], style: TerminalStyle | undefined): string {
   const header = ['NAMESPACE', 'STATUS', 'DIRECTIONS', 'ITEMS', 'RECORDED']
-  const rows = reports.map(({ isStarted, period, result: { namespace, status, directions, items, covered } }) => [
-    namespace,
-    isStarted ? status.replace('-', ' ').toUpperCase() : 'not started',
-    isStarted ? directions.join() : '-',
-    String(items.filter(isBlocking).length),
-    period === undefined ? 'no flows' : printLength(coveredPart(period, covered)),
-  ])
+  const rows = reports.map(
+    ({ isStarted, period, result: { namespace, status, directions, items, covered, sharedItems = [] } }) => [
+      namespace,
+      isStarted ? status.replace('-', ' ').toUpperCase() : 'not started',
+      isStarted ? directions.join() : '-',
+      String(items.filter(isBlocking).length + sharedItems.length),
+      period === undefined ? 'no flows' : printLength(coveredPart(period, covered)),
+    ],
+  )
   return style === undefined
     ? [header, header.map(() => '---'), ...rows.map((row) => row.map(escapeMarkdown))]
         .map((row) => `| ${row.join(' | ')} |\n`)

@@ -1,181 +1,217 @@
-/** Reduces the flows and the objects to the evidence about one namespace. */
+/** Reduces the flows and the objects to the evidence about the cluster, or about one namespace. */
 
+import { getOrAdd } from '#base/get-or-add'
 import type { Context } from '#diagnosis/context/context'
 import { unverifiedNamespace } from '#flows/capture-gaps'
-import {
-  type Directory,
-  joinDirectories,
-  joinWorkloads,
-  type KnownPod,
-  type KnownWorkload,
-  type Period,
-} from '#flows/directory'
-import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { type Directory, joinWorkloads, type KnownPod, type KnownWorkload, type Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
-import { type LocalEndpoint, localEndpointOf, type PeerEndpoint, peerEndpointOf } from '#flows/intern-endpoints'
+import {
+  type EndpointPool,
+  type LocalEndpoint,
+  localEndpointOf,
+  type PeerEndpoint,
+  peerEndpointOf,
+} from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { createRecordedPeriod, describeOneDirection, extendRecordedPeriod } from '#flows/recorded-period'
+import {
+  createRecordedPeriod,
+  describeOneDirection,
+  extendRecordedPeriod,
+  type RecordedPeriod,
+} from '#flows/recorded-period'
 import { applyObjects } from '#objects/manifests/apply-objects'
-import { emptyCluster } from '#objects/model/cluster'
-import { measureCoverage } from '#policies/coverage/measure-coverage'
-import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import type { Cluster } from '#objects/model/cluster'
+import { type Coverage, measureCoverage } from '#policies/coverage/measure-coverage'
+import type { NeedEvidence } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
-import { versionsOf, workloadsOf } from '#policies/needs/deployed-objects'
+import { type Deployed, versionsOf, workloadsOf } from '#policies/needs/deployed-objects'
 import { replicaTraffic, sidecarTraffic } from '#policies/needs/implied-traffic'
 import { markDroppedDatagrams } from '#policies/record/dropped-datagrams'
-import { withCilium, withOnlyPolicies } from '#policies/record/flow-engine'
+import { withCilium, withoutPolicies } from '#policies/record/flow-engine'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { collectedConnections } from '#policies/record/gather-flows'
 import { lastingWorkload, ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { probePorts } from '#policies/record/probe-ports'
-import { buildPodInventory } from '#policies/record/select-pods'
+import { buildLastingInventory, type PodInventory } from '#policies/record/select-pods'
 import { dayMicros } from '#policies/record/traffic'
 import { addToRecord, createTrafficRecord } from '#policies/record/traffic-record'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
-import type { Evidence } from './assess-files'
 
 const defaultWindow = 14 * dayMicros
 
-type Scope = {
-  readonly namespace: string
-  readonly root: string
-  readonly rendering?: Rendering | PlainDirectory | undefined
+type EvidenceScope = {
+  /** Without it, the evidence is about every namespace. */
+  readonly namespace?: string | undefined
+  readonly deployed?: Deployed | undefined
   readonly since?: Instant | undefined
   readonly now?: Instant | undefined
 }
 
-/** `doubts` say what the evidence cannot show. */
-type Collected = {
-  readonly evidence: Evidence
+/** Everything that policies are compared with. */
+export type Evidence = NeedEvidence & {
+  readonly context: Context
+  readonly isFromCilium: boolean
+  readonly ends: EndpointPool
+  /** The present time, or else the end of the record. */
+  readonly now: Instant
+  /** When each workload last recorded a flow of its own. */
+  readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
+  readonly recordOf: (namespace: string) => NamespaceRecord
+}
+
+export type NamespaceRecord = {
+  /** The times of the first and the last flow. */
   readonly period: Period | undefined
+  readonly coverage: Coverage
+  /** What the evidence cannot show. */
   readonly doubts: readonly string[]
 }
 
-export function collectEvidence(
-  context: Context,
-  { namespace, root, rendering, since: given, now }: Scope,
-  directory: Directory,
-): FlowQuery<Collected> {
-  const known = joinDirectories(directoryOfCluster(context.cluster), directory)
-  // A workload that only the repository has is unseen. Where no others are known, it would make them look deleted.
-  const listed = new Set(known.workloads.map((one) => one.namespace))
-  const versions = versionsOf(rendering?.deployed)
-  // A Rollout of the repository is a ReplicaSet here.
-  const running = new Set(
-    known.pods.flatMap(({ namespace, workload }) =>
-      workload && /^(?:ReplicaSet|Rollout)$/.test(workload.kind)
-        ? `${namespace}/${lastingWorkload(workload).name}`
-        : [],
-    ),
-  )
-  const added = workloadsOf(rendering?.deployed).filter(
-    (one) => listed.has(namespace) && (one.kind !== 'ReplicaSet' || !running.has(`${one.namespace}/${one.name}`)),
-  )
+/** The times of the flows of one namespace, of each of its pods, and of each of them as Hubble saw it from other nodes. */
+type Times = RecordedPeriod & {
+  readonly podTimes: Map<LocalEndpoint, Period>
+  readonly peerTimes: Map<PeerEndpoint, Period>
+}
+
+/** `known` joins the objects and what the source of the flows knows. */
+export function collectEvidence(context: Context, scope: EvidenceScope, known: Directory): FlowQuery<Evidence> {
+  const { added, unlisted } = undeployedWorkloads(known, scope)
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
   )
   const { collector } = record
   const { ends } = collector
-  const recorded = createRecordedPeriod()
-  const podTimes = new Map<LocalEndpoint, Period>()
-  const peerTimes = new Map<PeerEndpoint, Period>()
+  const times = new Map<string, Times>()
+  const timesOf = (namespace: string): Times =>
+    getOrAdd(times, namespace, () => ({ ...createRecordedPeriod(), podTimes: new Map(), peerTimes: new Map() }))
   let isFromCilium = false
+  let until = 0
   return {
-    add(all) {
-      const flows = all.filter((flow) => {
-        const { identity } = peerEndpointOf(ends, flow)
-        return (
-          (flow.pod.namespace ?? namespace) === namespace ||
-          (flow.pod.namespace === unverifiedNamespace && flow.pod.name.startsWith(`${namespace}.`)) ||
-          ('namespace' in identity && identity.namespace === namespace) ||
-          flow.detail?.backend?.namespace === namespace
-        )
-      })
-      extendRecordedPeriod(recorded, flows)
+    add(flows) {
       for (const flow of flows) {
-        extendTimes(podTimes, localEndpointOf(ends, flow), flow)
+        const namespaces = namespacesOfFlow(ends, flow, scope.namespace ?? '')
+        if (scope.namespace !== undefined && !namespaces.includes(scope.namespace)) continue
+        for (const namespace of namespaces) extendRecordedPeriod(timesOf(namespace), [flow])
+        extendTimes(timesOf(flow.pod.namespace ?? '').podTimes, localEndpointOf(ends, flow), flow)
         const { peer, decision, direction } = flow
         // The node of a peer has events of its own, unless the packet did not get there.
         const isRemote = flow.isFromCilium && peer?.kind === 'pod' && !peer.isLocal && !peer.isUnnamed && !peer.cluster
         if (isRemote && (decision !== 'DROP' || direction === 'INGRESS'))
-          extendTimes(peerTimes, peerEndpointOf(ends, flow), flow)
+          extendTimes(timesOf(peer.namespace).peerTimes, peerEndpointOf(ends, flow), flow)
         isFromCilium ||= flow.isFromCilium === true
+        until = Math.max(until, flow.lastSeen)
         addToRecord(record, flow)
       }
     },
-    finish(parseFindings) {
+    finish(findings) {
       markDroppedDatagrams(collectedConnections(collector))
-      const inventory = {
-        ...buildPodInventory(
-          collector,
-          'networkpolicy',
-          clusterOptionsOf(isFromCilium ? withCilium(context) : context).ciliumLabels,
-        ),
-        usesLastingSelectors: true,
-      }
-      const lastRecorded = new Map<PodOwner, Instant>()
-      for (const [end, { until }] of podTimes) {
-        const owner = ownerOfPod(inventory, { ...end, namespace: end.namespace ?? '' })
-        lastRecorded.set(owner, Math.max(lastRecorded.get(owner) ?? 0, until))
-      }
-      const since = given ?? (now ?? recorded.period?.until ?? 0) - defaultWindow
-      const later = versions.flatMap(({ objects }) =>
+      const { ciliumLabels } = clusterOptionsOf(isFromCilium ? withCilium(context) : context)
+      const inventory = buildLastingInventory(collector, ciliumLabels)
+      const names =
+        scope.namespace === undefined ? [...inventory.byKey.values()].map((one) => one.namespace) : [scope.namespace]
+      const namespaces = new Set(
+        names.filter((name) => inventory.byLabel.has(name) && name !== unverifiedNamespace).sort(),
+      )
+      const now = scope.now ?? until
+      const since = scope.since ?? now - defaultWindow
+      const later = versionsOf(scope.deployed).flatMap(({ objects }) =>
         context.hasObjects && objects.length > 0
-          ? applyObjects(context.cluster, { value: objects, findings: [] }, namespace).value
+          ? applyObjects(context.cluster, { value: objects, findings: [] }, scope.namespace ?? 'default').value
           : [],
       )
-      // The files decide what is allowed, so the applied policies must not shape the dependencies.
-      const [present = [], ...next] = (context.hasObjects ? [context.cluster, ...later] : []).map((cluster) =>
-        declaredTraffic(withOnlyPolicies({ ...context, cluster }, emptyCluster), { usesFqdns: true, hasFlows: true }),
-      )
-      const declared = [...present]
-      for (const more of next) {
-        const keys = new Set(declared.map(keyOfDeclared))
-        for (const one of more) if (!keys.has(keyOfDeclared(one))) declared.push(one)
-      }
-      const evidence: Evidence = {
+      const implied = [...namespaces].flatMap((name) => [
+        ...sidecarTraffic(inventory, name),
+        ...replicaTraffic(context, name),
+      ])
+      const records = new Map<string, NamespaceRecord>()
+      const measure = (namespace: string): NamespaceRecord => ({
+        period: timesOf(namespace).period,
+        coverage: measureCoverage({ ...timesOf(namespace), context, namespace, inventory, since, findings }),
+        doubts: doubtsOf(context, inventory, timesOf(namespace)),
+      })
+      return {
         context,
-        namespace,
-        root,
-        rendering,
+        namespaces,
         isFromCilium,
         inventory,
         ends,
         record,
         probePortsOf: probePorts(context, inventory),
-        period: recorded.period,
-        declared: [...declared, ...sidecarTraffic(inventory, namespace), ...replicaTraffic(context, namespace)],
-        lastRecorded,
+        declared: [...declaredIn(context, later), ...implied],
+        lastRecorded: lastRecordedOf(inventory, times.values()),
         later,
-        unlisted: new Set(added.flatMap((one) => (listed.has(one.namespace) ? [] : one.namespace))),
-        coverage: measureCoverage({
-          context,
-          namespace,
-          inventory,
-          period: recorded.period,
-          since,
-          podTimes,
-          peerTimes,
-          findings: parseFindings,
-        }),
+        unlisted,
+        recordOf: (namespace) => getOrAdd(records, namespace, () => measure(namespace)),
         since,
-        isSinceGiven: given !== undefined,
-      }
-      const doubts = [
-        !context.hasObjects &&
-          'without --context or --from, the review sees neither the applied policies nor the declared dependencies',
-        inventory.index.workloads.length === 0 &&
-          'no workload objects are known, so a job that did not run is missing, and selectors are guessed from labels',
-        inventory.index.history === undefined && describeOneDirection(recorded),
-      ].filter((text) => typeof text === 'string')
-      return {
-        evidence,
-        period: recorded.period && recorded.period.until >= since ? recorded.period : undefined,
-        doubts,
+        isSinceGiven: scope.since !== undefined,
+        until,
+        now,
       }
     },
   }
+}
+
+/** A flow without a namespace is assumed to be in `usual`. */
+function namespacesOfFlow(ends: EndpointPool, flow: ObservedFlow, usual: string): readonly string[] {
+  const { pod, detail } = flow
+  const { identity } = peerEndpointOf(ends, flow)
+  const namespaces = [(pod.namespace === unverifiedNamespace ? pod.name.split('.')[0] : pod.namespace) ?? usual]
+  for (const other of ['namespace' in identity && identity.namespace, detail?.backend?.namespace])
+    if (other && !namespaces.includes(other)) namespaces.push(other)
+  return namespaces
+}
+
+/** A workload that only the repository has is unseen. Where no others are known, it would make them look deleted. */
+function undeployedWorkloads(
+  known: Directory,
+  { namespace, deployed }: EvidenceScope,
+): { readonly added: readonly KnownWorkload[]; readonly unlisted: ReadonlySet<string> } {
+  const listed = new Set(known.workloads.map((one) => one.namespace))
+  const isListed = namespace === undefined ? listed.size > 0 : listed.has(namespace)
+  // A Rollout of the repository is a ReplicaSet here.
+  const running = new Set(
+    known.pods.flatMap(({ namespace: own, workload }) =>
+      workload && /^(?:ReplicaSet|Rollout)$/.test(workload.kind) ? `${own}/${lastingWorkload(workload).name}` : [],
+    ),
+  )
+  const added = workloadsOf(isListed ? deployed : undefined).filter(
+    (one) => one.kind !== 'ReplicaSet' || !running.has(`${one.namespace}/${one.name}`),
+  )
+  return { added, unlisted: new Set(added.flatMap((one) => (listed.has(one.namespace) ? [] : one.namespace))) }
+}
+
+function lastRecordedOf(inventory: PodInventory, times: Iterable<Times>): ReadonlyMap<PodOwner, Instant> {
+  const lastRecorded = new Map<PodOwner, Instant>()
+  for (const { podTimes } of times)
+    for (const [end, { until }] of podTimes) {
+      const owner = ownerOfPod(inventory, { ...end, namespace: end.namespace ?? '' })
+      lastRecorded.set(owner, Math.max(lastRecorded.get(owner) ?? 0, until))
+    }
+  return lastRecorded
+}
+
+/** What the objects declare now, and after the deployment. The applied policies must not shape that. */
+function declaredIn(context: Context, later: readonly Cluster[]): readonly DeclaredTraffic[] {
+  if (!context.hasObjects) return []
+  const trafficIn = (state: Context): readonly DeclaredTraffic[] =>
+    declaredTraffic(withoutPolicies(state), { usesFqdns: true, hasFlows: true })
+  const declared = [...trafficIn(context)]
+  for (const cluster of later) {
+    const keys = new Set(declared.map(keyOfDeclared))
+    for (const one of trafficIn({ ...context, cluster })) if (!keys.has(keyOfDeclared(one))) declared.push(one)
+  }
+  return declared
+}
+
+function doubtsOf(context: Context, { index }: PodInventory, recorded: RecordedPeriod): readonly string[] {
+  return [
+    !context.hasObjects &&
+      'without --context or --from, the review sees neither the applied policies nor the declared dependencies',
+    index.workloads.length === 0 &&
+      'no workload objects are known, so a job that did not run is missing, and selectors are guessed from labels',
+    index.history === undefined && describeOneDirection(recorded),
+  ].filter((text) => typeof text === 'string')
 }
 
 function keyOfDeclared({ comment, port, sourceRanges, source, target }: DeclaredTraffic): string {

@@ -1,17 +1,13 @@
 /** The decisions that no rule can record. They are in a text file, because kubectl and Argo CD apply every YAML file. */
-import { escapeControlCharacters } from '#base/text'
-import { badRequest } from '#diagnosis/context/query-error'
-import { type Instant, parseInstant, printInstant } from '#flows/instant'
-import type { Direction } from '#network/policy/rules/policy-rule'
+
+import { groupBy } from '#base/group-by'
+import type { Period } from '#flows/directory'
+import type { Instant } from '#flows/instant'
 
 export const decisionsFile = 'portolan-decisions.txt'
 
-/** `retire` hides a connection whose rule was removed, until it is recorded after `time`. */
-export type Decision = { readonly verb: 'deny' | 'accept' | 'retire'; readonly id: string; readonly time?: Instant }
-
-/** A denied connection, by the titles of its ends. `addresses` are those that the server's name had. */
-export type Denial = {
-  readonly id: string
+/** A connection, by the titles of its ends. `addresses` are those that the server's name had. */
+export type DecidedConnection = {
   readonly source: string
   readonly target: string
   readonly port: number
@@ -19,58 +15,59 @@ export type Denial = {
   readonly addresses: readonly string[]
 }
 
-type StoredDecision = Decision & { readonly line: number; readonly title: string }
+export type Decision = {
+  /** `retire` ends a connection whose rule was removed, until it is recorded after `time`. */
+  readonly verb: 'deny' | 'accept' | 'retire'
+  readonly id: string
+  /** Anything but a connection is identified by `id`, and has a description for the reader. */
+  readonly subject: DecidedConnection | string
+  readonly time?: Instant | undefined
+  /** No setting declared the retired connection then. */
+  readonly isUndeclared?: boolean
+  /** The part of the record that an acceptance covers. Releases before 0.8.0 stored none. */
+  readonly period?: Period | undefined
+  /** A digest of the accepted rule or condition. Releases before 0.8.0 stored none. */
+  readonly digest?: string | undefined
+  readonly reason?: string | undefined
+}
+
+export type StoredDecision = Decision & {
+  /** Its file and line. */
+  readonly place: string
+  /** Set for an acceptance without a digest, of a rule that excluded the private networks. */
+  readonly isForInternetOnly: boolean
+}
+
+export type Denial = DecidedConnection & { readonly id: string }
 
 export type Decisions = {
+  readonly all: readonly StoredDecision[]
+  /** The decision that counts for each id. */
   readonly byId: ReadonlyMap<string, StoredDecision>
+  /** An item can be accepted several times, each for another period or rule. */
+  readonly acceptances: ReadonlyMap<string, readonly StoredDecision[]>
   readonly denials: readonly Denial[]
-  /** Empty if the namespace closes both directions. */
-  readonly directions: readonly Direction[]
 }
 
-const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
+const precedence = { retire: 0, accept: 1, deny: 2 } as const
 
-/** `place` names the file in errors. */
-export function parseDecisions(text: string, namespace: string, place: string): Decisions {
-  if (text.includes('\0')) throw badRequest(`${place} is not UTF-8 text; save it as UTF-8`)
-  const byId = new Map<string, StoredDecision>()
-  const directions: Direction[] = []
-  const denials: Denial[] = []
-  for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
-    const [verb = '', id = '', third = ''] = row.trim().split(/\s+/)
-    const line = index + 1
-    if (verb === '' || verb.startsWith('#')) continue
-    if (verb === 'direction' && (third === 'ingress' || third === 'egress')) {
-      if (id === namespace) directions.push(third)
-      continue
-    }
-    const time = verb === 'retire' ? parseInstant(third) : 0
-    if ((verb !== 'deny' && verb !== 'accept' && verb !== 'retire') || !/^[0-9a-f]{8}$/.test(id) || time === undefined)
-      throw badRequest(
-        `${place}:${line}: expected "deny ID", "accept ID", "retire ID TIME" or "direction NAMESPACE ingress|egress"`,
-      )
-    const earlier = byId.get(id)
-    if (earlier !== undefined && verb === 'retire' && earlier.verb !== verb) continue
-    if (earlier !== undefined && earlier.verb !== verb && earlier.verb !== 'retire')
-      throw badRequest(
-        `${place}:${line}: "${verb} ${id}" conflicts with "${earlier.verb} ${id}" in line ${earlier.line}; delete one of them`,
-      )
-    byId.set(id, { verb, id, time, line, title: row.trim().replace(/^\S+\s+\S+\s*/, '') })
-    const [, source, target, port, protocol = 'TCP', addresses] = denialLine.exec(row.trim()) ?? []
-    if (source !== undefined && target !== undefined)
-      denials.push({ id, source, target, port: Number(port), protocol, addresses: addresses?.split(' ') ?? [] })
+export function indexDecisions(all: readonly StoredDecision[]): Decisions {
+  const sorted = all.toSorted((a, b) => precedence[a.verb] - precedence[b.verb] || (a.time ?? 0) - (b.time ?? 0))
+  return {
+    all,
+    byId: new Map(sorted.map((decision) => [decision.id, decision])),
+    acceptances: groupBy(
+      all.filter(({ verb }) => verb === 'accept'),
+      ({ id }) => id,
+    ),
+    denials: all.flatMap(({ verb, id, subject }) =>
+      verb === 'deny' && typeof subject !== 'string' ? { ...subject, id } : [],
+    ),
   }
-  return { byId, denials, directions }
 }
 
-const denialLine = /^deny\s+\w+\s+([^→]+) → ([^→]+?):(\d+)(?:\/(\w+))?(?: \(at ([^()]+)\))?$/
-
-export function printDecision({ verb, id, time }: Decision, title: string): string {
-  return escapeControlCharacters([verb, id, ...(time === undefined ? [] : [printInstant(time)]), title].join(' '))
-}
-
-export function appendDecisions(text: string | undefined, lines: readonly string[]): string {
-  const old = text ?? header
-  const newline = old.includes('\r\n') ? '\r\n' : '\n'
-  return [old === '' || old.endsWith('\n') ? old : old + newline, ...lines.map((line) => line + newline)].join('')
+export function titleOfDecision({ subject }: Decision): string {
+  if (typeof subject === 'string') return subject
+  const { source, target, port, protocol } = subject
+  return `${source} → ${target}:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`
 }

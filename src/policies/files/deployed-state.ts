@@ -4,8 +4,9 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import type { Cluster } from '#objects/model/cluster'
+import { emptyCluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
-import { versionsOf } from '#policies/needs/deployed-objects'
+import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
 import type { ParsedFiles } from './policy-files'
 
 const kinds = [
@@ -31,18 +32,28 @@ export type DeployedState = {
   readonly alternatives: readonly Cluster[]
   /** The applied policies with those of the files that are early hooks. It is undefined unless a Job can run then. */
   readonly before: Cluster | undefined
-  readonly leftOut: readonly LeftOutPolicy[]
-  /** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
-  readonly unapplied: () => readonly string[]
+  readonly leftOut: readonly (LeftOutPolicy & { readonly namespace: string })[]
 }
 
+/** The files of several namespaces. A later one replaces the policies that an earlier one has too. */
+export type ClusterFiles = {
+  readonly parsed: ReadonlyMap<string, ParsedFiles>
+  /** The namespaces whose files are taken to be all of their policies. */
+  readonly judged: ReadonlySet<string>
+  readonly deployed: Deployed | undefined
+}
+
+const policiesOf = (cluster: Cluster, kind: (typeof kinds)[number]): ReadonlyMap<string, Policy> => cluster[kind]
+
 /** A file replaces the applied policy of the same name. */
-export function deployedState(
-  applied: Cluster,
-  { cluster: files, rendering, deployed }: ParsedFiles,
-  namespace: string,
-): DeployedState {
-  const policiesOf = (cluster: Cluster, kind: (typeof kinds)[number]): ReadonlyMap<string, Policy> => cluster[kind]
+export function deployedState(applied: Cluster, { parsed, judged, deployed }: ClusterFiles): DeployedState {
+  const views = [...parsed.values()]
+  const joined = kinds.map((kind) => [kind, new Map(views.flatMap(({ cluster }) => [...policiesOf(cluster, kind)]))])
+  const files: Cluster = { ...emptyCluster, ...Object.fromEntries(joined) }
+  const anyRendering = [...judged].map((name) => parsed.get(name)?.rendering).find((one) => one !== undefined)
+  const renderingOf = ({ namespace }: Meta): ParsedFiles['rendering'] =>
+    judged.has(namespace) ? parsed.get(namespace)?.rendering : anyRendering
+  const isJudged = ({ namespace }: Meta): boolean => namespace === '' || judged.has(namespace)
   const kept = kinds.flatMap((kind) => [...files[kind].keys()].flatMap((key) => applied[kind].get(key)?.meta ?? []))
   const ours = new Set(kept.map(ownerOf))
   const fateOf = (policy: Policy, kind: (typeof kinds)[number]): Fate => {
@@ -50,6 +61,7 @@ export function deployedState(
     const isWide = meta.namespace === ''
     if (meta.ownerReferences.length > 0 || (kind === 'calicoObjects' && policy.kind !== 'set')) return 'stays'
     const owner = ownerOf(meta)
+    const rendering = renderingOf(meta)
     const chart = `Chart ${chartOf(meta)}`
     const isRendered = rendering?.owners.get(owner ?? chart) ?? rendering?.owners.get(chart)
     if (isRendered ?? (owner !== undefined && ours.has(owner))) return 'pruned'
@@ -66,7 +78,7 @@ export function deployedState(
   }
   const neighbors = kinds.flatMap((kind) =>
     (deployed?.neighbors ?? []).flatMap((one) =>
-      [...policiesOf(one, kind)].map(([key, policy]) => ({ kind, key, policy })),
+      [...policiesOf(one, kind)].flatMap(([key, policy]) => (isJudged(policy.meta) ? [] : { kind, key, policy })),
     ),
   )
   const listed = new Set<Policy | undefined>(neighbors.map(({ kind, key }) => applied[kind].get(key)))
@@ -78,10 +90,10 @@ export function deployedState(
   /** The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it. */
   const fateAnywhere: typeof fateOf = (policy, kind) => {
     const [{ meta }, fate] = [policy, fateOf(policy, kind)]
-    if (fate === 'stays' || meta.namespace === '' || meta.namespace === namespace) return fate
+    if (fate === 'stays' || isJudged(meta)) return fate
     const owner = ownerOf(meta)
     // The name of a release is unique only in its namespace.
-    if (owner && !owner.startsWith('Release') && rendering?.owners.get(owner)) return 'likely'
+    if (owner && !owner.startsWith('Release') && anyRendering?.owners.get(owner)) return 'likely'
     return served.has(meta.namespace) && hasRules(policy) ? 'likely' : 'stays'
   }
   const fates = new Map(
@@ -93,7 +105,7 @@ export function deployedState(
     ),
   )
   const leftOut = [...fates].flatMap(([{ meta }, fate]) =>
-    fate === 'stays' ? [] : { policy: printRef(refOf(meta)), isPruned: fate === 'pruned' },
+    fate === 'stays' ? [] : { policy: printRef(refOf(meta)), isPruned: fate === 'pruned', namespace: meta.namespace },
   )
   const edited = neighbors.filter(
     ({ kind, key, policy }) => !files[kind].has(key) && contentOf(policy) !== contentOf(applied[kind].get(key)),
@@ -126,9 +138,7 @@ export function deployedState(
           ['meta'],
         )
   // Any policy of another namespace can outlast the rest, and keep its pods isolated.
-  const closing = [...fates].flatMap(([one, fate]) =>
-    fate === 'likely' && ![namespace, ''].includes(one.meta.namespace) ? one : [],
-  )
+  const closing = [...fates].flatMap(([one, fate]) => (fate === 'likely' && !isJudged(one.meta) ? one : []))
   const rivals = groupBy(closing, ({ meta }) => meta.namespace)
   const rounds = groupBy(closing, (one) => rivals.get(one.meta.namespace)?.indexOf(one))
   const alternatives = [
@@ -139,15 +149,6 @@ export function deployedState(
     ...(found.has('likely') || edited.length > 0 ? [keeping('stays', edited)] : []),
     ...(found.has('unknown') ? [keeping('stays', 'likely', 'unknown')] : []),
   ]
-  const unapplied = (): readonly string[] =>
-    kinds.flatMap((kind) =>
-      [...policiesOf(files, kind)]
-        .filter(
-          ([key, policy]) =>
-            [namespace, ''].includes(policy.meta.namespace) && contentOf(policy) !== contentOf(applied[kind].get(key)),
-        )
-        .map(([, { meta }]) => printRef(refOf(meta))),
-    )
   const early = kinds.map((kind) => {
     const hooks = [...policiesOf(files, kind)].filter(([, { meta }]) => hookPhaseOf(meta.annotations) === 'before')
     return [kind, new Map([...policiesOf(applied, kind), ...hooks])] as const
@@ -155,7 +156,21 @@ export function deployedState(
   const before = versionsOf(deployed).some(({ workloads }) => workloads.some(({ isEarly }) => isEarly))
     ? { ...applied, ...Object.fromEntries(early) }
     : undefined
-  return { cluster, alternatives, before, leftOut, unapplied }
+  return { cluster, alternatives, before, leftOut }
+}
+
+/** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
+export function unappliedPolicies(
+  applied: Cluster,
+  { cluster: files }: ParsedFiles,
+  namespace: string,
+): readonly string[] {
+  return kinds.flatMap((kind) =>
+    [...policiesOf(files, kind)]
+      .filter(([, { meta }]) => [namespace, ''].includes(meta.namespace))
+      .filter(([key, policy]) => contentOf(policy) !== contentOf(applied[kind].get(key)))
+      .map(([, { meta }]) => printRef(refOf(meta))),
+  )
 }
 
 /** When a hook of Helm or Argo CD is created, relative to the other objects. Argo CD ignores Helm's annotation if it has its own. */

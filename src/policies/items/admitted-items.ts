@@ -3,35 +3,43 @@ import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
-import type { Assessed } from '#policies/assessment/assess-files'
+import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
+import { decisionsOf, denialsOf, isDeniedByUser, ownersByTitle } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
+import { idOfNeed } from '#policies/decisions/ids'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { addNeed, anyAddress, isGuessed, type Need, needTitle, publicClients } from '#policies/needs/need'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import type { Item } from './item'
+import { isListedHere } from './listing'
 import { allowingRules, keyOfPart, partsOf } from './rule-parts'
 import { describeUse } from './usual'
-import { denialsOf, isDeniedByUser, openId, ownersByTitle } from './wanted'
 
 export function admittedItems(assessed: Assessed): readonly Item[] {
-  const { decisions, needs, standingOf } = assessed
+  const { decisions, needs, verdictOf, namespace } = assessed
   if (decisions.byId.size === 0) return []
-  const denied = [...needs.values()].filter((need) => isDeniedByUser(assessed, need))
+  const denied = needs.filter((need) => isDeniedByUser(assessed, need))
   const recorded = new Set(denied.flatMap((need) => denialsOf(assessed, need)))
-  const silent = decisions.denials.flatMap((denial) => (recorded.has(denial) ? [] : needsOfDenial(assessed, denial)))
+  const silent = decisions.denials
+    .filter(
+      (denial) =>
+        !recorded.has(denial) && [denial.source, denial.target].some((end) => end.startsWith(`${namespace}/`)),
+    )
+    .flatMap((denial) => needsOfDenial(assessed, denial))
   const admitted = [...denied, ...silent].flatMap((need) => {
     const isOpen =
-      standingOf(need).isPartlyAllowed &&
-      (standingOf(need).kind === 'allowed' || !isGuessed(need)) &&
-      !decisions.byId.has(openId(assessed, need))
-    const parts = isOpen ? partsOf(allowingRules(assessed, need)) : []
+      verdictOf(need).isPartlyAllowed &&
+      (verdictOf(need).kind === 'allowed' || !isGuessed(need)) &&
+      decisionsOf(assessed, need, 'open').length === 0 &&
+      isListedHere(assessed, need)
+    const parts = isOpen ? partsOf(allowingRules(assessed, need, editableDirections(assessed, need))) : []
     return parts.length === 0 ? [] : { need, parts }
   })
   return [...groupBy(admitted, ({ parts }) => parts.map(keyOfPart).join()).values()].map((same) => {
     const [{ need, parts }] = same
     const connections = same.map((one) => one.need)
     return {
-      id: openId(assessed, need),
+      id: idOfNeed(need, 'open'),
       kind: 'open',
       title: joinWithLimit(connections.map(needTitle), 3),
       evidence: [
@@ -57,14 +65,13 @@ function needsOfDenial(assessed: Assessed, { source, target, port, protocol, add
       addNeed(needs, { source: from.end, target: to.end, protocol, port }).uses.push({
         pair,
         lastSeen: 0,
-        rules: () => [],
       })
     }
-  return [...needs.values()].filter(({ key }) => !assessed.needs.has(key))
+  return [...needs.values()].filter(({ key }) => !assessed.clusterNeeds.all.has(key))
 }
 
 function endsOfTitle(assessed: Assessed, title: string, addresses: readonly string[]): readonly DeclaredEnd[] {
-  const [owner, twin] = ownersByTitle(assessed).get(title) ?? []
+  const [owner, twin] = ownersByTitle(assessed.inventory).get(title) ?? []
   if (owner !== undefined) {
     const { namespace, name, kind } = owner
     const [labels] = owner.running.size > 0 ? owner.running.values() : owner.labelSets.values()

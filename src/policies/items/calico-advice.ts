@@ -1,7 +1,7 @@
 /** Portolan does not edit Calico's policies, so an item gives the rule and its place. */
 import { printRef } from '#base/finding'
 import { printIp } from '#base/ip'
-import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import type { Need } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
@@ -10,7 +10,7 @@ import { selectionOf } from '#policies/record/select-pods'
 export function calicoAdvice(assessed: Assessed, need: Need): readonly string[] {
   const { files, parsed, root, inventory } = assessed
   if (parsed.cluster.calicoPolicies.size === 0) return []
-  return ownObstacles(assessed, need, assessed.standingOf(need)).flatMap(({ direction, policies, isByRule, use }) => {
+  return removableObstacles(assessed, need).flatMap(({ direction, policies, isByRule, use }) => {
     const policy = policies.find((one) => parsed.manifests.get(printRef(one))?.apiVersion.includes('projectcalico.org'))
     const place = isByRule && policy ? findPolicyPlace(files, parsed, policy) : undefined
     const side = direction === 'ingress' ? 'source' : 'target'

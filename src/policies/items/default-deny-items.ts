@@ -5,9 +5,10 @@ import { partitionPorts } from '#network/policy/evaluate/port-match'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { type Assessed, isEditable } from '#policies/assessment/assess-files'
+import { type Assessed, isEditable } from '#policies/assessment/namespace-view'
+import { itemId } from '#policies/decisions/ids'
 import { anyAddress } from '#policies/needs/need'
-import { type Item, itemId } from './item'
+import type { Item } from './item'
 import { partsOf, strangerOf } from './rule-parts'
 
 /** Every decision writes the default deny, so this item only needs one. */
@@ -29,7 +30,7 @@ export function missingDefaultDeny(namespace: string, missing: readonly Directio
 /** A stranger that gets through without an allow rule has bypassed the default deny, as with Calico's `Pass`. */
 export function bypassItems(assessed: Assessed, closed: readonly Direction[]): readonly Item[] {
   const { policyIndex, newcomer, inventory, namespace, endpointOf } = assessed
-  const hasPass = policyIndex.policies.some(({ rules }) => rules.some(({ action }) => action === 'pass'))
+  const hasPass = assessed.policies.some(({ rules }) => rules.some(({ action }) => action === 'pass'))
   const subjects = [newcomer, ...(hasPass ? (inventory.byLabel.get(namespace) ?? []).map(endpointOf) : [])]
   const outsiders = [parseIp(anyAddress) ?? []].flat().map((ip) => classOf(policyIndex, { kind: 'address', ip }))
   const pairs = subjects.flatMap(({ of }) =>

@@ -4,13 +4,13 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
-import type { Assessed } from '#policies/assessment/assess-files'
+import { type Assessed, viewOfPolicy } from '#policies/assessment/namespace-view'
+import { type ItemKind, idOfNeed } from '#policies/decisions/ids'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
+import { countUse } from '#policies/needs/count-use'
 import { needTitle } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
-import { type ChoiceVerb, type Item, type ItemKind, verbsOf } from './item'
-import { countUse } from './usual'
-import { deniedId } from './wanted'
+import { type ChoiceVerb, type Item, verbsOf } from './item'
 
 export type ReviewItem = {
   readonly id: string
@@ -52,7 +52,6 @@ export type ReviewItem = {
 const maxConnections = 500
 
 export function describeItem(assessed: Assessed, item: Item): ReviewItem {
-  const { files, parsed, root } = assessed
   const { id, kind, title, evidence, connections, parts } = item
   const use = countUse(connections)
   const nameOf = ({ owner, title: own }: (typeof connections)[number]['source']): string => owner?.key ?? own
@@ -65,7 +64,7 @@ export function describeItem(assessed: Assessed, item: Item): ReviewItem {
     isRoutine: item.isRoutine === true,
     isUsual: item.isUsual === true,
     connections: connections.slice(0, maxConnections).map((need) => ({
-      id: deniedId(assessed, need),
+      id: idOfNeed(need),
       source: nameOf(need.source),
       destination: nameOf(need.target),
       port: need.port,
@@ -79,21 +78,16 @@ export function describeItem(assessed: Assessed, item: Item): ReviewItem {
         days: [...use.days].sort((a, b) => a - b).map((day) => printDay(day * dayMicros)),
       },
     }),
-    rules: parts.map(
-      ({
-        policy: {
-          source: { object },
-        },
+    rules: parts.map(({ policy, path }) => {
+      const { object } = policy.source
+      const { files, parsed, root } = viewOfPolicy(assessed, policy)
+      const place = findPolicyPlace(files, parsed, object)
+      return {
+        policy: printRef(object),
         path,
-      }) => {
-        const place = findPolicyPlace(files, parsed, object)
-        return {
-          policy: printRef(object),
-          path,
-          ...(place && { file: root + place.file, line: lineOfField(files, place, path) }),
-        }
-      },
-    ),
+        ...(place && { file: root + place.file, line: lineOfField(files, place, path) }),
+      }
+    }),
   }
 }
 
@@ -106,8 +100,8 @@ export type Access = {
 }
 
 export function describeAccess(assessed: Assessed): readonly Access[] {
-  const allowed = [...assessed.needs.values()].filter(
-    (need) => assessed.standingOf(need).kind === 'allowed' && !need.group?.isStandard,
+  const allowed = assessed.needs.filter(
+    (need) => assessed.verdictOf(need).kind === 'allowed' && !need.group?.isStandard,
   )
   return [
     ...groupBy(allowed, (need) =>

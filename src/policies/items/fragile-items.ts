@@ -6,17 +6,22 @@ import { stableLabels } from '#flows/stable-labels'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { seenDestination } from '#network/policy/evaluate/hops'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
-import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import { type Assessed, editableDirections, removableObstacles } from '#policies/assessment/namespace-view'
+import { idOfNeed, idsOfNeed } from '#policies/decisions/ids'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { passingKeys } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
-import { type Item, itemId } from './item'
+import type { Item } from './item'
+import { isListedHere } from './listing'
 import { allowingRules, partsOf, prefixOf } from './rule-parts'
-import { isNeeded } from './wanted'
 
 export function obstaclesOfNextRelease(assessed: Assessed, need: Need): readonly Obstacle[] {
-  return ownObstacles(assessed, need, judgeNeed(assessed, need, assessed.revisions.next))
+  const { next } = assessed.revisions
+  const uses = assessed
+    .usesOf(need)
+    .map((use) => ({ ...use, pair: { ...use.pair, source: next(use.pair.source), target: next(use.pair.target) } }))
+  return removableObstacles(assessed, need, judgeNeed(assessed, need, uses))
 }
 
 export function fragileItems(assessed: Assessed): readonly Item[] {
@@ -24,21 +29,21 @@ export function fragileItems(assessed: Assessed): readonly Item[] {
     const owner = assessed.revisions.ownerOf(end)
     return owner ? passingKeys(owner, stableLabels(end.of.labels)).map((key) => `${key} of ${owner.name}`) : []
   })
-  return [...assessed.needs.values()].flatMap((need): readonly Item[] => {
-    if (assessed.standingOf(need).kind !== 'allowed' || !isNeeded(assessed, need) || need.follows) return []
-    const keys = need.uses.flatMap(({ pair }) => [...keysOf(pair.source), ...keysOf(pair.target)])
+  return assessed.needs.flatMap((need): readonly Item[] => {
+    if (assessed.verdictOf(need).kind !== 'allowed' || need.isIdle || need.obsolete || need.follows) return []
+    const keys = assessed.usesOf(need).flatMap(({ pair }) => [...keysOf(pair.source), ...keysOf(pair.target)])
     const lost = keys.length === 0 ? [] : obstaclesOfNextRelease(assessed, need)
     const moving = [need.source, need.target].find(({ kind }) => kind !== 'fixed' && kind !== 'workload')
     if (lost.length === 0 && (moving === undefined || (moving === need.source && moving.kind === 'public'))) return []
     // The address of a Service lasts.
     const { view } = assessed.policyIndex.semantics
     if (lost.length === 0 && need.uses.every(({ pair }) => seenDestination(view, pair.target.via))) return []
-    const rules = allowingRules(assessed, need).filter(({ direction, matched }) =>
+    const rules = allowingRules(assessed, need, editableDirections(assessed, need)).filter(({ direction, matched }) =>
       lost.length > 0
         ? lost.some((one) => one.direction === direction)
         : matched.length > 0 && matched.every(({ peers }) => peers.length > 0 && peers.every(isOneAddress)),
     )
-    if (rules.length === 0) return []
+    if (rules.length === 0 || !isListedHere(assessed, need)) return []
     const isPinned = ownersOf(need).some(
       (one) => passingKeys(one, selectionOf(assessed.inventory, one)?.selector.matchLabels ?? {}).length > 0,
     )
@@ -50,7 +55,8 @@ export function fragileItems(assessed: Assessed): readonly Item[] {
           : `its rule allows only the known addresses of ${moving?.title}`
     return [
       {
-        id: itemId('fragile', assessed.namespace, need.key),
+        id: idOfNeed(need, 'fragile'),
+        formerIds: idsOfNeed(need, 'fragile'),
         kind: 'fragile',
         title: needTitle(need),
         evidence: [evidence, ...(lost.length > 0 && !isPinned ? [] : ['no rule lasts, so --allow only hides this'])],

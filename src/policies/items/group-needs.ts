@@ -2,13 +2,28 @@
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import { microsPerSecond } from '#flows/instant'
-import type { Assessed } from '#policies/assessment/assess-files'
-import { hasPassed, isGuessed, type Need, type NeedGroup, needTitle, portTitle } from '#policies/needs/need'
-import { countUse } from './usual'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { countUse } from '#policies/needs/count-use'
+import {
+  failedPublicClients,
+  hasPassed,
+  homeOf,
+  isGuessed,
+  type Need,
+  type NeedGroup,
+  needTitle,
+  portTitle,
+} from '#policies/needs/need'
+import { minSharing } from './listing'
 
-export type Grouped = NeedGroup & { readonly needs: readonly [Need, ...Need[]]; readonly isScan?: boolean }
+export type Grouped = NeedGroup & {
+  readonly needs: readonly [Need, ...Need[]]
+  readonly isScan?: boolean
+  /** The namespace of its id, if the same needs are a group from every point of view. */
+  readonly home?: string
+}
 
-const [minScanned, minSharing] = [10, 3]
+const minScanned = 10
 const scanMicros = 3600 * microsPerSecond
 
 /** `isPlain` says whether a need can join others without a closer look. */
@@ -20,13 +35,17 @@ export function groupNeeds(
   const groups: Grouped[] = [...groupBy(needs, ({ source }) => source.key).values()].flatMap((own) => scanOf(own) ?? [])
   const scanned = new Set(groups.flatMap((group) => group.needs))
   const rest = needs.filter((need) => !scanned.has(need))
-  const grouped = groupBy(rest, (need) => (need.group ?? sharedGroup(assessed, need, isPlain))?.key ?? need.key)
+  const groupOf = (need: Need): NeedGroup | undefined =>
+    (homeOf(need) === assessed.namespace ? undefined : need.serverGroup) ?? need.group
+  const grouped = groupBy(rest, (need) => (groupOf(need) ?? sharedGroup(assessed, need, isPlain))?.key ?? need.key)
   for (const same of grouped.values()) {
     const [first] = same
-    const group = first.group ?? sharedGroup(assessed, first, isPlain)
-    const least = first.group?.widening ? 1 : first.group || first.facts.length === 0 ? 2 : minSharing
+    const own = groupOf(first)
+    const home = own && first.serverGroup === undefined && { home: homeOf(first.standIn ?? first) }
+    const group = own ?? sharedGroup(assessed, first, isPlain)
+    const least = own?.widening ? 1 : own || first.facts.length === 0 ? 2 : minSharing
     if (group !== undefined && same.length >= least)
-      groups.push({ ...group, title: countedTitle(group, same), needs: same })
+      groups.push({ ...group, ...home, title: countedTitle(group, same), needs: same })
     else groups.push(...same.map(alone))
   }
   return groups
@@ -34,7 +53,13 @@ export function groupNeeds(
 
 /** A name at an assumed address has no narrower rule than its group.  */
 export function alone(need: Need): Grouped {
-  return { ...(isGuessed(need) && need.group), key: need.key, title: needTitle(need), needs: [need] }
+  return {
+    ...(isGuessed(need) && need.group),
+    key: need.key,
+    title: needTitle(need),
+    needs: [need],
+    home: homeOf(need),
+  }
 }
 
 function countedTitle({ title }: NeedGroup, needs: readonly Need[]): string {
@@ -58,7 +83,8 @@ function sharedGroup({ namespace }: Assessed, need: Need, isPlain: (need: Need) 
   if (!hasPassed(need) && source.kind === 'public')
     return {
       key: `public ${target.key} ${need.port}/${need.protocol} failed`,
-      title: `failed public clients → ${target.title}${port}`,
+      title: `${failedPublicClients} → ${target.title}${port}`,
+      crowd: failedPublicClients,
     }
   if (facts.length === 0 || !isPlain(need)) return undefined
   if (isToOutside) return { key: `to ${target.key}${port}`, title: `workloads → ${target.title}${port}` }

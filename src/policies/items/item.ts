@@ -1,21 +1,32 @@
 /** An item of a review: one difference between the policy files and the evidence. */
 
-import { sha256Hex } from '#base/hash'
-import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
+import type { Decision } from '#policies/decisions/decisions'
+import type { ItemKind } from '#policies/decisions/ids'
 import type { Need, Widening } from '#policies/needs/need'
-import type { PodOwner } from '#policies/record/pod-owners'
-
-export const itemKinds = ['denied', 'open', 'unseen', 'unused', 'fragile'] as const
-export type ItemKind = (typeof itemKinds)[number]
+import { namespacesOf } from '#policies/needs/need'
 
 export const choiceVerbs = ['allow', 'deny', 'remove'] as const
 export type ChoiceVerb = (typeof choiceVerbs)[number]
 
 /** A rule, or one of its peers or ports. `path` is its field, such as `spec.ingress[0].from[1]`. */
-export type RulePart = { readonly policy: CompiledPolicy; readonly path: string }
+export type RulePart = {
+  readonly policy: CompiledPolicy
+  readonly path: string
+  /** The peers that would lose access with it, besides those of its item. */
+  readonly bystanders?: readonly PeerMatch[]
+}
+
+/** What `--allow` stores in the decisions of a namespace. */
+export type Acceptance = Pick<Decision, 'id' | 'subject' | 'period' | 'digest'> & { readonly namespace: string }
+
+/** An item is listed under one namespace, also if it concerns several. */
+export type ListedItem = Item & { readonly namespace: string }
 
 export type Item = {
   readonly id: string
+  /** The ids that earlier releases gave it. */
+  readonly formerIds?: readonly string[]
   readonly kind: ItemKind
   readonly title: string
   readonly evidence: readonly string[]
@@ -26,14 +37,14 @@ export type Item = {
   readonly adds?: 'current' | 'next'
   /** Set if those rules name more than `connections`. */
   readonly widening?: Widening | undefined
-  /** Set if `--allow` opens this workload to everything. */
-  readonly leavesOpen?: PodOwner
   /** Set if it takes other decisions than the rest of its kind. */
   readonly verbs?: readonly ChoiceVerb[]
   /** Set if a decision is stored for each of `connections`, and not for the item. */
   readonly isDecidedByNeed?: boolean
+  /** Set if a denial is stored once, for all clients of this kind. */
+  readonly crowd?: string
   /** Set if an acceptance is stored for each of these, so that the item returns for any other. */
-  readonly accepts?: readonly { readonly id: string; readonly title: string }[]
+  readonly accepts?: readonly Acceptance[]
   /** Set if `--allow all` takes it. */
   readonly isRoutine?: boolean
   /** Set if `--allow usual` takes it. */
@@ -52,7 +63,7 @@ export function verbsOf(item: Item): readonly ChoiceVerb[] {
   return item.verbs ?? verbs[item.kind]
 }
 
-/** `meaning` must not depend on pods, counts or the places of rules. */
-export function itemId(kind: ItemKind, namespace: string, meaning: string): string {
-  return sha256Hex(`${kind} ${namespace} ${meaning}`, 8).toLowerCase()
+export function namespacesOfItem({ namespace, kind, connections, accepts = [] }: ListedItem): ReadonlySet<string> {
+  const ends = kind === 'unused' ? [] : connections.flatMap(namespacesOf)
+  return new Set([namespace, ...ends, ...accepts.map((one) => one.namespace)])
 }

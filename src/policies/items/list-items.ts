@@ -1,68 +1,66 @@
-/** Lists the items of a review that the user has not decided. */
-import { printRef } from '#base/finding'
+/** Presents the standings, the rules and the gaps of the reviewed namespaces as items. */
+
+import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { Assessed } from '#policies/assessment/assess-files'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { itemKinds } from '#policies/decisions/ids'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { admittedItems } from './admitted-items'
 import { bypassItems } from './default-deny-items'
-import { deniedAndUnseenItems, knownNeedsOf } from './denied-items'
+import { deniedItems } from './denied-items'
 import { fragileItems } from './fragile-items'
-import { type Item, itemId, itemKinds } from './item'
+import type { Item, ListedItem } from './item'
+import { awaitedWorkload, needsWith, unseenOf } from './listing'
 import { openItems, unusedItems } from './rule-items'
+import { keyOfPart } from './rule-parts'
+import { unknownItems } from './unknown-items'
 import { unseenItems } from './unseen-items'
-import { unseenWorkloads } from './unseen-workloads'
-import { isNeeded } from './wanted'
+import { workloadItem } from './workload-items'
 
-/** `start` is the beginning of the period, and undefined without flows. */
-export function listItems(
-  assessed: Assessed,
-  closed: readonly Direction[],
-  start: number | undefined,
-): readonly Item[] {
-  const { decisions, namespace } = assessed
-  const unseen = unseenWorkloads(assessed)
-  const isSilent = (owner: PodOwner): boolean =>
-    unseen.has(owner) ||
-    (owner.isScheduled && owner.running.size > 0 && !owner.isRecorded && !owner.isPeer && owner.namespace !== namespace)
-  const isWaiting = (owner: PodOwner): boolean =>
-    unseen.has(owner) &&
-    decisions.byId.get(itemId('unseen', namespace, owner.key))?.verb === 'accept' &&
-    knownNeedsOf(assessed, owner).every(({ facts }) => facts.length === 0)
-  // The rule of a workload that was left open blocks again after its first run.
-  const whileWaiting = (item: Item): Item =>
-    item.parts.every(
-      ({ policy }) =>
-        assessed.subjects.get(printRef(policy.source.object))?.every(isWaiting) &&
-        !assessed.policyIndex.semantics.matchSubject(policy.subject, assessed.newcomer.of),
-    )
-      ? { ...item, kind: 'fragile', evidence: ['it is left open until its first run'], verbs: ['remove'] }
-      : item
-  const open = [...openItems(assessed, closed).map(whileWaiting), ...admittedItems(assessed)]
-  const isOpen = (item: Item): boolean =>
-    open.some(
-      ({ id, parts }) =>
-        !decisions.byId.has(id) &&
-        parts.some(({ policy, path }) => item.parts.some((part) => part.policy === policy && part.path === path)),
-    )
-  const unused =
-    start === undefined ? [] : unusedItems(assessed, (connection) => isNeeded(assessed, connection), isSilent, start)
+/** The directions that the review closes in each namespace. */
+export type ClosedDirections = ReadonlyMap<string, readonly Direction[]>
+
+export function listItems(assessment: ClusterAssessment, closed: ClosedDirections): readonly ListedItem[] {
+  const views = [...assessment.judged].map((namespace) => viewOf(assessment, namespace))
+  const own = views.flatMap((view) =>
+    itemsOfNamespace(view, closed.get(view.namespace) ?? []).map((item) => ({ ...item, namespace: view.namespace })),
+  )
+  return [...own, ...unseenItems(views)].sort(
+    (a, b) =>
+      itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) ||
+      Number(a.isUsual === true) - Number(b.isUsual === true) ||
+      compareText(a.title, b.title),
+  )
+}
+
+function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): readonly Item[] {
+  const isUndecided = ({ id, formerIds = [] }: Item): boolean =>
+    ![id, ...formerIds].some((one) => assessed.decisions.byId.has(one))
+  const byAwaited = groupBy(needsWith(assessed, 'denied'), (need) => awaitedWorkload(assessed, need))
+  const workloads = [...unseenOf(assessed)].map(([owner, reason]) =>
+    workloadItem(assessed, owner, reason, byAwaited.get(owner) ?? []),
+  )
+  const open = [...openItems(assessed, closed).filter(({ isAccepted }) => !isAccepted), ...admittedItems(assessed)]
   return [
-    ...deniedAndUnseenItems(assessed, unseen),
-    ...unseenItems(assessed, unseen),
+    ...deniedItems(assessed, byAwaited.get(undefined) ?? []),
+    ...unknownItems(assessed),
     ...open,
     ...bypassItems(assessed, closed),
-    ...unused.filter((item) => !isOpen(item)),
-    ...fragileItems(assessed),
+    ...[...workloads, ...unusedBeside(assessed, open), ...fragileItems(assessed)].filter(isUndecided),
   ]
-    .filter(
-      ({ id, isDecidedByNeed, verbs, accepts }) =>
-        isDecidedByNeed || accepts || verbs?.every((verb) => verb === 'remove') || !decisions.byId.has(id),
-    )
-    .sort(
-      (a, b) =>
-        itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) ||
-        Number(a.isUsual === true) - Number(b.isUsual === true) ||
-        compareText(a.title, b.title),
-    )
+}
+
+/** A rule that is both open and unused is listed as open. */
+function unusedBeside(assessed: Assessed, open: readonly Item[]): readonly Item[] {
+  const { period, since, namespace } = assessed
+  if (period === undefined || period.until < since) return []
+  const isSilent = (owner: PodOwner): boolean =>
+    unseenOf(assessed).has(owner) ||
+    (owner.isScheduled && owner.running.size > 0 && !owner.isRecorded && !owner.isPeer && owner.namespace !== namespace)
+  const openParts = new Set(open.flatMap(({ parts }) => parts.map(keyOfPart)))
+  return unusedItems(assessed, isSilent, Math.max(period.from, since)).filter(
+    ({ parts }) => !parts.some((part) => openParts.has(keyOfPart(part))),
+  )
 }

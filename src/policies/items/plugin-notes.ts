@@ -4,16 +4,16 @@ import { joinWithLimit } from '#base/text'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import type { Assessed } from '#policies/assessment/assess-files'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 
 export function pluginNotes(assessed: Assessed): readonly Finding[] {
   const { policyIndex, subjects, context, needs, namespace, inventory, endpointOf } = assessed
   const list = (names: readonly string[]): string => joinWithLimit([...new Set(names)].sort(), 3)
-  const proxied = requestRulePolicies(policyIndex.policies)
+  const proxied = requestRulePolicies(assessed.policies)
     .map(printRef)
     .filter((name) => subjects.has(name))
-  const jobs = [...needs.values()].flatMap(({ source: { owner, title }, target }) =>
+  const jobs = needs.flatMap(({ source: { owner, title }, target }) =>
     (owner?.kind === 'Job' || owner?.kind === 'CronJob') && target.owner?.namespace === namespace ? title : [],
   )
   const { lookupsOf } = policyIndex.semantics

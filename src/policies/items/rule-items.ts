@@ -9,22 +9,28 @@ import { addressBitsOf, containsIp, parsePrefixOrIp } from '#base/prefix'
 import { compareText } from '#base/text'
 import { dnsPort } from '#flows/identify-peer'
 import { printDay } from '#flows/instant'
-import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
+import { type FlowEvaluator, hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { podsByAddress } from '#network/policy/audit/pod-range'
 import { describePeer, describePods } from '#network/policy/evaluate/describe-policy'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
+import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule, PortMatch } from '#network/policy/rules/policy-rule'
 import { printSelector } from '#network/policy/selector-text'
-import { type Assessed, isEditable } from '#policies/assessment/assess-files'
+import { type Assessed, isEditable, ownDirections } from '#policies/assessment/namespace-view'
+import type { StoredDecision } from '#policies/decisions/decisions'
+import { digestOf, itemId } from '#policies/decisions/ids'
 import { anyAddress, type Need, privateAddresses } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { type Item, itemId } from './item'
+import type { Item } from './item'
 import { allowingRules, distinct, keyOfPart, pathOfRule, peerParts, prefixOf, strangerOf } from './rule-parts'
 
 /** The rules that admit any pod of the cluster, or any address, in the directions that the review closes. */
-export function openItems(assessed: Assessed, closed: readonly Direction[]): readonly Item[] {
+export function openItems(
+  assessed: Assessed,
+  closed: readonly Direction[],
+): readonly (Item & { readonly isAccepted: boolean })[] {
   const { policyIndex, newcomer, subjects, namespace } = assessed
   const addresses = (...texts: string[]): readonly EndpointClass[] =>
     texts
@@ -34,10 +40,10 @@ export function openItems(assessed: Assessed, closed: readonly Direction[]): rea
     { title: 'any pod', members: [strangerOf(assessed)] },
     { title: 'any address', members: addresses(anyAddress, '23.255.255.1', '81.255.255.1', '151.255.255.1') },
     { title: 'any IPv6 address', members: addresses('2001:2::1', '2400::1', '2600::1', '2a00::1') },
-    { title: 'any pod', members: podsByAddress(policyIndex, assessed.inventory.index) },
+    { title: 'any pod', members: addressedPodsOf(assessed.evaluator) },
   ]
   const inside = addresses(...privateAddresses, 'fd00::1')
-  const found = policyIndex.policies.flatMap((policy) => {
+  const found = assessed.policies.flatMap((policy) => {
     const { direction, source, rules } = policy
     const isOurs =
       subjects
@@ -67,18 +73,42 @@ export function openItems(assessed: Assessed, closed: readonly Direction[]): rea
         title,
         meaning: `${printRef(source.object)} ${ruleTitle(policy, selectorText(assessed, policy), crowd, rule.ports)}`,
         parts: peerParts(policy, rule, peers),
+        peers,
+        isPublic,
       }
     })
   })
-  return [...groupBy(found, ({ meaning }) => meaning)].map(([meaning, same]) => ({
-    id: itemId('open', namespace, meaning),
-    kind: 'open',
-    title: same[0].title,
-    evidence: ['the rule names no particular peer'],
-    connections: [],
-    parts: distinct(same.flatMap(({ parts }) => parts)),
-  }))
+  return [...groupBy(found, ({ meaning }) => meaning)].map(([meaning, same]) => {
+    const id = itemId('open', namespace, meaning)
+    const [{ title }] = same
+    const digest = digestOf(same.flatMap(({ peers }) => peers.map(textOfPeer)))
+    const earlier = assessed.decisions.acceptances.get(id) ?? []
+    const covers = (acceptance: StoredDecision): boolean =>
+      acceptance.digest === undefined
+        ? !acceptance.isForInternetOnly || same.every(({ isPublic }) => isPublic)
+        : acceptance.digest === digest
+    return {
+      id,
+      kind: 'open',
+      title,
+      evidence: [
+        'the rule names no particular peer',
+        ...(earlier.length > 0 ? ['its peers have changed since you accepted it'] : []),
+      ],
+      connections: [],
+      parts: distinct(same.flatMap(({ parts }) => parts)),
+      accepts: [{ namespace, id, subject: title, digest }],
+      isAccepted: earlier.some(covers),
+    }
+  })
 }
+
+/** A sample of the ranges shows as much as all of them. */
+const addressedPodsOf = memoize(({ policyIndex, index }: FlowEvaluator) => {
+  const pods = podsByAddress(policyIndex, index)
+  const step = Math.ceil(pods.length / 32) | 1
+  return pods.filter((_, at) => at % step === 0)
+})
 
 /** An accepted rule is reviewed again if its policy selects other pods. */
 function selectorText({ context: { cluster } }: Assessed, { source: { object }, subject }: CompiledPolicy): string {
@@ -112,27 +142,23 @@ function soleTitle([owner, other]: readonly PodOwner[]): string | undefined {
   return owner === undefined || other !== undefined ? undefined : `${owner.namespace}/${owner.name}`
 }
 
-/** The peers and ports in the files that no `needed` connection uses. A lack of flows proves nothing for a `silent` workload. */
-export function unusedItems(
-  assessed: Assessed,
-  needed: (connection: Need) => boolean,
-  silent: (owner: PodOwner) => boolean,
-  start: number,
-): readonly Item[] {
+/** The peers and ports in the files that only idle needs use. A lack of flows proves nothing for a `silent` workload. */
+export function unusedItems(assessed: Assessed, silent: (owner: PodOwner) => boolean, start: number): readonly Item[] {
   const { policyIndex, subjects, inventory, endpointOf, namespace } = assessed
   const used = new Set<string>()
   const past = new Map<string, Need[]>()
-  const calledFromOutside = [...assessed.needs.values()].filter((one) => one.source.owner === undefined && needed(one))
-  for (const connection of assessed.needs.values())
+  const calledFromOutside = assessed.needs.filter((one) => one.source.owner === undefined && !one.isIdle)
+  for (const connection of assessed.needs)
     for (const { policy, rule, peers, ports } of allowingRules(
       assessed,
       connection,
+      ownDirections(assessed, connection),
       assessed.laterUsesOf(connection),
     ).flatMap(({ matched }) => matched))
       for (const key of [...peerParts(policy, rule, peers), ...ports.map(({ path }) => ({ policy, path }))].map(
         keyOfPart,
       ))
-        if (needed(connection)) used.add(key)
+        if (!connection.isIdle) used.add(key)
         else past.set(key, [...(past.get(key) ?? []), connection])
   const owners = [...inventory.byKey.values()].filter(({ isHostNetwork }) => !isHostNetwork)
   const ownersAt = memoize((peer: PeerMatch) =>
@@ -140,7 +166,7 @@ export function unusedItems(
   )
   const peerTitle = (peer: PeerMatch | undefined): string =>
     peer === undefined ? 'everyone' : (soleTitle(ownersAt(peer)) ?? describePeer(peer))
-  const found = policyIndex.policies.flatMap((policy) => {
+  const found = assessed.policies.flatMap((policy) => {
     const { object } = policy.source
     const isOurs = object.namespace === namespace && assessed.parsed.manifests.has(printRef(object))
     if (!isOurs || subjects.get(printRef(object))?.some(silent)) return []

@@ -11,20 +11,27 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
-import { type Assessed, ownDirections } from '#policies/assessment/assess-files'
-import type { Need, Use } from '#policies/needs/need'
+import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
+import type { Need } from '#policies/needs/need'
 import { ownersOf } from '#policies/needs/need'
-
 import { hopOf, nextPair } from '#policies/standing/judge-need'
+import type { ClassifiedUse } from '#policies/standing/judging'
 
 import type { RulePart } from './item'
 
 export type AllowingRules = { readonly direction: Direction; readonly matched: readonly RuleAtPort[] }
 
-/** The allow rules that match a need at the pods of this namespace. */
-export function allowingRules(assessed: Assessed, need: Need, more: readonly Use[] = []): readonly AllowingRules[] {
-  const uses = [...need.uses, ...more].filter(({ isProbe }) => !isProbe || assessed.standingOf(need).kind !== 'exempt')
-  return ownDirections(assessed, need).map((direction) => {
+/** The allow rules that match a need in some directions. */
+export function allowingRules(
+  assessed: Assessed,
+  need: Need,
+  directions: readonly Direction[],
+  more: readonly ClassifiedUse[] = [],
+): readonly AllowingRules[] {
+  const uses = [...assessed.usesOf(need), ...more].filter(
+    ({ isProbe }) => !isProbe || assessed.verdictOf(need).kind !== 'exempt',
+  )
+  return directions.map((direction) => {
     const classes = groupBy(
       uses,
       ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`,
@@ -46,14 +53,18 @@ export function allowingRules(assessed: Assessed, need: Need, more: readonly Use
 
 /** The least that must go to close these needs: a port of a rule with several, and otherwise its peers. */
 export function narrowestParts(assessed: Assessed, needs: readonly Need[]): readonly RulePart[] {
-  const matched = needs.flatMap((need) => allowingRules(assessed, need).flatMap((one) => one.matched))
+  const matched = needs.flatMap((need) =>
+    allowingRules(assessed, need, editableDirections(assessed, need)).flatMap((one) => one.matched),
+  )
   return distinct(
     [...groupBy(matched, ({ rule }) => rule).values()].flatMap((same) => {
       const [{ policy, rule }] = same
       const ports = new Set(same.flatMap((one) => one.ports))
       const isShared = rule.ports !== 'any' && ports.size < rule.ports.length
+      const paths = new Set(same.flatMap(({ peers }) => peers.map(({ path }) => path)))
+      const bystanders = rule.peers === 'any' ? [] : rule.peers.filter(({ path }) => !paths.has(path))
       return isShared
-        ? [...ports].map(({ path }) => ({ policy, path }))
+        ? [...ports].map(({ path }) => ({ policy, path, bystanders }))
         : same.flatMap(({ peers }) => peerParts(policy, rule, peers))
     }),
   )

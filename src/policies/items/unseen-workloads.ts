@@ -1,6 +1,6 @@
 /** Finds the workloads about which the record says too little. */
 
-import type { Assessed } from '#policies/assessment/assess-files'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import type { PodOwner } from '#policies/record/pod-owners'
 
 /** The workloads of the namespace about which the record says too little, with the reason. */

@@ -1,53 +1,13 @@
-/** Adds up the traffic of needs, and tells the established ones from those that a person should read. */
-import { addToGroup, groupBy } from '#base/group-by'
+/** Describes the traffic of needs, and tells the established ones from those that a person should read. */
+import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { pluralize, printBytes } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
-import type { Assessed } from '#policies/assessment/assess-files'
-import { type Need, ownersOf } from '#policies/needs/need'
+import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
+import { countUse, longestPause } from '#policies/needs/count-use'
+import { type Need, namespacesOf, ownersOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { dayMicros, type Traffic } from '#policies/record/traffic'
-
-/** `count` includes the `failed` attempts. */
-export type UseCounts = Pick<Traffic, 'firstSeen' | 'lastSeen' | 'bytes' | 'days'> & {
-  readonly count: number
-  readonly failed: number
-}
-
-/** Both ends can record a connection, so the larger count applies. */
-export function countUse(needs: readonly Need[]): UseCounts | undefined {
-  const total = {
-    count: 0,
-    failed: 0,
-    bytes: 0,
-    firstSeen: Number.POSITIVE_INFINITY,
-    lastSeen: 0,
-    days: new Set<number>(),
-  }
-  // The flows to a Service belong to the need of each backend.
-  const facts = [...new Set(needs.flatMap((need) => need.facts))]
-  for (const side of groupBy(facts, ({ isEgress }) => isEgress).values()) {
-    const sum = (pick: (fact: Traffic) => number): number => side.reduce((all, fact) => all + pick(fact), 0)
-    total.count = Math.max(
-      total.count,
-      sum(({ hits }) => hits),
-    )
-    total.failed = Math.max(
-      total.failed,
-      sum(({ hits, isAllowed }) => (isAllowed ? 0 : hits)),
-    )
-    total.bytes = Math.max(
-      total.bytes,
-      sum(({ bytes }) => bytes),
-    )
-  }
-  for (const { firstSeen, lastSeen, days } of facts) {
-    total.firstSeen = Math.min(total.firstSeen, firstSeen)
-    total.lastSeen = Math.max(total.lastSeen, lastSeen)
-    for (const day of days) total.days.add(day)
-  }
-  return facts.length === 0 ? undefined : total
-}
+import { dayMicros } from '#policies/record/traffic'
 
 export function describeUse(needs: readonly Need[]): readonly string[] {
   const use = countUse(needs)
@@ -90,7 +50,8 @@ export function whyUnusual(assessed: Assessed, need: Need): string | undefined {
   // A silence before its first day that is longer than any later one is no part of its routine.
   const isNew = firstSeen > period.until - window + Math.min(window / 3, (longestPause(days) + 1) * dayMicros)
   // A new client in another namespace can have declared the connection itself.
-  const isGuest = (need.source.owner?.namespace ?? assessed.namespace) !== assessed.namespace
+  const isGuest =
+    namespacesOf(need).length > 1 && removableObstacles(assessed, need).some(({ direction }) => direction === 'ingress')
   if (need.reasons.size > 0 && !(isGuest && isNew && !isTooShort(assessed))) return undefined
   const isInEachRun = (owner: PodOwner): boolean => {
     // A job elsewhere has runs that this namespace does not see, and a job that ran once shows no routine.
@@ -106,15 +67,10 @@ export function whyUnusual(assessed: Assessed, need: Need): string | undefined {
   return lastSeen < period.until - window / 2 ? `stopped, ${seen}` : undefined
 }
 
-function longestPause(days: ReadonlySet<number>): number {
-  const sorted = [...days].sort((a, b) => a - b)
-  return Math.max(1, ...sorted.slice(1).map((day, at) => day - (sorted[at] ?? day)))
-}
-
 /** The number of days on which each job had any traffic. */
 const daysOfJobs = memoize((assessed: Assessed): ReadonlyMap<PodOwner, number> => {
   const byJob = new Map<PodOwner, Need[]>()
-  for (const need of assessed.needs.values())
+  for (const need of assessed.needs)
     for (const owner of ownersOf(need)) if (owner.isScheduled) addToGroup(byJob, owner, need)
   return new Map([...byJob].map(([owner, needs]) => [owner, countUse(needs)?.days.size ?? 0]))
 })

@@ -25,16 +25,18 @@ export function addDeclaredNeeds(
 ): void {
   const recorded = groupBy([...needs.values()].filter(hasPassed), ({ source, target }) => `${source.key} ${target.key}`)
   const behind = new Map<string, Need[]>()
-  const withPort = new Set(
-    declared.flatMap(({ source, target }) =>
-      target.kind === 'peer' && target.peer.kind === 'fqdn' ? JSON.stringify([source, target.peer.name]) : [],
+  // The port of a URL says nothing about another setting with the same host, which can be for another protocol.
+  const claimedPorts = new Set(
+    declared.flatMap(({ source, target, port }) =>
+      target.kind === 'peer' && target.peer.kind === 'fqdn' ? JSON.stringify([source, target.peer.name, port?.port]) : [],
     ),
   )
   const bySetting = groupBy(declared, ({ comment }) => comment)
   for (const traffic of withSourceRanges(needs, sources, declared)) {
-    // Another setting has the port of this host.
-    if (traffic.omitted && withPort.has(JSON.stringify([traffic.source, traffic.omitted.host]))) continue
     const { target: server, comment, omitted, lookup, host } = traffic
+    // A link in a file only repeats the URL of a setting.
+    if (omitted?.isLink && [80, 443].some((port) => claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))))
+      continue
     const declare = (need: Need): void => {
       need.reasons.add(comment)
       if (lookup !== undefined) need.lookups = (need.lookups ?? new Set()).add(lookup)
@@ -57,7 +59,9 @@ export function addDeclaredNeeds(
               at.port === 0 ||
               (bySetting.get(comment) ?? []).some((one) => one.port?.port === port)
             : port === at.port
-        const offered = (recorded.get(`${client} ${target.key}`) ?? []).filter(isOffered)
+        const isClaimed = ({ port }: Need): boolean =>
+          omitted !== undefined && !omitted.isLink && claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))
+        const offered = (recorded.get(`${client} ${target.key}`) ?? []).filter((one) => isOffered(one) && !isClaimed(one))
         const most = offered.reduce((days, need) => Math.max(days, daysOf(need)), 0)
         const same = offered.filter((need) => target.key === apiServer || daysOf(need) === most)
         for (const need of same) declare(need)
@@ -80,7 +84,7 @@ export function addDeclaredNeeds(
         if (need.facts.length > 0 && need.uses.some(({ isProbe }) => !isProbe)) continue
         const other = source.end.owner === undefined ? traffic.source : server
         const pair = { source: source.endpoint, target: target.endpoint, protocol, port: target.port }
-        need.uses.push({ pair, lastSeen: 0, rules: () => rulesOfDeclaredEnd(sources.inventory, other, at) })
+        need.uses.push({ pair, lastSeen: 0, peer: { kind: 'declared', end: other, at } })
         const service = 'service' in server ? server.service?.replace('/', '/svc/') : undefined
         const key = `${source.end.key} ${service} ${target.port}`
         if (service !== undefined) behind.set(key, [...(behind.get(key) ?? []), need])

@@ -112,7 +112,7 @@ export function trafficOfDeclared(
     add(nodes, { code: 'generate.declared-without-rule', about: `${name} (${reason})`, at: 'source' }, '', false).map(
       (one) => ({
         ...one,
-        omitted: { why: `no rule follows from its setting (${reason})`, host: name.replace(/\.$/, '') },
+        omitted: { why: `no rule follows from its setting (${reason})`, host: name.replace(/\.$/, ''), isLink: isLinkInText(connection) },
       }),
     )
   // The replicas of a StatefulSet find each other through its headless Service.

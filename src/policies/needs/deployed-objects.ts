@@ -1,5 +1,6 @@
 /** The objects that are about to be deployed. They declare needs, and change the pods of recorded ones. */
 
+import { recordOf } from '#base/json'
 import { type Directory, joinWorkloads, type KnownWorkload } from '#flows/directory'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
@@ -26,3 +27,55 @@ export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObj
 /** The first version of each workload. */
 export const workloadsOf = (deployed: Deployed | undefined): readonly KnownWorkload[] =>
   versionsOf(deployed).reduce<readonly KnownWorkload[]>((all, { workloads }) => joinWorkloads(all, workloads), [])
+
+/** Joins what is deployed with each namespace. For an object that several of them have, that of its own namespace counts. */
+export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefined>): Deployed | undefined {
+  const distinct = [...new Set(byNamespace.values())].filter((one) => one !== undefined)
+  if (distinct.length < 2) return distinct[0]
+  const joinVersion = (at: number): DeployedObjects => {
+    const versions = [...byNamespace].flatMap(([namespace, all]) =>
+      all ? { namespace, ...(versionsOf(all)[at] ?? all) } : [],
+    )
+    const join = <Entry>(
+      pick: (version: DeployedObjects) => readonly Entry[],
+      nameOf: (entry: Entry) => Named,
+    ): Entry[] => {
+      const found = new Map<string, Entry>()
+      for (const version of versions)
+        for (const entry of pick(version)) {
+          const { kind, namespace, name } = nameOf(entry)
+          const key = `${kind} ${namespace}/${name}`
+          if (namespace === version.namespace || !found.has(key)) found.set(key, entry)
+        }
+      return [...found.values()]
+    }
+    return {
+      workloads: join(
+        (version) => version.workloads,
+        (workload) => workload,
+      ),
+      services: join(
+        (version) => version.services,
+        (service) => service,
+      ),
+      objects: join(
+        (version) => version.objects,
+        ({ kind, value }) => ({ ...recordOf(value.metadata), kind }),
+      ),
+      namespaces: new Map(
+        join(
+          (version) => [...version.namespaces],
+          ([name]) => ({ namespace: name }),
+        ),
+      ),
+    }
+  }
+  const variantCount = Math.max(...distinct.map(({ variants }) => variants.length))
+  return {
+    ...joinVersion(0),
+    neighbors: [...new Set(distinct.flatMap(({ neighbors }) => neighbors))],
+    variants: Array.from({ length: variantCount }, (_, at) => joinVersion(at + 1)),
+  }
+}
+
+type Named = { readonly kind?: unknown; readonly namespace?: unknown; readonly name?: unknown }

@@ -1,14 +1,16 @@
 /** Completes the needs of DNS, which a record rarely shows whole: TCP, idle clients, further nameservers, and pods that do not exist yet. */
+
+import { memoize } from '#base/memoize'
 import { dnsPort, isLoopback, type PeerIdentity } from '#flows/identify-peer'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { dnsSpecsOf, firstNameserverOf, nodeNameserver } from '#network/dns/own-nameservers'
 import { keyOf } from '#objects/model/meta'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { endpointOfOwner } from '#policies/record/revisions'
-import { type DeclaredEnd, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
+import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { anyNamespace, type RulePeer } from '#policies/rules/rule-draft'
 import { addDeclaredNeeds, declaredPlaces } from './declared-needs'
-import { addNeed, hasPassed, type Need, type NeedGroup, namedEnd, type Use, workloadEnd } from './need'
+import { addNeed, hasPassed, type Need, type NeedGroup, namedEnd, type Use, type UsePeer, workloadEnd } from './need'
 import type { NeedSources } from './recorded-needs'
 
 const protocols = ['UDP', 'TCP'] as const
@@ -25,26 +27,33 @@ const served: NeedGroup = {
   widening: { text: 'every pod', peer: everyPod },
 }
 
-/** Each workload of the namespace needs the resolver that its neighbors use. As a server, cluster DNS needs every pod. */
-export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, namespace: string): void {
+/** As a server, cluster DNS needs every pod. */
+export function addDnsServerNeeds(needs: Map<string, Need>, sources: NeedSources): void {
   const servers = needsOfService(sources)
   const keys = new Set(servers.map(({ target, port }) => `${target.key} ${port}`))
+  for (const need of needs.values()) {
+    if (!keys.has(`${need.target.key} ${need.port}`) && !(hasPassed(need) && need.uses.some(isQuery))) continue
+    if (need.source.owner === undefined && !hasPassed(need)) continue
+    need.group = need.source.owner === undefined ? served : used
+    need.serverGroup = served
+  }
+  for (const need of servers) if (need.target.owner) needs.set(need.key, { ...need, group: served })
+}
+
+/** Each workload needs the resolver that its neighbors use. `needs` are those whose home is the namespace. */
+export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, namespace: string): void {
+  const servers = needsOfService(sources)
   const all = [...needs.values()].filter(hasPassed)
-  const queries = all.filter(({ target, port, uses }) => keys.has(`${target.key} ${port}`) || uses.some(isQuery))
-  const isOwn = ({ source }: Need): boolean => source.owner?.namespace === namespace
-  for (const need of queries) need.group = isOwn(need) ? used : served
-  for (const need of servers.filter(({ target }) => target.owner?.namespace === namespace))
-    needs.set(need.key, Object.assign(need, { group: served }))
   const add = (owner: PodOwner, { target, port, uses }: Need, protocol: 'UDP' | 'TCP', follows?: Need): void => {
     const need = addNeed(needs, { source: workloadEnd(owner), target, protocol, port })
     if (follows === undefined) need.reasons.add(clusterDns)
     if (need.uses.length > 0) return
     const source =
       follows?.uses[0]?.pair.source ?? endpointOfOwner(sources.inventory, sources.evaluator.policyIndex, owner)
-    Object.assign(need, { group: used }, follows && { follows }).reasons.add(clusterDns)
-    need.uses.push(...uses.map(({ pair, rules }) => ({ pair: { ...pair, source, protocol }, rules, lastSeen: 0 })))
+    Object.assign(need, { group: used, serverGroup: served }, follows && { follows }).reasons.add(clusterDns)
+    need.uses.push(...uses.map(({ pair, peer }) => ({ pair: { ...pair, source, protocol }, peer, lastSeen: 0 })))
   }
-  const own = queries.filter(isOwn)
+  const own = all.filter(({ group }) => group === used)
   // A large answer is repeated over TCP.
   for (const need of own) if (need.source.owner) add(need.source.owner, need, 'TCP', need)
   const recent = own.filter(({ lastSeen }) => lastSeen >= sources.since)
@@ -83,6 +92,18 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
   }
 }
 
+/** Whether these are the DNS needs of more than one workload. */
+export function isDnsOfEveryone(connections: readonly Need[]): boolean {
+  const clients = new Set(connections.filter(isClusterDns).map(({ source }) => source.owner))
+  return (
+    connections.every(isClusterDns) && (clients.size > 1 || connections.some(({ source }) => source.kind === 'guess'))
+  )
+}
+
+function isClusterDns({ group }: Need): boolean {
+  return group?.key === used.key || group?.key === served.key
+}
+
 function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: PodOwner, address: string): void {
   if (isLoopback(address)) return
   const { inventory, evaluator } = sources
@@ -103,14 +124,15 @@ function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: Po
       if (end.kind === 'public') Object.assign(need, { target: { ...end, kind: 'fixed' } })
       need.reasons.add(isShared ? clusterDns : 'dnsConfig.nameservers')
       need.group = isShared ? used : { key: `dns ${owner.key} ${address}`, title, isStandard: true }
-      const rules: Use['rules'] = () => rulesOfDeclaredEnd(inventory, server, at)
-      if (need.uses.length === 0) need.uses.push({ pair: { source, target, protocol, port }, rules, lastSeen: 0 })
+      if (isShared) need.serverGroup = served
+      const peer: UsePeer = { kind: 'declared', end: server, at }
+      if (need.uses.length === 0) need.uses.push({ pair: { source, target, protocol, port }, peer, lastSeen: 0 })
     }
   }
 }
 
 /** The needs of any pod that calls the DNS Service. Without one in the input, it has the usual labels. */
-function needsOfService(sources: NeedSources): readonly Need[] {
+const needsOfService = memoize((sources: NeedSources): readonly Need[] => {
   const service = dnsServiceKeys.find((key) => sources.inventory.index.servicesByName.has(key))
   const usual = { ...everyPod, namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } }
   const target: DeclaredEnd = service ? { kind: 'service', service, port: dnsPort } : { kind: 'peer', peer: usual }
@@ -123,11 +145,11 @@ function needsOfService(sources: NeedSources): readonly Need[] {
     comment: clusterDns,
   }))
   addDeclaredNeeds(needs, sources, traffic)
-  const rules: Use['rules'] = () => rulesOfDeclaredEnd(sources.inventory, target, { protocol: 'UDP', port: dnsPort })
+  const peer: UsePeer = { kind: 'declared', end: target, at: { protocol: 'UDP', port: dnsPort } }
   return [...needs.values()].flatMap((need) =>
-    need.uses.length === 0 ? [] : { ...need, uses: need.uses.map((use) => ({ ...use, rules })) },
+    need.uses.length === 0 ? [] : { ...need, uses: need.uses.map((use) => ({ ...use, peer })) },
   )
-}
+})
 
 /** A query to a server outside the cluster is an ordinary connection, and can be a tunnel. */
 function isQuery({ fact }: Use): boolean {

@@ -1,15 +1,14 @@
 /** Adds what the record implies for the future: other nodes, other addresses of a name, and values that keep changing. */
 import { groupBy } from '#base/group-by'
-import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
-import { addressBitsOf, containsIp, type Prefix, parsePrefix, prefixOf, printPrefix } from '#base/prefix'
+import { parseIp, printIp } from '#base/ip'
+import { prefixOf, printPrefix } from '#base/prefix'
 import { pluralize } from '#base/text'
 import { classifyAddress } from '#flows/address'
-import { type AddressIdentity, isLinkLocal, type PeerIdentity } from '#flows/identify-peer'
-import { microsPerSecond } from '#flows/instant'
+import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import type { ObservedConnection } from '#policies/record/gather-flows'
-import { rulesOfPeer } from '#policies/rules/peer-rules'
 import { minPublicClients } from '#policies/rules/public-clients'
-import { placesOfIdentity } from './declared-needs'
+import { cover, everyPublicClient, theInternet } from './address-ranges'
+import { keepsChanging } from './keeps-changing'
 import {
   addNeed,
   anyAddress,
@@ -22,21 +21,21 @@ import {
   portTitle,
   privateAddresses,
   publicClients,
+  rulesOfUse,
   type Use,
-  type Widening,
 } from './need'
+import { addNodeUses } from './node-needs'
+import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 
 const minChanging = { addresses: 3, ports: 5, names: 10 }
-const firstNodePort = 30_000
 
+/** `needs` have one home, so that the result is the same whichever other namespaces were read. */
 export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources): void {
   const all = [...needs.values()].filter((need) => need.uses.length > 0 && hasPassed(need) && !isPing(need))
   const outer = all.filter(({ source, target }) => (source.owner === undefined) !== (target.owner === undefined))
-  for (const need of outer) {
-    addOtherPlaces(sources, need)
-    noteInterception(sources, need)
-  }
+  addNodeUses(sources, outer)
+  for (const need of outer) noteInterception(sources, need)
   if (sources.evaluator.policyIndex.semantics.view?.lacksEntityRules)
     for (const need of needs.values()) judgeAsAddress(sources, need)
   const recent = all.filter(({ lastSeen, group }) => lastSeen >= sources.since && lastSeen > 0 && group === undefined)
@@ -68,7 +67,8 @@ function addressOf(use: Use | undefined): string | undefined {
 
 /** Without CiliumNetworkPolicy, only an ipBlock can name a link-local address, and it may not match. */
 function judgeAsAddress(sources: NeedSources, need: Need): void {
-  const peer = need.source.owner && !need.target.owner ? need.uses[0]?.rules()[0]?.peer : undefined
+  const peer =
+    need.source.owner && !need.target.owner ? rulesOfUse(sources.inventory, need.uses[0])[0]?.peer : undefined
   const address = peer?.kind === 'host' ? peer.address : addressOf(need.uses[0])
   if (peer === undefined || address === undefined || !isLinkLocal(address)) return
   need.uses.splice(0, need.uses.length, ...usesAt(sources, need, { kind: 'address', address }))
@@ -88,139 +88,11 @@ function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, ne
   need.unevaluated ??= { kind: 'unknown', why }
 }
 
-/** The same connection with another peer. */
-export function usesAt(sources: NeedSources, { source, uses: [use] }: Need, identity: PeerIdentity): readonly Use[] {
-  if (use === undefined) return []
-  const isEgress = source.owner !== undefined
-  const rules: Use['rules'] = () => rulesOfPeer(sources.inventory, identity, { ...use.pair, isEgress })
-  return placesOfIdentity(sources, identity, use.pair).map(({ endpoint }) => ({
-    pair: { ...use.pair, [isEgress ? 'target' : 'source']: endpoint },
-    lastSeen: Number.POSITIVE_INFINITY,
-    rules,
-  }))
-}
-
-/** A host-network client, a node port and a pod's own node can be any node next time. */
-function addOtherPlaces(sources: NeedSources, need: Need): void {
-  const { index, policyIndex } = sources.evaluator
-  const host = (address: string, node: string | null): PeerIdentity => ({
-    kind: 'host',
-    address,
-    node,
-    namespace: '',
-    name: '',
-    workload: null,
-  })
-  const fact = need.uses.find((use) => use.fact !== undefined && !use.isProbe)?.fact
-  const identity = fact?.own.isHostNetwork ? host(fact.own.address ?? '', null) : fact?.peer.identity
-  if (fact === undefined || (identity?.kind !== 'host' && identity?.kind !== 'address')) return
-  const { address } = identity
-  const isEgress = need.source.owner !== undefined
-  const add = (others: readonly PeerIdentity[]): void =>
-    void need.uses.push(...others.flatMap((other) => usesAt(sources, need, other)))
-  // Cilium treats a link-local address as the host or as a CIDR, depending on its device settings.
-  if (policyIndex.semantics.hasEntities) {
-    if (identity.kind === 'address' && isLinkLocal(address) && !policyIndex.semantics.view?.lacksEntityRules)
-      add([host(address, fact.own.pod?.nodeName ?? null)])
-  } else if (identity.kind === 'host') {
-    const isAnyNode = !isEgress || need.port >= firstNodePort || identity.node === fact.own.pod?.nodeName
-    const nodes = isAnyNode && !isLinkLocal(address) ? index.nodes : []
-    const own = ({ addresses }: (typeof nodes)[number]): readonly string[] =>
-      addresses.filter((one) => one.includes(':') === address.includes(':')).slice(0, 1)
-    add(nodes.flatMap((node) => own(node).map((one) => host(one, node.name))))
-  } else if (!isEgress) {
-    // A node has one of the first addresses of its pod range, such as that of its bridge.
-    const ip = parseIp(address)
-    const ranges = index.nodes
-      .flatMap(({ podNetworks = [] }) => podNetworks.flatMap((range) => parsePrefix(range)?.prefix ?? []))
-      .filter((range) => range.ip.family === ip?.family)
-    const own = ip && ranges.find((range) => containsIp(range, ip))
-    const offset = ip && own ? ipToBigint(ip) - ipToBigint(own.ip) : 3n
-    if (offset > 2n) return
-    const at = ({ ip: first }: Prefix): string => printIp(ipFromBigint(first.family, ipToBigint(first) + offset))
-    add(ranges.map((range) => ({ kind: 'address', address: at(range) })))
-    const title = `the nodes → ${need.target.title}${portTitle(need)}`
-    need.group ??= { key: title, title, evidence: 'a node has this address in its pod range' }
-  }
-}
-
-/** Whether each value replaced the one before, or there are many, or new ones still appeared in the last third of their time. */
-function keepsChanging(byValue: ReadonlyMap<unknown, readonly ObservedConnection[]>, least: number): boolean {
-  if (byValue.size < least) return false
-  const periods = [...byValue.values()]
-    .map((facts) => ({
-      from: facts.reduce((time, { firstSeen }) => Math.min(time, firstSeen), Number.POSITIVE_INFINITY),
-      until: facts.reduce((time, { lastSeen }) => Math.max(time, lastSeen), 0),
-    }))
-    .sort((a, b) => a.from - b.from)
-  const [first = 0, newest = 0] = [periods[0]?.from, periods.at(-1)?.from]
-  const last = periods.reduce((time, { until }) => Math.max(time, until), 0)
-  const isSuccession = periods.every(({ until }, place) => until <= (periods[place + 1]?.from ?? until))
-  // A scan tries everything within a moment.
-  return (
-    newest - first > 120 * microsPerSecond &&
-    (isSuccession || byValue.size >= least * 5 || (newest - first) * 3 > (last - first) * 2)
-  )
-}
-
-function byAddress({ since }: NeedSources, needs: readonly Need[]): ReadonlyMap<string, readonly ObservedConnection[]> {
+function byAddress(needs: readonly Need[]): ReadonlyMap<string, readonly ObservedConnection[]> {
   const facts = needs.flatMap(({ uses }) =>
     uses.flatMap((use) => (addressOf(use) && use.fact?.isAllowed ? use.fact : [])),
   )
-  const recent = facts.filter(({ lastSeen }) => lastSeen >= since)
-  return groupBy(recent.length > 0 ? recent : facts, ({ peer }) => (peer.identity as AddressIdentity).address)
-}
-
-/** A small range that covers the addresses, or else the internet. `next` is an address in it that was not recorded. */
-function cover(
-  addresses: readonly string[],
-  spareBits = 8,
-): { readonly widening: Widening; readonly next: string } | undefined {
-  const ips = addresses.flatMap((address) => parseIp(address) ?? [])
-  const [first] = ips
-  if (first === undefined) return undefined
-  const isPublic = addresses.every((address) => classifyAddress(address) === 'internet')
-  const [usual, widest] = first.family === 'ipv4' ? [32 - spareBits, isPublic ? 22 : 16] : [64, 48]
-  const covers = (length: number): boolean => ips.every((ip) => containsIp(prefixOf(first, length), ip))
-  let length = addressBitsOf(first.family) - Math.ceil(Math.log2(ips.length + 2))
-  while (length >= widest && !covers(length)) length--
-  if (length < widest) return isPublic ? { widening: theInternet, next: anyAddress } : undefined
-  const at = (offset: bigint): Ip => ipFromBigint(first.family, ipToBigint(prefixOf(first, length).ip) + offset)
-  const known = new Set(addresses)
-  let offset = 1n
-  while (known.has(printIp(at(offset)))) offset++
-  const cidr = prefixOf(first, Math.min(length, usual))
-  const peer = { kind: 'ranges', blocks: [{ kind: 'ipBlock', path: '', cidr, except: [] }] } as const
-  return { widening: { text: printPrefix(cidr), peer }, next: printIp(at(offset)) }
-}
-
-const prefixes = (...texts: string[]): readonly Prefix[] => texts.flatMap((text) => parsePrefix(text)?.prefix ?? [])
-const privateRanges = prefixes(
-  '10.0.0.0/8',
-  '100.64.0.0/10',
-  '169.254.0.0/16',
-  '172.16.0.0/12',
-  '192.168.0.0/16',
-  'fc00::/7',
-  'fe80::/10',
-)
-
-export const theInternet: Widening = {
-  text: 'the internet',
-  peer: {
-    kind: 'ranges',
-    blocks: prefixes('0.0.0.0/0', '::/0').map((cidr) => ({
-      kind: 'ipBlock',
-      path: '',
-      cidr,
-      except: privateRanges.filter(({ ip }) => ip.family === cidr.ip.family),
-    })),
-  },
-}
-
-export const everyPublicClient: Widening = {
-  text: 'every public client',
-  peer: { kind: 'world', isPublicOnly: true, except: [] },
+  return groupBy(facts, ({ peer }) => (peer.identity as AddressIdentity).address)
 }
 
 function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: string, pool: readonly Need[]): void {
@@ -229,7 +101,7 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
   const members = isManyNames ? pool : pool.filter(({ target }) => target.kind !== 'name')
   const [first] = members
   if (first === undefined) return
-  const addresses = byAddress(sources, members)
+  const addresses = byAddress(members)
   const isCrowd = first.source.kind === 'public'
   const isChanging = isManyNames || keepsChanging(addresses, isCrowd ? minPublicClients : minChanging.addresses)
   // Neighboring private addresses on one port are a pool, of which each client has used only some.
@@ -270,7 +142,7 @@ function addAddressesOfName(
   needs: readonly Need[],
   recent: readonly Need[],
 ): void {
-  const addresses = byAddress(sources, needs)
+  const addresses = byAddress(needs)
   const range = keepsChanging(addresses, minChanging.addresses) ? cover([...addresses.keys()]) : undefined
   for (const need of needs) {
     if (addresses.size === 0) {
@@ -283,7 +155,7 @@ function addAddressesOfName(
       if (group !== undefined) need.group ??= group
       continue
     }
-    const own = new Set(need.uses.filter(({ lastSeen }) => lastSeen >= sources.since).map(addressOf))
+    const own = new Set(need.uses.map(addressOf))
     const others = [...addresses.keys(), ...(range && !need.group ? [range.next] : [])].filter((one) => !own.has(one))
     const uses = others.flatMap((address) => usesAt(sources, need, { kind: 'address', address, dnsName }))
     // A declaration has only a placeholder for the address.
@@ -320,7 +192,7 @@ function assumeAddresses(
   const days = new Set(peer?.flatMap(({ facts }) => facts.flatMap((fact) => [...fact.days])))
   // One client can call anything on a web port.
   if (!peer || other || days.size < 3 || (countClients(peer) < 2 && [80, 443].includes(need.port))) return undefined
-  const addresses = [...byAddress(sources, peer).keys()]
+  const addresses = [...byAddress(peer).keys()]
   const [address] = addresses
   if (address === undefined) return undefined
   const { widening = { text: address, peer: { kind: 'address', address } } } = peer[0].group ?? {}
@@ -353,5 +225,5 @@ function addChangingPorts(needs: Map<string, Need>, key: string, same: readonly 
   if (port > to) return
   const future = addNeed(needs, { ...first, port })
   future.group ??= group
-  future.uses.push(...first.uses.map(({ pair, rules, lastSeen }) => ({ pair: { ...pair, port }, rules, lastSeen })))
+  future.uses.push(...first.uses.map(({ pair, peer, lastSeen }) => ({ pair: { ...pair, port }, peer, lastSeen })))
 }

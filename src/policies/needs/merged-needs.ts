@@ -1,10 +1,10 @@
 /** Adds a need for each summary of the long memory: all the addresses and ports of the connections that it merged. */
-import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { addressBitsOf, type Prefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { MergedConnections } from '#flows/flow-detail'
-import { everyPublicClient, theInternet, usesAt } from './future-needs'
+import { everyPublicClient, theInternet } from './address-ranges'
 import { addNeed, anyAddress, type Need, namedEnd, portTitle, publicClients, type Use, type Widening } from './need'
+import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 
 /** A wider range of public addresses is scattered, so its rule names the internet. */
@@ -45,9 +45,9 @@ function addSummary(needs: Map<string, Need>, sources: NeedSources, summary: Sum
   const isSame = need.group?.widening !== undefined && need.group.widening.text === widening.text
   added.group = isSame && need.group ? need.group : { key: `merged ${title}`, title, evidence, widening }
   need.group ??= added.group
-  const ports = from < to ? pointsOf([BigInt(from), BigInt(to)], portSpansOf(sources)).map(Number) : []
-  const [{ pair, rules }, lastSeen] = [peers?.uses[0] ?? use, Number.POSITIVE_INFINITY]
-  added.uses.push(...(peers?.uses ?? []), ...ports.map((port) => ({ pair: { ...pair, port }, rules, lastSeen })))
+  added.uses.push(...(peers?.uses ?? []))
+  const { pair, peer } = peers?.uses[0] ?? use
+  if (from < to) added.uses.push({ pair, peer, lastSeen: Number.POSITIVE_INFINITY, ports: { from, to } })
 }
 
 function peersOf(
@@ -63,15 +63,10 @@ function peersOf(
   const cidr: Prefix = { ip: parsed.ip, length: parsed.length }
   const bits = addressBitsOf(cidr.ip.family) - cidr.length
   if (bits === 0 && !merged.hasOtherNames) return undefined
-  const { semantics, policies } = sources.evaluator.policyIndex
-  const ranges = semantics.rangesOf(policies).filter(({ ip }) => ip.family === cidr.ip.family)
-  const sort = classifyAddress(identity.address)
-  const points = pointsOf(spanOf(cidr), ranges.map(spanOf)).map((point) => printIp(ipFromBigint(cidr.ip.family, point)))
-  const isScattered = sort === 'internet' && (bits > maxPublicBits[cidr.ip.family] || merged.hasOtherNames)
-  const addresses = isScattered
-    ? [cidr.ip.family === 'ipv4' ? anyAddress : identity.address]
-    : points.filter((one) => classifyAddress(one) === sort)
-  const uses = addresses.flatMap((address) => usesAt(sources, { ...need, uses: [use] }, { kind: 'address', address }))
+  const isScattered =
+    classifyAddress(identity.address) === 'internet' && (bits > maxPublicBits[cidr.ip.family] || merged.hasOtherNames)
+  const address = isScattered && cidr.ip.family === 'ipv4' ? anyAddress : identity.address
+  const uses = usesAt(sources, { ...need, uses: [use] }, { kind: 'address', address })
   if (isScattered)
     return side === 'source'
       ? { title: publicClients, widening: everyPublicClient, uses }
@@ -80,26 +75,6 @@ function peersOf(
   return {
     title: text,
     widening: { text, peer: { kind: 'ranges', blocks: [{ kind: 'ipBlock', path: '', cidr, except: [] }] } },
-    uses,
+    uses: uses.map((one) => ({ ...one, addresses: { side, cidr } })),
   }
-}
-
-type Span = readonly [first: bigint, last: bigint]
-
-/** A verdict can change only where a range of a rule starts or ends, so these points stand for the whole span. */
-function pointsOf([first, last]: Span, ofRules: readonly Span[]): readonly bigint[] {
-  const edges = ofRules.flatMap(([from, to]) => [from, to + 1n])
-  return [...new Set([first, ...edges.filter((point) => point > first && point < last), last])]
-}
-
-function spanOf({ ip, length }: Prefix): Span {
-  const first = ipToBigint(ip)
-  return [first, first + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n]
-}
-
-function portSpansOf({ evaluator }: NeedSources): readonly Span[] {
-  return evaluator.policyIndex.policies
-    .flatMap(({ rules }) => rules)
-    .flatMap(({ ports, notPorts = [] }) => [...(ports === 'any' ? [] : ports), ...notPorts])
-    .flatMap((port): Span[] => (port.kind === 'range' ? [[BigInt(port.range.from), BigInt(port.range.to)]] : []))
 }

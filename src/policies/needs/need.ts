@@ -1,12 +1,24 @@
-/** A need: a client, a server, a port, and the evidence for them. Every flow and every declaration belongs to one. */
+/**
+ * A need: a client, a server, a port, and the evidence for them. Every flow and every declaration belongs to one.
+ * It is plain data, and depends neither on a policy nor on the namespace from which it is viewed.
+ */
 import { getOrAdd } from '#base/get-or-add'
+import { printIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
+import type { Prefix } from '#base/prefix'
+import type { PeerIdentity } from '#flows/identify-peer'
 import type { Instant } from '#flows/instant'
+import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { EndpointPair } from '#network/policy/audit/denials'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { PodOwner } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
 import type { Traffic } from '#policies/record/traffic'
+import { type DeclaredEnd, rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import type { PeerRule } from '#policies/rules/peer-rules'
+import { peerOfLocalEndpoint, rulesOfPeer } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 
 export type End = {
@@ -18,12 +30,30 @@ export type End = {
   readonly owner?: PodOwner
 }
 
+/** An endpoint without the class that a set of policies gives it. */
+export type PlainEndpoint = Omit<AuditEndpoint, 'of'>
+export type PlainPair = Omit<EndpointPair, Side> & Readonly<Record<Side, PlainEndpoint>>
+export type Side = 'source' | 'target'
+
+/** What a rule names for the end without an owner, or for the Service that the client called. */
+export type UsePeer =
+  | {
+      readonly kind: 'recorded'
+      readonly identity: PeerIdentity
+      readonly at: Pick<ObservedConnection, 'isEgress' | 'protocol' | 'port' | 'servicePort'>
+    }
+  | { readonly kind: 'host-network'; readonly pod: LocalEndpoint }
+  | { readonly kind: 'declared'; readonly end: DeclaredEnd; readonly at: Pick<EndpointPair, 'protocol' | 'port'> }
+
 /** One pair of endpoints that the policies see. For a ping, its protocol and port are placeholders. */
 export type Use = {
-  readonly pair: EndpointPair
+  readonly pair: PlainPair
   readonly lastSeen: Instant
-  /** The rules that name the end without an owner, or the Service that the client called. */
-  readonly rules: () => readonly Partial<PeerRule>[]
+  readonly peer?: UsePeer | undefined
+  /** Set if it stands for every port of this range. */
+  readonly ports?: PortRange
+  /** Set if it stands for every address of this range at one side. */
+  readonly addresses?: { readonly side: Side; readonly cidr: Prefix }
   readonly fact?: ObservedConnection
   /** The kubelet calls a probe's port, so the client is the pod's own node wherever the pod runs. */
   readonly isProbe?: boolean
@@ -32,7 +62,13 @@ export type Use = {
 }
 
 /** A rule that admits more than the recorded peers or ports. `text` names what it admits. */
-export type Widening = { readonly text: string; readonly peer?: RulePeer; readonly ports?: PortRange }
+export type Widening = {
+  readonly text: string
+  readonly peer?: RulePeer
+  readonly ports?: PortRange
+  /** The end that `peer` replaces, if both ends can have policies. */
+  readonly side?: Side
+}
 
 /** Needs that are one decision, such as the changing addresses of one peer. */
 export type NeedGroup = {
@@ -42,6 +78,8 @@ export type NeedGroup = {
   readonly widening?: Widening
   /** Every cluster needs it, whatever the record shows. */
   readonly isStandard?: boolean
+  /** The clients that one denial covers, such as `public clients`. */
+  readonly crowd?: string
 }
 
 /** The standing of a need that no policy can be evaluated for. */
@@ -68,6 +106,16 @@ export type Need = {
   group?: NeedGroup
   /** It is needed as long as this other need is. */
   follows?: Need
+  /** The need of the next member of its group. A decision about that holds for this one too. */
+  standIn?: Need
+  /** The group in which the server's namespace decides it, if that is not `group`. Each end then has a rule of its own. */
+  serverGroup?: NeedGroup
+  /** The Service in front of the server, if the flows name only its pod. */
+  service?: DeclaredEnd
+  /** The evidence that nothing needs it any more. */
+  obsolete?: string | undefined
+  /** It has been silent for so long that it keeps no rule in use. */
+  isIdle?: boolean
 }
 
 export type NeedEnds = Pick<Need, 'source' | 'target' | 'protocol' | 'port'>
@@ -97,6 +145,37 @@ export function ownersOf({ source, target }: NeedEnds): readonly PodOwner[] {
   return [source.owner, target.owner].filter((owner) => owner !== undefined)
 }
 
+/** The namespace of the client, or else that of the server. It is empty if neither is a known pod. */
+export function homeOf({ source, target }: NeedEnds): string {
+  return source.owner?.namespace ?? target.owner?.namespace ?? ''
+}
+
+/** The namespaces whose policies decide a need. */
+export function namespacesOf(need: NeedEnds): readonly string[] {
+  return [...new Set(ownersOf(need).map(({ namespace }) => namespace))]
+}
+
+/** The end whose policies decide one direction. */
+export function subjectOf({ source, target }: NeedEnds, direction: Direction): End {
+  return direction === 'ingress' ? target : source
+}
+
+export function rulesOfUse(inventory: PodInventory, use: Use | undefined): readonly Partial<PeerRule>[] {
+  const peer = use?.peer
+  if (peer === undefined) return []
+  if (peer.kind === 'recorded') return rulesOfPeer(inventory, peer.identity, peer.at)
+  if (peer.kind === 'declared') return rulesOfDeclaredEnd(inventory, peer.end, peer.at)
+  return [peerOfLocalEndpoint(inventory, peer.pod) ?? {}]
+}
+
+/** The recorded addresses of the server. */
+export function addressesOf({ uses }: Need): readonly string[] {
+  const ips = uses.flatMap(({ pair: { target }, fact }) =>
+    fact && target.endpoint.kind === 'address' ? target.endpoint.ip : [],
+  )
+  return [...new Set(ips.map(printIp))].sort()
+}
+
 export function portTitle({ port, protocol }: Pick<Need, 'port' | 'protocol'>): string {
   if (port === 0) return protocol === 'TCP' ? '' : ` (${protocol})`
   return `:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`
@@ -120,3 +199,4 @@ export const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.25
 
 export const forwardedClients = 'clients behind a node'
 export const publicClients = 'public clients'
+export const failedPublicClients = 'failed public clients'

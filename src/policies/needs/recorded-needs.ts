@@ -14,7 +14,7 @@ import type { Revisions } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { Traffic } from '#policies/record/traffic'
 import type { SetAside, TrafficRecord } from '#policies/record/traffic-record'
-import { peerOfLocalEndpoint, rulesOfPeer, serviceWithoutBackends } from '#policies/rules/peer-rules'
+import { serviceWithoutBackends } from '#policies/rules/peer-rules'
 import {
   addNeed,
   type End,
@@ -22,18 +22,19 @@ import {
   type Need,
   namedEnd,
   type Unevaluated,
-  type Use,
+  type UsePeer,
   workloadEnd,
 } from './need'
 
 export type NeedSources = {
   readonly inventory: PodInventory
+  /** It has the semantics of the network plugin, and only turns the ends of flows into endpoints. */
   readonly evaluator: FlowEvaluator
   readonly revisions: Revisions
   readonly record: TrafficRecord
   /** The ports of the kubelet's probes. */
   readonly probePortsOf: (owner: PodOwner) => readonly number[] | undefined
-  /** The addresses and labels of an older connection do not matter if it has newer ones. */
+  /** The start of the recent part of the record. */
   readonly since: Instant
   /** The cluster after the repository's workloads are applied. */
   readonly later?: readonly Cluster[]
@@ -88,11 +89,12 @@ function addConnection(
     const isBesidePods =
       far.kind === 'fixed' && !isEgress && far.key.startsWith(own.address?.replace(/\d+\.\d+$/, '') ?? ' ')
     const need = connect(near, isBesidePods ? { ...far, kind: 'moving' } : far, at === fact ? pair : at)
-    const rules: Use['rules'] = () =>
-      local.isOnHost ? [peerOfLocalEndpoint(inventory, own) ?? {}] : rulesOfPeer(inventory, identity, fact)
+    const named: UsePeer = local.isOnHost
+      ? { kind: 'host-network', pod: own }
+      : { kind: 'recorded', identity, at: fact }
     const isProbe =
       isOwnNode && near.owner !== undefined && sources.probePortsOf(near.owner)?.includes(pair.port) === true
-    need.uses.push({ pair, lastSeen, rules, fact, isProbe })
+    need.uses.push({ pair, lastSeen, peer: named, fact, isProbe })
     if (identity.kind === 'service' && pairs.length > 1)
       need.group ??= serviceGroup(need, `${identity.namespace}/svc/${identity.name}`)
   }
@@ -116,6 +118,7 @@ const setAsideStandings: Readonly<Record<SetAside['why'], Unevaluated>> = {
   loopback: { kind: 'exempt', why: 'loopback traffic does not leave the pod' },
   itself: { kind: 'exempt', why: 'a call to its own address does not leave the pod' },
   lookup: { kind: 'exempt', why: 'a failed lookup is no connection' },
+  leftover: { kind: 'exempt', why: 'no policy can make a retry or a reply reach a deleted pod' },
   'link-local': unknown('the peer is a link-local address, whose treatment depends on the node'),
   protocol: unknown('no rule can name this protocol, so the network plugin may drop it'),
   'no-port': unknown('the flow has no destination port; record it again'),
@@ -131,10 +134,10 @@ function addSetAside(needs: Map<string, Need>, { inventory, probePortsOf }: Need
   const pod =
     flow.pod.namespace === unverifiedNamespace ? { namespace, name: name.join('.'), workload: null } : flow.pod
   const near = endOfPod(inventory, pod)
-  const address = flow.peerAddress ?? 'an unknown peer'
+  const address = why === 'leftover' ? 'a deleted pod' : (flow.peerAddress ?? 'an unknown peer')
   // The key differs from that of a connection between the same ends, which has a standing of its own.
   const far = { ...namedEnd(address, 'fixed'), key: `${why} ${address}` }
-  const [protocol, port] = [flow.protocol.toUpperCase(), connectedPort(flow) ?? 0]
+  const [protocol, port] = [flow.protocol.toUpperCase(), why === 'leftover' ? 0 : (connectedPort(flow) ?? 0)]
   const isLocal = why !== 'unverified' && isLinkLocal(address)
   const isProbe = isLocal && !isEgress && near.owner !== undefined && probePortsOf(near.owner)?.includes(port) === true
   const need = addNeed(needs, { source: isEgress ? near : far, target: isEgress ? far : near, protocol, port })

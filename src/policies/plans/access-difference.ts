@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
 import { type Ip, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
@@ -15,10 +16,11 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { findExternalRanges } from '#network/policy/matrix/external-ranges'
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
-import { type Assessed, directions } from '#policies/assessment/assess-files'
+import { type Assessed, newcomerOf } from '#policies/assessment/namespace-view'
 import { strangerOf } from '#policies/items/rule-parts'
 import { anyAddress } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { directions } from '#policies/standing/judge-need'
 
 /** One endpoint of a class. */
 export type Member = { readonly title: string; readonly endpoint: Endpoint; readonly owner?: PodOwner }
@@ -35,17 +37,8 @@ export type AccessChange = {
 
 export function* accessChanges(before: Assessed, after: Assessed): Generator<AccessChange> {
   const [old, next] = [before.policyIndex, after.policyIndex]
-  const members = membersOf(before, next)
-  const matching = new Map<string, readonly Member[]>()
-  const membersAt = (index: PolicyIndex, peer: PeerMatch): readonly Member[] => {
-    const key = `${index === old} ${textOfPeer(peer)}`
-    return getOrAdd(matching, key, () =>
-      members.filter(({ endpoint }) => matchPeer(index, peer, classOf(index, endpoint)) !== 'no'),
-    )
-  }
-  const subjects = members.filter(
-    ({ endpoint }) => endpoint.kind === 'pod' && endpoint.pod.meta.namespace === before.namespace,
-  )
+  const { members, byNamespace, membersAt } = getOrAdd(populations(old), next, () => populationOf(before, next))
+  const subjects = byNamespace.get(before.namespace) ?? []
   for (const subject of subjects)
     for (const direction of directions) {
       const selecting = (index: PolicyIndex) => policiesSelecting(index, direction, classOf(index, subject.endpoint))
@@ -76,6 +69,30 @@ export function* accessChanges(before: Assessed, after: Assessed): Generator<Acc
     }
 }
 
+type Population = {
+  readonly members: readonly Member[]
+  readonly byNamespace: ReadonlyMap<string | undefined, readonly Member[]>
+  readonly membersAt: (index: PolicyIndex, peer: PeerMatch) => readonly Member[]
+}
+
+/** All namespaces of one edit share it. */
+const populations = memoize((_old: PolicyIndex) => new WeakMap<PolicyIndex, Population>())
+
+function populationOf(before: Assessed, next: PolicyIndex): Population {
+  const members = membersOf(before, next)
+  const matching = new Map<string, readonly Member[]>()
+  return {
+    members,
+    byNamespace: groupBy(members, ({ endpoint }) =>
+      endpoint.kind === 'pod' ? endpoint.pod.meta.namespace : undefined,
+    ),
+    membersAt: (index, peer) =>
+      getOrAdd(matching, `${index === next} ${textOfPeer(peer)}`, () =>
+        members.filter(({ endpoint }) => matchPeer(index, peer, classOf(index, endpoint)) !== 'no'),
+      ),
+  }
+}
+
 const textOfRule = memoize(({ policy, rule: { action, peers, ports } }: IndexedRule): string => {
   const portTexts = ports === 'any' ? ports : ports.map(({ path: _, ...port }) => port)
   return JSON.stringify([
@@ -102,9 +119,10 @@ function* subtractTables(
   }
 }
 
-/** Each label set of each workload, a new pod here and elsewhere, a node, any name, and each range that a rule distinguishes. */
+/** Each label set of each workload, a new pod in each namespace, a node, any name, and each range that a rule distinguishes. */
 function membersOf(before: Assessed, next: PolicyIndex): readonly Member[] {
-  const { inventory, policyIndex, endpointOf, newcomer, namespace, context } = before
+  const { inventory, policyIndex, endpointOf, workspace, context } = before
+  const namespaces = new Set([...workspace.keys(), ...[...inventory.byKey.values()].map(({ namespace }) => namespace)])
   const pods = [...inventory.byKey.values()].flatMap((owner) =>
     [...(owner.isHostNetwork ? [] : owner.running.values())].map((labels) => ({
       title: printOwner(owner),
@@ -120,7 +138,7 @@ function membersOf(before: Assessed, next: PolicyIndex): readonly Member[] {
   const [node] = context.cluster.nodes.values()
   return [
     ...pods,
-    { title: `any pod of ${namespace}`, endpoint: newcomer.endpoint },
+    ...[...namespaces].map((name) => ({ title: `any pod of ${name}`, endpoint: newcomerOf(before, name).endpoint })),
     { title: 'any pod of another namespace', endpoint: strangerOf(before).endpoint },
     ...new Map(ranges).values(),
     ...[parseIp(anyAddress) ?? []]

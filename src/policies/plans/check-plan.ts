@@ -6,23 +6,29 @@ import { printIp } from '#base/ip'
 import { printPortRange } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { dnsPort } from '#flows/identify-peer'
+import { describePeer } from '#network/policy/evaluate/describe-policy'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
+import { isDecided } from '#policies/decisions/decided-needs'
+import { idOfNeed } from '#policies/decisions/ids'
 import { sideEffectsOf } from '#policies/items/denied-items'
 import type { Item } from '#policies/items/item'
-import { deniedId, isDecided, isNeeded, isWanted } from '#policies/items/wanted'
 import type { End } from '#policies/needs/need'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { selectionOf } from '#policies/record/select-pods'
 import type { RuleDraftAddition } from '#policies/rules/rule-draft'
-import { type AccessChange, accessChanges } from './access-difference'
+import type { Obstacle } from '#policies/standing/judge-need'
+import { type AccessChange, accessChanges, type Member } from './access-difference'
 import type { Addition } from './write-rules'
 
 /** `other` is the end that the rules name. */
 export type ChosenRules = Addition & { readonly item: Item; readonly other: End }
 
+/** The part of a plan that edits one namespace. */
 export type Plan = {
   readonly before: Assessed
   readonly after: Assessed
@@ -32,21 +38,23 @@ export type Plan = {
   readonly removed: readonly Item[]
 }
 
-/** `effect` completes "the edit would". `items` are the allowed items that can have caused it. */
-export type Excess = { readonly effect: string; readonly items: readonly Item[] }
+/** `effect` completes "the edit would". `items` are the items that can have caused it. */
+export type Excess = {
+  readonly effect: string
+  readonly items: readonly Item[]
+  /** The direction in which it closes too much. */
+  readonly closes?: Direction | undefined
+}
 
 export function findExcess(plan: Plan): readonly Excess[] {
-  return [...excessOfNeeds(plan), ...excessOfAccess(plan)]
+  return [...excessOfNeeds(plan), ...excessOfAccess(plan), ...excessOfSharedRules(plan)]
 }
 
 function excessOfAccess(plan: Plan): readonly Excess[] {
-  const { before, after, removed } = plan
+  const { before, after } = plan
   const byOwner = groupBy(
     plan.rules.flatMap((chosen) => withTwins(plan, chosen, chosen.owner).map((owner) => ({ chosen, owner }))),
     ({ owner }) => owner,
-  )
-  const edited = new Set(
-    removed.flatMap(({ parts }) => parts.map(({ policy }) => `${policy.direction} ${printRef(policy.source.object)}`)),
   )
   const found: Excess[] = []
   for (const change of accessChanges(before, after)) {
@@ -56,19 +64,57 @@ function excessOfAccess(plan: Plan): readonly Excess[] {
     const chosen = own.flatMap((one) =>
       one.chosen.direction === direction || peer.owner === subject.owner ? one.chosen : [],
     )
-    const isRemoved = (): boolean =>
-      policiesSelecting(before.policyIndex, direction, classOf(before.policyIndex, subject.endpoint)).policies.some(
-        ({ source }) => edited.has(`${direction} ${printRef(source.object)}`),
-      )
-    if (isOpened ? chosen.some((one) => isCovered(plan, one, change)) : isRemoved()) continue
+    const removing = isOpened ? [] : removingAt(plan, direction, subject.endpoint)
+    if (
+      isOpened
+        ? chosen.some((one) => isCovered(plan, one, change))
+        : removing.some((item) => isMeantToClose(before, item, change))
+    )
+      continue
     const [source, target] = direction === 'ingress' ? [peer, subject] : [subject, peer]
     const atPort = chosen.filter((one) => rulesOf(before, one).some((rule) => hasPorts(rule, change)))
     found.push({
       effect: `also ${isOpened ? 'open' : 'close'} the ${direction} of ${source.title} → ${target.title}:${printPortRange(ports, '-')}/${protocol}; edit the policy by hand`,
-      items: (atPort.length > 0 ? atPort : chosen).map(({ item }) => item),
+      items: [...(atPort.length > 0 ? atPort : chosen).map(({ item }) => item), ...removing],
+      closes: isOpened ? undefined : direction,
     })
   }
   return found
+}
+
+/** The items that remove a part of a policy which selects this pod. */
+function removingAt({ before: { policyIndex }, removed }: Plan, direction: Direction, pod: Endpoint): readonly Item[] {
+  const { policies } = policiesSelecting(policyIndex, direction, classOf(policyIndex, pod))
+  return removed.filter(({ parts }) => parts.some(({ policy }) => policies.includes(policy)))
+}
+
+/** The item of a rule shows all that the rule admits. That of a connection covers only its own ends and port. */
+function isMeantToClose({ inventory }: Assessed, { kind, connections, widening }: Item, change: AccessChange): boolean {
+  if (kind !== 'denied') return true
+  const { direction, subject, peer, ports, protocol } = change
+  const isEnd = ({ owner, kind: endKind }: End, member: Member): boolean => {
+    if (owner === undefined) return endKind === 'guess' || member.endpoint.kind !== 'pod'
+    return [owner, ...(selectionOf(inventory, owner)?.others ?? [])].some((one) => one === member.owner)
+  }
+  const [client, server] = direction === 'ingress' ? [peer, subject] : [subject, peer]
+  const same = connections.filter(
+    (need) => need.protocol === protocol && isEnd(need.source, client) && isEnd(need.target, server),
+  )
+  const closed = new Set(same.map(({ port }) => port).filter((port) => port >= ports.from && port <= ports.to))
+  return widening?.ports === undefined ? closed.size > ports.to - ports.from : same.length > 0
+}
+
+/** A peer of a shared rule loses its port even if no pod matches it today. */
+function excessOfSharedRules({ removed }: Plan): readonly Excess[] {
+  return removed.flatMap((item) =>
+    item.parts.flatMap(({ policy, bystanders = [] }) =>
+      bystanders.map((peer) => ({
+        effect: `also close that port to ${describePeer(peer)}, which shares the rule in ${printRef(policy.source.object)}; split the rule by hand`,
+        items: [item],
+        closes: policy.direction,
+      })),
+    ),
+  )
 }
 
 function withTwins({ before, named }: Plan, { item }: ChosenRules, owner: PodOwner): readonly PodOwner[] {
@@ -125,25 +171,26 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   const closed = new Set(removed.flatMap(({ connections }) => connections.map(({ key }) => key)))
   // The needs that depended on a rule for everyone become items of their own.
   const closesAll = removed.some(({ kind, connections }) => kind === 'open' && connections.length === 0)
-  const isBlocked = (assessed: Assessed, need: Need | undefined): boolean =>
-    need !== undefined && ownObstacles(assessed, need, assessed.standingOf(need)).length > 0
-  return [...before.needs].flatMap(([key, need]): readonly Excess[] => {
-    const [was, is] = [isBlocked(before, need), isBlocked(after, after.needs.get(key))]
+  const obstacleOf = (assessed: Assessed, need: Need): Obstacle | undefined =>
+    assessed.verdictOf(need).obstacles.find(({ direction }) => ownDirections(assessed, need).includes(direction))
+  return before.needs.flatMap((need): readonly Excess[] => {
+    const { key } = need
+    const [was, is] = [obstacleOf(before, need) !== undefined, obstacleOf(after, need) !== undefined]
     const [title, item] = [needTitle(need), items.get(key)]
     if (item !== undefined)
       return is
         ? [{ effect: `leave ${title} denied; no allow rule of this namespace can admit it`, items: [item] }]
         : []
-    const now = after.needs.get(key)
-    if (was === is || !isWanted(before, need) || (was && now && after.standingOf(now).kind === 'unknown')) return []
+    if (was === is || need.obsolete !== undefined || (was && after.verdictOf(need).kind === 'unknown')) return []
     if (is) {
       const isSpared = closesAll || closed.has(key) || isDecided(before, need) || need.follows !== undefined
       return isSpared
         ? []
         : [
             {
-              effect: `also deny ${title}${isNeeded(before, need) ? '' : ', which is rare'}; narrow the rule by hand`,
-              items: [],
+              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; narrow the rule by hand`,
+              items: removed,
+              closes: obstacleOf(after, need)?.direction,
             },
           ]
     }
@@ -159,7 +206,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     if (near.some(isStated) || need.group?.isStandard) return []
     return [
       {
-        effect: `also allow ${title} (${deniedId(before, need)}); allow both, or edit the rule by hand`,
+        effect: `also allow ${title} (${idOfNeed(need)}); allow both, or edit the rule by hand`,
         items: near.map((one) => one.item),
       },
     ]

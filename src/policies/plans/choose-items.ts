@@ -2,116 +2,114 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import type { Assessed } from '#policies/assessment/assess-files'
-import { decisionsFile } from '#policies/decisions/decisions'
-import { admittedItems } from '#policies/items/admitted-items'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { decisionsOf } from '#policies/decisions/decided-needs'
+import type { StoredDecision } from '#policies/decisions/decisions'
 import { missingDefaultDeny } from '#policies/items/default-deny-items'
-import { deniedItem, deniedItems, undecidedNeeds, unknownItem } from '#policies/items/denied-items'
-import { alone } from '#policies/items/group-needs'
-import { type ChoiceVerb, choiceVerbs, type Item, itemId, verbsOf } from '#policies/items/item'
-import { narrowestParts } from '#policies/items/rule-parts'
+import { type ChoiceVerb, choiceVerbs, type ListedItem, verbsOf } from '#policies/items/item'
+import type { ClosedDirections } from '#policies/items/list-items'
 import { isUnseenItemId } from '#policies/items/unseen-items'
-import { deniedId, isDeniedByUser, openId, unknownId } from '#policies/items/wanted'
-import { isGuessed } from '#policies/needs/need'
+import { isDnsOfEveryone } from '#policies/needs/dns-needs'
+import { findAllowedItem, findOpenItem, isDeniedGroup, needOfId } from './find-item'
 
 /** The ids for each verb. `allow` also takes `all` and `usual`. */
-export type Choices = Readonly<Partial<Record<ChoiceVerb, readonly string[] | undefined>>>
+export type Choices = Readonly<Partial<Record<ChoiceVerb, readonly string[] | undefined>>> & {
+  /** Stored with these decisions. */
+  readonly reason?: string | undefined
+}
 
-export type Review = { readonly assessed: Assessed; readonly items: readonly Item[] }
+export type Review = {
+  readonly assessment: ClusterAssessment
+  readonly closed: ClosedDirections
+  readonly items: readonly ListedItem[]
+}
 
 /** `routine` has the items that `all` or `usual` took. */
-export type Chosen = Readonly<Record<ChoiceVerb | 'routine', readonly Item[]>>
+export type Chosen = Readonly<Record<ChoiceVerb | 'routine', readonly ListedItem[]>>
 
-export function chooseItems({ assessed, items }: Review, choices: Choices): Chosen {
-  const byId = new Map(items.map((item) => [item.id, item]))
+export function chooseItems(review: Review, choices: Choices): Chosen {
   const named = choiceVerbs.flatMap((verb) =>
     [...new Set(choices[verb])].flatMap((id) =>
       verb === 'allow' && (id === 'all' || id === 'usual') ? [] : { verb, id },
     ),
   )
-  for (const [id, [first, second]] of groupBy(named, (one) => one.id))
-    if (second !== undefined)
-      throw badRequest(`--${first.verb} ${id} conflicts with --${second.verb} ${id}; remove one of them`)
-  const found = named.flatMap(({ verb, id }) => {
-    const earlier = assessed.decisions.byId.get(id)
-    const item =
-      byId.get(id) ??
-      partOfItem(assessed, id) ??
-      (earlier && earlier.verb !== 'accept' ? undefined : allowedItem(assessed, id))
-    if (item !== undefined && verbsOf(item).includes(verb)) return { verb, item }
-    if (item?.kind === 'denied' && item.parts.length > 0) return []
-    if (item !== undefined) {
-      const others = verbsOf(item)
-        .map((one) => `--${one}`)
-        .join(' or ')
-      throw badRequest(
-        `--${verb} ${id}: ${item.title} is ${item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
-      )
-    }
-    if (earlier === undefined) {
-      const isDone = isUnseenItemId(assessed.namespace, id) || id === missingDefaultDeny(assessed.namespace, []).id
-      if (verb === 'allow' && isDone) return []
-      if (verb === 'deny' && isDeniedGroup(assessed, id)) return []
-      throw badRequest(`--${verb} ${id}: no item has this id; run the review without decisions to list them`)
-    }
-    if (earlier.verb === (verb === 'allow' ? 'accept' : verb)) return []
-    throw badRequest(
-      `${assessed.root}${decisionsFile}:${earlier.line}: --${verb} ${id} conflicts with "${earlier.verb} ${id}"; delete that line first`,
-    )
+  rejectConflicts(named, ({ id }) => id)
+  const found = named.flatMap((choice) => {
+    const item = itemToDecide(review, choice)
+    return item === undefined ? [] : { ...choice, item }
   })
+  rejectConflicts(found, ({ item }) => item.id)
+  const distinct = [...new Map(found.map((one) => [one.item.id, one])).values()]
   // A decision about one connection takes it out of its group.
-  const single = new Set(found.flatMap(({ item }) => (byId.has(item.id) ? [] : item.connections)))
-  const rest = (item: Item): Item =>
-    byId.has(item.id) && item.isDecidedByNeed && item.connections.some((need) => single.has(need))
+  const listed = new Set(review.items)
+  const single = new Set(distinct.flatMap(({ item }) => (listed.has(item) ? [] : item.connections)))
+  const rest = (item: ListedItem): ListedItem =>
+    listed.has(item) && item.connections.some((need) => single.has(need))
       ? { ...item, connections: item.connections.filter((need) => !single.has(need)) }
       : item
-  const itemsOf = (verb: ChoiceVerb): readonly Item[] =>
-    found.flatMap((one) => (one.verb === verb ? rest(one.item) : []))
-  const isTaken = (item: Item): boolean =>
+  const itemsOf = (verb: ChoiceVerb): readonly ListedItem[] =>
+    distinct.flatMap((one) => (one.verb === verb ? rest(one.item) : []))
+  const isTaken = (item: ListedItem): boolean =>
     ((item.isRoutine && choices.allow?.includes('all')) || (item.isUsual && choices.allow?.includes('usual'))) ===
-      true && !found.some((one) => one.item === item)
+      true && !distinct.some((one) => one.item === item)
   return {
     allow: itemsOf('allow'),
     deny: itemsOf('deny'),
     remove: itemsOf('remove'),
-    routine: items.filter(isTaken).map(rest),
+    routine: review.items.filter(isTaken).map(rest),
   }
 }
 
-/** Each need of a grouped item has an id of its own. So have the public clients of a port, however they are grouped. */
-function partOfItem(assessed: Assessed, id: string): Item | undefined {
-  const denied = undecidedNeeds(assessed, 'denied')
-  const need = denied.find((one) => deniedId(assessed, one) === id)
-  if (need !== undefined) return deniedItem(assessed, alone(need))
-  const [first, ...others] = denied.filter(
-    ({ source, target, port, protocol }) =>
-      source.kind === 'public' &&
-      itemId('denied', assessed.namespace, `public ${target.key} ${port}/${protocol}`) === id,
-  )
-  if (first !== undefined) return { ...deniedItem(assessed, { ...alone(first), needs: [first, ...others] }), id }
-  for (const open of admittedItems(assessed)) {
-    const connections = open.connections.filter((one) => openId(assessed, one) === id)
-    if (connections.length > 0) return { ...open, id, connections }
+type Choice = { readonly verb: ChoiceVerb; readonly id: string }
+
+function rejectConflicts<Named extends Choice>(choices: readonly Named[], keyOf: (choice: Named) => string): void {
+  for (const [first, ...others] of groupBy(choices, keyOf).values()) {
+    const second = others.find(({ verb }) => verb !== first.verb)
+    if (second !== undefined)
+      throw badRequest(`--${first.verb} ${first.id} conflicts with --${second.verb} ${second.id}; remove one of them`)
   }
-  const unknown = undecidedNeeds(assessed, 'unknown').find((one) =>
-    [unknownId(assessed, one), deniedId(assessed, one)].includes(id),
+}
+
+/** Returns undefined for a decision that was made before. */
+function itemToDecide(review: Review, { verb, id }: Choice): ListedItem | undefined {
+  const earlier = earlierDecision(review.assessment, id)
+  const item =
+    findOpenItem(review, id) ?? (earlier && earlier.verb !== 'accept' ? undefined : findAllowedItem(review, id))
+  if (item !== undefined) {
+    if (verb !== 'allow' && item.kind === 'denied' && isDnsOfEveryone(item.connections))
+      throw badRequest(
+        `--${verb} ${id}: without cluster DNS, these pods could resolve no name; to cut off one workload, pass the id of its connection, which -o wide lists`,
+      )
+    if (verbsOf(item).includes(verb)) return item
+    if (item.kind === 'denied' && item.parts.length > 0) return undefined
+    const others = verbsOf(item)
+      .map((one) => `--${one}`)
+      .join(' or ')
+    throw badRequest(
+      `--${verb} ${id}: ${item.title} is ${item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
+    )
+  }
+  if (earlier !== undefined) {
+    if (earlier.verb === (verb === 'allow' ? 'accept' : verb)) return undefined
+    const places = review.assessment.decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
+    throw badRequest(
+      `${places.join(' and ')}: --${verb} ${id} conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`,
+    )
+  }
+  const { judged, namespaces } = review.assessment
+  const isDone = [...judged].some((name) => isUnseenItemId(name, id) || id === missingDefaultDeny(name, []).id)
+  if ((verb === 'allow' && isDone) || (verb === 'deny' && isDeniedGroup(review, id))) return undefined
+  throw badRequest(
+    judged.size < namespaces.size
+      ? `--${verb} ${id}: no started namespace has this item; use -n to start a namespace`
+      : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,
   )
-  return unknown && unknownItem(assessed, [unknown], assessed.standingOf(unknown).why ?? '')
 }
 
-/** The item that a need was before it was allowed, with the rules that allow it now. */
-function allowedItem(assessed: Assessed, id: string): Item | undefined {
-  const allowed = [...assessed.needs.values()].filter((need) => {
-    const { kind, isPartlyAllowed } = assessed.standingOf(need)
-    return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
-  })
-  const need = allowed.find((one) => deniedId(assessed, one) === id && (!one.group?.widening || isGuessed(one)))
-  const item = need ? deniedItem(assessed, alone(need)) : deniedItems(assessed, allowed).find((one) => one.id === id)
-  const parts = item === undefined ? [] : narrowestParts(assessed, item.connections)
-  return item && parts.length > 0 ? { ...item, parts, verbs: ['deny', 'remove'] } : undefined
-}
-
-function isDeniedGroup(assessed: Assessed, id: string): boolean {
-  const denied = [...assessed.needs.values()].filter((need) => isDeniedByUser(assessed, need))
-  return deniedItems(assessed, denied).some((item) => item.id === id)
+/** A connection can have been decided under another of its ids. */
+function earlierDecision(assessment: ClusterAssessment, id: string): StoredDecision | undefined {
+  const { byId } = assessment.decisions
+  if (byId.has(id) || byId.size === 0) return byId.get(id)
+  const need = needOfId(assessment, id)
+  return need && decisionsOf(assessment, need)[0]
 }

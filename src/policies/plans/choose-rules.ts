@@ -5,39 +5,49 @@ import { parseIp } from '#base/ip'
 import { hostPrefix } from '#base/prefix'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { matchesSelector } from '#objects/model/selector'
-import { type Assessed, ownObstacles } from '#policies/assessment/assess-files'
+import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
+import { idOfNeed } from '#policies/decisions/ids'
 import { obstaclesOfNextRelease } from '#policies/items/fragile-items'
 import type { Item } from '#policies/items/item'
 import { describeUse } from '#policies/items/usual'
-import { deniedId } from '#policies/items/wanted'
-import { type End, isPing, keyOfNeed, type Need, needTitle, type Use, workloadEnd } from '#policies/needs/need'
+import {
+  type End,
+  isPing,
+  keyOfNeed,
+  type Need,
+  needTitle,
+  rulesOfUse,
+  type Use,
+  workloadEnd,
+} from '#policies/needs/need'
 import type { PolicyKind } from '#policies/record/policy-name'
 import { ownersMatching } from '#policies/record/select-pods'
+import { rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { type PeerRule, rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { PolicyPort, RuleDraftAddition, RulePeer } from '#policies/rules/rule-draft'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
 import type { ChosenRules } from './check-plan'
-import { leaveOpen } from './leave-open'
 import { selectTarget } from './write-rules'
 
 /** `allowed` has every need that this run allows. */
-export function chooseRules(assessed: Assessed, item: Item, allowed: ReadonlySet<Need>): readonly ChosenRules[] {
-  const { widening, leavesOpen } = item
-  if (leavesOpen !== undefined) return leaveOpen(assessed, item, leavesOpen)
+export function chooseRules(
+  assessed: Assessed,
+  item: Item,
+  allowed: ReadonlySet<Need>,
+  reason: string | undefined,
+): readonly ChosenRules[] {
   const { hasCiliumPolicies, hasNameRules } = policySupportOf(assessed.context)
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
-  const ofItem = widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.id}]`
+  const ofItem = item.widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.id}]`
   return item.connections.flatMap((need) => {
-    const obstacles =
-      item.adds === 'next'
-        ? obstaclesOfNextRelease(assessed, need)
-        : ownObstacles(assessed, need, assessed.standingOf(need))
-    const comments = [
-      ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${deniedId(assessed, need)}]`,
-    ]
+    const obstacles = item.adds === 'next' ? obstaclesOfNextRelease(assessed, need) : removableObstacles(assessed, need)
+    const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
+      (comment) => (reason === undefined ? comment : `${comment} reason: ${reason}`),
+    )
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {
       const [own, other] = direction === 'ingress' ? [need.target, need.source] : [need.source, need.target]
       if (own.owner === undefined) return []
+      const widening = item.widening?.side && need[item.widening.side] === own ? undefined : item.widening
       const uses = same.flatMap(({ use, lookups }) => (lookups ? [] : use))
       const lookups = same.flatMap((one) => one.lookups ?? [])
       const isSelector = direction === 'egress' && item.adds === 'current'
@@ -48,8 +58,13 @@ export function chooseRules(assessed: Assessed, item: Item, allowed: ReadonlySet
           (use) =>
             (direction === 'egress' && rulesOfSeenService(inventory, use.pair.target.via, use.pair.protocol)) ||
             (named || widening?.peer
-              ? [{ ...(use.pair.isPortUnknown && use.rules()[0]), peer: widening?.peer ?? named }]
-              : use.rules()
+              ? [
+                  {
+                    ...(use.pair.isPortUnknown && rulesOfUse(assessed.inventory, use)[0]),
+                    peer: widening?.peer ?? named,
+                  },
+                ]
+              : rulesOfUse(assessed.inventory, use)
             ).flatMap((rule) =>
               rule.peer === undefined
                 ? []
@@ -61,7 +76,8 @@ export function chooseRules(assessed: Assessed, item: Item, allowed: ReadonlySet
         )
         return joinAddresses(all).map((rule) => ({ ...rule, comments, time: need.lastSeen, isOwn: true }))
       }
-      const isPlatform = other.kind === 'moving' || other.kind === 'name' || other.kind === 'guess'
+      const isPlatform =
+        other.kind === 'moving' || other.kind === 'name' || (other.kind === 'guess' && widening?.side === undefined)
       const needsCilium =
         hasCiliumPolicies &&
         (isPlatform || isPing(need) || lookups.length > 0 || uses.some(({ pair }) => pair.target.isOnHost))
@@ -86,19 +102,23 @@ function ownerPeer(assessed: Assessed, owner: NonNullable<End['owner']>): RulePe
 /** A Service's selector includes its next canary. It is no choice if it selects a workload that the client may not reach. */
 function serviceSelector(assessed: Assessed, need: Need, allowed: ReadonlySet<Need>): RulePeer | undefined {
   const called = need.uses.filter(({ fact }) => fact === undefined || fact.peer.identity.kind === 'service')
-  const [rule, second] = called[0]?.rules() ?? []
+  const at = need.uses[0]?.pair
+  const [rule, second]: readonly Partial<PeerRule>[] =
+    need.service && at
+      ? rulesOfDeclaredEnd(assessed.inventory, need.service, at)
+      : rulesOfUse(assessed.inventory, called[0])
   if (rule?.peer?.kind !== 'pods' || rule.selection !== undefined || second !== undefined) return undefined
   const { namespace, labels } = rule.peer
   const selector = { matchLabels: labels, matchExpressions: [] }
   const isReachable = (owner: NonNullable<End['owner']>): boolean => {
-    const other = assessed.needs.get(keyOfNeed({ ...need, target: workloadEnd(owner) }))
+    const other = assessed.clusterNeeds.all.get(keyOfNeed({ ...need, target: workloadEnd(owner) }))
     return (
       owner.running.size === 0 ||
-      (other !== undefined && (allowed.has(other) || assessed.standingOf(other).kind === 'allowed'))
+      (other !== undefined && (allowed.has(other) || assessed.verdictOf(other).kind === 'allowed'))
     )
   }
   const isExact =
-    need.uses.every(({ pair }) => matchesSelector(selector, pair.target.of.labels)) &&
+    assessed.usesOf(need).every(({ pair }) => matchesSelector(selector, pair.target.of.labels)) &&
     ownersMatching(assessed.inventory, namespace, selector).every(isReachable)
   return isExact ? rule.peer : undefined
 }

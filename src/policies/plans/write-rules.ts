@@ -11,16 +11,11 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import type { Meta } from '#objects/model/meta'
-import {
-  type Assessed,
-  type Assessment,
-  defaultDenyName,
-  directions,
-  isEditable,
-} from '#policies/assessment/assess-files'
+import { type Assessed, defaultDenyName, isEditable } from '#policies/assessment/namespace-view'
 import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
-import { findPolicyPlace, splitDocuments } from '#policies/files/policy-files'
+import { splitDocuments } from '#policies/files/parse-policies'
+import { findPolicyPlace } from '#policies/files/policy-files'
 import type { Home } from '#policies/files/rendering'
 import type { RulePart } from '#policies/items/item'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -39,6 +34,7 @@ import {
   targetOf,
   type WorkloadRuleDrafts,
 } from '#policies/rules/workload-drafts'
+import { directions } from '#policies/standing/judge-need'
 
 /** The documents of each changed or new file. */
 export type Edits = Map<string, string[]>
@@ -48,7 +44,7 @@ export const defaultDenyLabel = 'portolan.dev/default-deny'
 const policyTypeOf = { ingress: 'Ingress', egress: 'Egress' } as const
 
 /** The name sorts last for kubectl and Kustomize, and the wave for Argo CD, so the allow rules are in place before. */
-export function writeDefaultDeny(assessment: Assessment, direction: Direction, edits: Edits): void {
+export function writeDefaultDeny(assessment: Assessed, direction: Direction, edits: Edits): void {
   const { namespace } = assessment
   const selector = { matchLabels: {}, matchExpressions: [] }
   const target = {
@@ -80,7 +76,7 @@ export function writeDefaultDeny(assessment: Assessment, direction: Direction, e
 }
 
 /** The kind of the namespace's own policies counts before that of the other files. */
-function usualKind({ context, namespace, parsed: { cluster } }: Assessment): PolicyKind {
+function usualKind({ context, namespace, parsed: { cluster } }: Assessed): PolicyKind {
   const isOwn = ({ meta }: { readonly meta: Meta }): boolean => meta.namespace === namespace
   if ([...cluster.networkPolicies.values()].some(isOwn) && ![...cluster.ciliumPolicies.values()].some(isOwn))
     return 'networkpolicy'
@@ -91,7 +87,7 @@ function usualKind({ context, namespace, parsed: { cluster } }: Assessment): Pol
 }
 
 function addDns(
-  { inventory, context }: Assessment,
+  { inventory, context }: Assessed,
   drafts: WorkloadRuleDrafts,
   kind: PolicyKind,
   client?: Endpoint,
@@ -127,7 +123,7 @@ function withExpressions(policy: CommentedPolicy): CommentedPolicy {
 }
 
 /** Takes a free name, because a policy with the name of an applied one would replace it. */
-function createPolicy(assessment: Assessment, edits: Edits, policy: NewPolicy): void {
+function createPolicy(assessment: Assessed, edits: Edits, policy: NewPolicy): void {
   const { namespace, files, context, parsed, leftOut } = assessment
   const { kind, drafts, closed, header = [], annotations, prefix = '' } = policy
   const { directory, addsLabels } = parsed.homes[prefix === '' ? 'workloads' : 'namespace']
@@ -328,7 +324,7 @@ export function removeParts(assessed: Assessed, parts: readonly RulePart[], edit
 }
 
 /** Lists each new file in the kustomization of its directory, if that has one. */
-export function listInKustomization({ files, parsed: { homes }, root }: Assessment, edits: Edits): void {
+export function listInKustomization({ files, parsed: { homes }, root }: Assessed, edits: Edits): void {
   const added = [...edits.keys()].filter((path) => !files.has(path) && path.endsWith('.yaml')).sort()
   const homeOf = (path: string): Home => homes[/(?:^|\/)zz-[^/]*$/.test(path) ? 'namespace' : 'workloads']
   for (const [kustomization, paths] of groupBy(added, (path) => homeOf(path).kustomization)) {

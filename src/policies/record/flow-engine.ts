@@ -3,6 +3,7 @@ import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { type PolicyEngine, policyEngines } from '#diagnosis/context/environment/policy-engines'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { Cluster } from '#objects/model/cluster'
+import { emptyCluster } from '#objects/model/cluster'
 
 /** Flows from Hubble show that the engine is Cilium, unless an option or the objects name one. */
 export function withEngineOfFlows(context: Context, flows: readonly ObservedFlow[]): Context {
@@ -40,3 +41,5 @@ export function withOnlyPolicies(
   if (!policyEngines[alone.environment.policyEngine.value].usesCiliumSettings) return alone
   return { ...alone, options: { ...alone.options, enforcement: 'default' } }
 }
+
+export const withoutPolicies = memoizePerContext((context) => withOnlyPolicies(context, emptyCluster))

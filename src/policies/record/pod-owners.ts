@@ -26,6 +26,8 @@ export type PodOwner = Workload & {
   readonly labelSets: Map<string, Labels>
   /** The keys of the labels whose value names one pod or one run. */
   readonly runKeys: Set<string>
+  /** For pods or runs that replace each other under new names: those names. */
+  readonly members: Set<string>
   /** The owner has a generated name, or is a Job or CronJob, so it may be idle for a long time. */
   isScheduled: boolean
   /** Its runs have generated names. */
@@ -42,6 +44,8 @@ export type PodOwner = Workload & {
 export type PodOwners = {
   readonly index: DirectoryIndex
   readonly byKey: Map<string, PodOwner>
+  /** The name of its group, by the key that each member would have alone. */
+  readonly groupNames: ReadonlyMap<string, string>
   /** The owners that have a pod with a label, by `NAMESPACE KEY=VALUE`, and all of a namespace, by its name. */
   readonly byLabel: Map<string, PodOwner[]>
 }
@@ -54,8 +58,8 @@ export type RecordedPod = OwnedPod & {
   readonly isPeer?: boolean
 }
 
-export function groupPodOwners(index: DirectoryIndex, recorded: readonly RecordedPod[]): PodOwners {
-  const owners: PodOwners = { index, byKey: new Map(), byLabel: new Map() }
+export function groupPodOwners(index: DirectoryIndex, recorded: readonly RecordedPod[], groupNames: PodOwners['groupNames'] = new Map()): PodOwners {
+  const owners: PodOwners = { index, groupNames, byKey: new Map(), byLabel: new Map() }
   const pods = [
     // The pods of a ReplicaSet or Job are attributed to its owner.
     ...index.workloads
@@ -70,7 +74,12 @@ export function groupPodOwners(index: DirectoryIndex, recorded: readonly Recorde
     for (const pod of pods) if ((pod.workload !== null) === hasWorkload) addPod(owners, pod)
   for (const workload of index.history?.workloads ?? [])
     ownerOfPod(owners, { ...workload, workload }).captured.push(...workload.captured)
+  for (const [key, name] of groupNames) {
+    const prefix = key.slice(0, key.lastIndexOf('/') + 1)
+    owners.byKey.get(prefix + name)?.members.add(key.slice(prefix.length))
+  }
   for (const owner of owners.byKey.values()) {
+    if (owner.members.size > 0) for (const key of differingKeys(owner)) owner.runKeys.add(key)
     if (owner.isHostNetwork) continue
     const labels = [...owner.labelSets.values()].flatMap((one) => Object.entries(one))
     for (const text of new Set(labels.map(([key, value]) => `${owner.namespace} ${key}=${value}`)))
@@ -78,6 +87,12 @@ export function groupPodOwners(index: DirectoryIndex, recorded: readonly Recorde
     addToGroup(owners.byLabel, owner.namespace, owner)
   }
   return owners
+}
+
+/** The keys of the labels that have had several values. */
+export function differingKeys({ labelSets }: PodOwner): readonly string[] {
+  const [first = {}, ...others] = labelSets.values()
+  return Object.keys(first).filter((key) => others.some((labels) => (labels[key] ?? first[key]) !== first[key]))
 }
 
 function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: boolean }): void {
@@ -114,11 +129,12 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
 const otherKinds: Readonly<Record<string, string>> = { ReplicaSet: 'Rollout', Rollout: 'ReplicaSet' }
 
 /** Returns an owner without pods if the pod is unknown. */
-export function ownerOfPod({ index, byKey }: PodOwners, pod: OwnedPod): PodOwner {
+export function ownerOfPod({ index, byKey, groupNames }: PodOwners, pod: OwnedPod): PodOwner {
   const { namespace } = pod
   const given = pod.workload ?? controllerByName(byKey, index, pod)
   const isNamed = given.kind === 'Job' && namedJobs(index).has(`${namespace}/${given.name}`)
-  const { kind, name } = isNamed ? given : lastingWorkload(given)
+  const { kind, name: ownName } = isNamed ? given : lastingWorkload(given)
+  const name = groupNames.get(`${namespace}/${kind}/${ownName}`) ?? ownName
   const key = `${namespace}/${kind}/${name}`
   return (
     byKey.get(key) ??
@@ -131,6 +147,7 @@ export function ownerOfPod({ index, byKey }: PodOwners, pod: OwnedPod): PodOwner
       running: new Map(),
       labelSets: new Map(),
       runKeys: new Set(),
+      members: new Set(),
       isScheduled: kind === 'CronJob' || kind === 'Job',
       hasRuns: false,
       isHostNetwork: false,

@@ -15,7 +15,7 @@ import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { jobNameLabel } from './lasting-selectors'
-import { ownerOfPod, type PodOwner, type PodOwners } from './pod-owners'
+import { differingKeys, ownerOfPod, type PodOwner, type PodOwners } from './pod-owners'
 import { isPassing } from './select-pods'
 
 export type Revisions = {
@@ -58,6 +58,7 @@ export function createRevisions(inventory: PodOwners, policyIndex: PolicyIndex):
   }
   const lastingLabels = byClass((end) => ({
     ...keptLabels(inventory, ownerOf(end), stableLabels(end.of.labels)),
+    ...labelsOfNextRun(ownerOf(end)),
     ...controllerLabels(ownerOf(end)),
   }))
   const successor = (side: string): Revisions['next'] =>
@@ -65,7 +66,7 @@ export function createRevisions(inventory: PodOwners, policyIndex: PolicyIndex):
       if (end.endpoint.kind !== 'pod' || end.isOnHost) return end
       const { pod } = end.endpoint
       const meta = { ...pod.meta, name: `${pod.meta.name} (next ${side})`, labels: lastingLabels(end) }
-      const endpoint = { kind: 'pod', pod: { ...pod, meta, podIPs: [], nodeName: nextNode } } as const
+      const endpoint = { ...end.endpoint, pod: { ...pod, meta, podIPs: [], nodeName: nextNode } }
       return { ...end, endpoint, of: classOf(policyIndex, endpoint), hasAllLabels: true }
     })
   const successors = { source: successor('source'), target: successor('target') }
@@ -85,6 +86,12 @@ export function createRevisions(inventory: PodOwners, policyIndex: PolicyIndex):
 }
 
 const nextNode = 'another node'
+
+/** A label that names one run, and that the record shows with several values, has yet another one next time. */
+function labelsOfNextRun(owner: PodOwner | undefined): Labels {
+  const keys = owner?.hasRuns ? differingKeys(owner).filter((key) => owner.runKeys.has(key)) : []
+  return Object.fromEntries(keys.map((key) => [key, 'next-run']))
+}
 
 /** The labels that a Job gives its pods. Only a Job with a fixed name keeps their value. */
 function controllerLabels(owner: PodOwner | undefined): Labels {

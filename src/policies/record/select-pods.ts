@@ -15,6 +15,7 @@ import { type FlowCollector, indexObservedPods, recordedPods } from './gather-fl
 import { fewestLabels, jobNameLabel, selectJob } from './lasting-selectors'
 import { groupPodOwners, type PodOwner, type PodOwners } from './pod-owners'
 import type { PolicyKind } from './policy-name'
+import { findSuccessions } from './successions'
 
 export type PodSelection = {
   readonly selector: LabelSelector
@@ -47,6 +48,14 @@ export function buildPodInventory(collector: FlowCollector, kind: PolicyKind, ci
       ? () => true
       : (key: string) => isIdentityLabel({ source: 'k8s', key, value: '' }, filter)
   return { ...groupPodOwners(index, recordedPods(collector)), kind, isSeen, selections: new Map() }
+}
+
+/** The inventory of the ledger, in which pods and runs that replace each other have one owner. */
+export function buildLastingInventory(collector: FlowCollector, ciliumLabels?: string): PodInventory {
+  const inventory = { ...buildPodInventory(collector, 'networkpolicy', ciliumLabels), usesLastingSelectors: true }
+  const groupNames = findSuccessions(inventory, collector)
+  if (groupNames.size === 0) return inventory
+  return { ...inventory, ...groupPodOwners(inventory.index, recordedPods(collector), groupNames) }
 }
 
 /** Returns undefined if no label can select the owner. */

@@ -5,12 +5,13 @@ import { unverifiedNamespace } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { isLinkLocal } from '#flows/identify-peer'
 import { connectedPort, type EndpointPool, localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
+import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow } from './gather-flows'
 import { addTraffic, type Traffic, trafficOf } from './traffic'
 
 /** `flow` is the first of the flows between these ends. */
-export type SetAside = Traffic & { readonly flow: ObservedFlow; readonly why: FlowSkipReason | 'lookup' }
+export type SetAside = Traffic & { readonly flow: ObservedFlow; readonly why: FlowSkipReason | 'lookup' | 'leftover' }
 
 export type TrafficRecord = {
   readonly collector: FlowCollector
@@ -28,7 +29,8 @@ export function addToRecord({ collector, ownNode, setAside }: TrafficRecord, flo
   const { ends } = collector
   const isVerified = flow.pod.namespace !== unverifiedNamespace
   const into = isVerified && isFromOwnNode(ends, flow) ? ownNode : collector
-  const why = flow.detail?.lookup === undefined ? gatherFlow(into, flow) : 'lookup'
+  const isLeftover = leftoverOf(ends.index, flow) !== undefined
+  const why = flow.detail?.lookup !== undefined ? 'lookup' : isLeftover ? 'leftover' : gatherFlow(into, flow)
   if (why === undefined) return
   const { pod, peerAddress, protocol, direction, decision } = flow
   const key = [pod.namespace, pod.workload?.name ?? pod.name, peerAddress, protocol, connectedPort(flow)].join(' ')

@@ -38,7 +38,7 @@ export type DeclaredTraffic = {
   readonly port: DeclaredPort | undefined
   readonly comment: string
   /** Why it has no port. `host` is its server, if that is not `target`. */
-  readonly omitted?: { readonly why: string; readonly host?: string }
+  readonly omitted?: { readonly why: string; readonly host?: string; readonly isLink?: boolean }
   /** The setting has no port, so this is one of the Service's ports. */
   readonly isPortGuessed?: boolean
   readonly isFromApiServer?: boolean

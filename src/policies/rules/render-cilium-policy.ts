@@ -140,7 +140,12 @@ function renderPeers(
     case 'pods': {
       if (first.namespace === anyNamespace) {
         const matchExpressions = [{ key: 'k8s:io.kubernetes.pod.namespace', operator: 'Exists' }]
-        const labels = Object.keys(first.labels).length > 0 && { matchLabels: ofKubernetes(first.labels) }
+        const ofNamespace = Object.entries(first.namespaceLabels ?? {}).map(([key, value]) => [
+          `io.cilium.k8s.namespace.labels.${key}`,
+          value,
+        ])
+        const all = { ...first.labels, ...Object.fromEntries(ofNamespace) }
+        const labels = Object.keys(all).length > 0 && { matchLabels: ofKubernetes(all) }
         return { [`${side}Endpoints`]: [{ ...labels, matchExpressions }] }
       }
       const place = first.namespace === namespace ? {} : { 'io.kubernetes.pod.namespace': first.namespace }

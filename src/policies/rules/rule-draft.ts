@@ -19,6 +19,8 @@ export type RulePeer =
   | {
       readonly kind: 'pods'
       readonly namespace: string
+      /** With `anyNamespace`, the labels that the namespace must have. */
+      readonly namespaceLabels?: Labels
       readonly labels: Labels
       readonly expressions: readonly SelectorExpression[]
     }
@@ -120,7 +122,7 @@ export function keyOfPeer(peer: RulePeer): string {
     case 'host':
       return `host:${peer.title} ${peer.address}`
     case 'pods':
-      return `sel:${peer.namespace}:${labelsText(peer.labels)}${peer.expressions.map(({ key, operator, values }) => ` ${key} ${operator} ${values}`).join('')}`
+      return `sel:${peer.namespace}${labelsText(peer.namespaceLabels ?? {})}:${labelsText(peer.labels)}${peer.expressions.map(({ key, operator, values }) => ` ${key} ${operator} ${values}`).join('')}`
     case 'unattributed':
       return `unattributed ${peer.address}`
     default:

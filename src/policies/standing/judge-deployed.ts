@@ -1,4 +1,6 @@
 /** Judges a need again with the workloads and Services of the repository, which a pull request can change too. */
+
+import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { KnownService, KnownWorkload } from '#flows/directory'
@@ -6,22 +8,19 @@ import { backendPortNumbers } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
 import { labelsMatchSelector } from '#objects/model/meta'
+import type { ClusterNeeds } from '#policies/needs/build-needs'
 import type { DeployedObjects } from '#policies/needs/deployed-objects'
-import type { Need, Use } from '#policies/needs/need'
-import type { NeedSources } from '#policies/needs/recorded-needs'
+import type { Need } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
 import { createRevisions, endpointOfOwner, isSetLater, type Revisions } from '#policies/record/revisions'
-import { judgeNeed, type Standing } from './judge-need'
+import { judgeNeed, type NeedVerdict } from './judge-need'
+import type { ClassifiedUse, Judging } from './judging'
 
 /** `why` says why an allowed need may fail after the deployment, and `uses` are its connections then. */
-type Later = Pick<Standing, 'why' | 'change'> & { readonly uses: readonly Use[] }
+type Later = Pick<NeedVerdict, 'why' | 'change'> & { readonly uses: readonly ClassifiedUse[] }
 
 /** The present pods run until they are replaced, so each pair of old and new pods must pass. */
-export function judgeDeployed(
-  sources: NeedSources,
-  deployed: DeployedObjects,
-  needs: readonly Need[],
-): (need: Need) => Later {
+export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs: ClusterNeeds): (need: Need) => Later {
   const { inventory, evaluator, revisions: present } = sources
   const { index } = inventory
   // The pods of a Rollout belong to it or to its ReplicaSet, depending on the source of the flows. It can replace a Deployment.
@@ -74,16 +73,17 @@ export function judgeDeployed(
     selector !== null && labelsMatchSelector(selector, end.of.labels)
   const oldOf = ({ namespace, name }: KnownService): KnownService | undefined =>
     index.servicesByName.get(`${namespace}/${name}`)?.find((one) => !one.deletedAt)
+  const services = groupBy(deployed.services, ({ namespace }) => namespace)
   const servicesOf = memoize((end: AuditEndpoint) =>
-    deployed.services.filter((one) => {
-      const old = one.namespace === end.namespace && oldOf(one)
+    (services.get(end.namespace) ?? []).filter((one) => {
+      const old = oldOf(one)
       return old === undefined
         ? index.services.length === 0 && (end.via?.name === one.name || selects(one, next(end)))
-        : old && selects(old, end)
+        : selects(old, end)
     }),
   )
   /** Where a Service that leads to the server now will send its clients. */
-  const moved = (use: Use, service: KnownService): readonly Use[] => {
+  const moved = (use: ClassifiedUse, service: KnownService): readonly ClassifiedUse[] => {
     const { target, protocol, port } = use.pair
     if (use.isProbe || !servicesOf(target).includes(service)) return []
     const numbers = (
@@ -96,7 +96,9 @@ export function judgeDeployed(
     const isMoved = old ? !isSame(service.selector, old.selector) : !selects(service, next(target))
     const offered = service.ports.filter((one) => one.protocol === protocol)
     const isCalled = (one: (typeof offered)[number]): boolean =>
-      needs.some((need) => need.target.owner === present.ownerOf(target) && numbers(target, 1, one).includes(need.port))
+      (needs.byNamespace.get(service.namespace) ?? []).some(
+        (need) => need.target.owner === present.ownerOf(target) && numbers(target, 1, one).includes(need.port),
+      )
     // Without the cluster's Services, the only sign is that nobody has called any of its target ports.
     const ports = old
       ? old.ports
@@ -120,12 +122,16 @@ export function judgeDeployed(
       .flatMap((pair) => (pair.target === target && pair.port === port ? [] : { ...use, pair }))
   }
   /** A use with an unknown port would be judged by its flow, which has the old labels. */
-  const between = (use: Use, sources: readonly AuditEndpoint[], targets: readonly AuditEndpoint[]): readonly Use[] =>
+  const between = (
+    use: ClassifiedUse,
+    sources: readonly AuditEndpoint[],
+    targets: readonly AuditEndpoint[],
+  ): readonly ClassifiedUse[] =>
     [...new Set(sources)].flatMap((source) =>
       [...new Set(targets)].map((target) => ({ ...use, pair: { ...use.pair, source, target, isPortUnknown: false } })),
     )
   const both = (end: AuditEndpoint): readonly AuditEndpoint[] => [end, next(end)]
-  const replacing = (use: Use, isServer: boolean): readonly Use[] => {
+  const replacing = (use: ClassifiedUse, isServer: boolean): readonly ClassifiedUse[] => {
     const { source, target } = use.pair
     if (isServer) return next(target) === target ? [] : between(use, both(source), [next(target)])
     return next(source) === source ? [] : between(use, [next(source)], both(target))
@@ -135,19 +141,21 @@ export function judgeDeployed(
       ...[need.source, need.target].map(({ owner }, at) => ({
         what: owner && `the pods of ${printOwner(owner)}`,
         to: owner && templates.get(printOwner(owner)),
-        uses: need.uses.flatMap((use) => replacing(use, at === 1)),
+        uses: sources.usesOf(need).flatMap((use) => replacing(use, at === 1)),
       })),
-      ...[...new Set(need.target.owner ? need.uses.flatMap(({ pair }) => servicesOf(pair.target)) : [])].map((one) => ({
-        what: `Service ${one.namespace}/${one.name}`,
-        to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
-        uses: need.uses
-          .flatMap((use) => moved(use, one))
-          .flatMap((use) => between(use, both(use.pair.source), [next(use.pair.target)])),
-      })),
+      ...[...new Set(need.target.owner ? sources.usesOf(need).flatMap(({ pair }) => servicesOf(pair.target)) : [])].map(
+        (one) => ({
+          what: `Service ${one.namespace}/${one.name}`,
+          to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
+          uses: sources
+            .usesOf(need)
+            .flatMap((use) => moved(use, one))
+            .flatMap((use) => between(use, both(use.pair.source), [next(use.pair.target)])),
+        }),
+      ),
     ]
     const failing = changes.filter(
-      ({ uses }) =>
-        uses.length > 0 && /denied|unknown/.test(judgeNeed({ ...sources, revisions }, { ...need, uses }).kind),
+      ({ uses }) => uses.length > 0 && /denied|unknown/.test(judgeNeed({ ...sources, revisions }, need, uses).kind),
     )
     const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards, or between old and new pods; allow both versions until the rollout ends`
     const uses = changes.flatMap((one) => one.uses)

@@ -9,11 +9,11 @@ import { groupPodOwners } from '#policies/record/pod-owners'
 import { probePorts } from '#policies/record/probe-ports'
 import { createRevisions } from '#policies/record/revisions'
 import { isFromOwnNode } from '#policies/record/traffic-record'
-import { type Judging, judgeUse } from './judge-need'
+import { type UseJudging, judgeUse } from './judge-need'
 
 const ownersOf = memoize((index: DirectoryIndex) => groupPodOwners(index, []))
 
-export function judgingOf(evaluator: FlowEvaluator): Judging {
+function judgingOf(evaluator: FlowEvaluator): UseJudging {
   return { evaluator, revisions: createRevisions(ownersOf(evaluator.index), evaluator.policyIndex) }
 }
 
@@ -39,7 +39,7 @@ const onlyRecorded: AuditVerdict = {
 
 /** `verdict` is that of the recorded pods, and names the policies. The next pods decide whether the connection is safe. */
 export function judgeRecorded(
-  judging: Judging,
+  judging: UseJudging,
   verdict: AuditVerdict,
   pairs: readonly EndpointPair[],
   isProbe: (pair: EndpointPair) => boolean = () => false,
@@ -51,10 +51,8 @@ export function judgeRecorded(
     const [source, target] = [judging.revisions.current(recorded.source), judging.revisions.current(recorded.target)]
     isRelabeled ||= source !== recorded.source || target !== recorded.target
     const pair = { ...recorded, source, target }
-    const use = { pair, lastSeen: 0, rules: noRules, isProbe: source.endpoint.kind !== 'pod' && isProbe(pair) }
+    const use = { pair, lastSeen: 0, isProbe: source.endpoint.kind !== 'pod' && isProbe(pair) }
     if (judgeUse(judging, pair, use) !== undefined) return verdict.kind === 'denied' ? verdict : onlyRecorded
   }
   return isRelabeled ? allowed : verdict
 }
-
-const noRules = (): readonly never[] => []

@@ -1,24 +1,23 @@
-/** Gives a need its standing. Every command that asks whether policies break traffic asks here. */
+/** Evaluates a need under one set of policies. Every command that asks whether policies break traffic asks here. */
 
 import { memoize } from '#base/memoize'
 import { addressBitsOf } from '#base/prefix'
 import { policyRefsOf } from '#network/policy/audit/default-deny'
 import type { ClassPairDenial, EndpointPair } from '#network/policy/audit/denials'
-import { evaluateEndpointPair, evaluateFlowEndpoints } from '#network/policy/audit/evaluate-flow'
+import { evaluateEndpointPair, evaluateFlowEndpoints, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
-import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import type { Hop } from '#network/policy/evaluate/hops'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { isPing, type Need, type Use } from '#policies/needs/need'
-import type { NeedSources } from '#policies/needs/recorded-needs'
+import { isPing, type Need, rulesOfUse } from '#policies/needs/need'
 import { refusedLookupsOf } from './judge-lookups'
+import type { ClassifiedUse, Judging } from './judging'
 
 /** A direction of one use that is not shown to be allowed. With `lookups`, the obstacle is that these names are refused. */
-export type Obstacle = ClassPairDenial & { readonly use: Use; readonly lookups?: readonly string[] }
+export type Obstacle = ClassPairDenial & { readonly use: ClassifiedUse; readonly lookups?: readonly string[] }
 
-export type Standing = {
+export type NeedVerdict = {
   readonly kind: 'allowed' | 'denied' | 'exempt' | 'unknown'
   /** The reason for `exempt` or `unknown`. */
   readonly why?: string | undefined
@@ -30,39 +29,31 @@ export type Standing = {
   readonly isPartlyAllowed: boolean
 }
 
-export type Judging = Pick<NeedSources, 'evaluator' | 'revisions'> & {
-  /** Set if the input does not show the network plugin. */
-  readonly isPluginUnknown?: boolean
-}
+/** Enough to evaluate one connection whose port is known. */
+export type UseJudging = Pick<Judging, 'evaluator' | 'revisions'> &
+  Partial<Pick<Judging, 'isPluginUnknown' | 'inventory'>>
 type Port = Pick<Need, 'protocol' | 'port'>
 
 export const directions = ['ingress', 'egress'] as const
 
-const allowed: Standing = { kind: 'allowed', obstacles: [], isPartlyAllowed: true }
-const probed: Standing = { ...allowed, kind: 'exempt', why: 'no policy filters the probes of the kubelet' }
+const allowed: NeedVerdict = { kind: 'allowed', obstacles: [], isPartlyAllowed: true }
+const probed: NeedVerdict = { ...allowed, kind: 'exempt', why: 'no policy filters the probes of the kubelet' }
 
-/** `relabel` gives the pods other labels, such as those of the next release. */
-export function judgeNeed(
-  sources: Judging & Pick<NeedSources, 'since'> & { readonly namespace?: string },
-  need: Need,
-  relabel?: (end: AuditEndpoint) => AuditEndpoint,
-): Standing {
+/** Other `uses` than its own can give the pods other labels, such as those of the next release. */
+export function judgeNeed(sources: Judging, need: Need, uses = sources.usesOf(need)): NeedVerdict {
   const { unevaluated } = need
-  const hasNewer = need.uses.some(({ fact, isProbe }) => !isProbe && fact && fact.lastSeen >= sources.since)
-  const uses = need.uses.filter(({ lastSeen }) => !hasNewer || lastSeen >= sources.since || lastSeen === 0)
   const obstacles: Obstacle[] = []
   let [isDenied, isPartlyAllowed] = [false, false]
   let why = unevaluated?.kind === 'unknown' ? unevaluated.why : undefined
   for (const use of uses) {
-    const { source, target } = use.pair
-    const pair = relabel ? { ...use.pair, source: relabel(source), target: relabel(target) } : use.pair
-    const result = judgeUse(sources, need, { ...use, pair })
+    const { pair } = use
+    const result = judgeUse(sources, need, use)
     if (use.isGuess) {
       if (result !== undefined) why ??= 'the address of the name is unknown, and the rules allow only some addresses'
       continue
     }
-    const isOwn = !use.isProbe && !isPing(need) && pair.source.namespace === sources.namespace
-    const refused = isOwn ? refusedLookupsOf(sources.evaluator.policyIndex, need, pair) : undefined
+    const looksUp = !use.isProbe && !isPing(need) && need.source.owner !== undefined
+    const refused = looksUp ? refusedLookupsOf(sources.evaluator.policyIndex, need, pair) : undefined
     if (refused !== undefined) {
       obstacles.push({ direction: 'egress', policies: [refused.policy], isByRule: false, use, lookups: refused.names })
       isDenied ||= refused.why === undefined
@@ -83,14 +74,15 @@ export function judgeNeed(
 type Failed = { readonly denials: readonly ClassPairDenial[]; readonly why?: string | undefined }
 
 /** A need outlives its pods, so the next ones decide. Only a deny rule or a node can treat the present ones worse. */
-export function judgeUse(sources: Judging, need: Port, use: Use): Failed | undefined {
+export function judgeUse(sources: UseJudging, need: Port, use: ClassifiedUse): Failed | undefined {
   const { evaluator } = sources
   const { pair: present, fact } = use
   if (present.isPortUnknown && fact !== undefined) {
     const verdict = evaluateFlowEndpoints(evaluator, fact)
     if (verdict.kind === 'allowed') return undefined
     // Only the name of the port can go into a rule. Its number would be a guess.
-    if (typeof use.rules()[0]?.ports?.[0]?.port !== 'string')
+    const [rule] = sources.inventory ? rulesOfUse(sources.inventory, use) : []
+    if (typeof rule?.ports?.[0]?.port !== 'string')
       return { denials: [], why: 'the target port of the Service is unknown; add the Service with --context or --from' }
   }
   const pair = nextPair(sources, use)
@@ -119,7 +111,7 @@ export function judgeUse(sources: Judging, need: Port, use: Use): Failed | undef
 }
 
 /** Kubernetes leaves it to the plugin whether an ipBlock matches a pod. */
-function doubtOfRanges({ evaluator, isPluginUnknown }: Judging, need: Port, pair: EndpointPair): Failed | undefined {
+function doubtOfRanges({ evaluator, isPluginUnknown }: UseJudging, need: Port, pair: EndpointPair): Failed | undefined {
   if (!isPluginUnknown || pair.source.of.kind !== 'pod' || pair.target.of.kind !== 'pod' || !hasWideRanges(evaluator))
     return undefined
   const denials = directions.flatMap((direction) => {
@@ -138,16 +130,16 @@ function doubtOfRanges({ evaluator, isPluginUnknown }: Judging, need: Port, pair
     : { denials, why: 'only an ipBlock admits the pod, and some network plugins match no pod by its address' }
 }
 
-const hasWideRanges = memoize(({ policyIndex: { semantics, policies } }: NeedSources['evaluator']) =>
+const hasWideRanges = memoize(({ policyIndex: { semantics, policies } }: FlowEvaluator) =>
   semantics.rangesOf(policies).some(({ ip, length }) => length < addressBitsOf(ip.family)),
 )
 
-const hasDenyRules = memoize(({ policyIndex }: NeedSources['evaluator']) =>
+const hasDenyRules = memoize(({ policyIndex }: FlowEvaluator) =>
   policyIndex.policies.some(({ rules }) => rules.some(({ action }) => action !== 'allow')),
 )
 
 /** The connection between two new pods, which can run on any node. */
-export function nextPair({ revisions, evaluator }: Judging, { pair, isProbe }: Use): EndpointPair {
+export function nextPair({ revisions, evaluator }: UseJudging, { pair, isProbe }: ClassifiedUse): EndpointPair {
   if (isProbe)
     return { ...pair, source: revisions.ownNode(pair.source), target: revisions.nextPod(pair.target, 'target') }
   // Cilium has an entity for the pod's own node, whichever that is.

@@ -5,15 +5,14 @@ import { type DeclaredConnection, printDeclaration } from '#diagnosis/dependenci
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { createFlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
 import { trafficOfDeclared } from '#policies/needs/declared-traffic'
 import type { Need } from '#policies/needs/need'
-import { createRevisions } from '#policies/record/revisions'
 import { buildPodInventory } from '#policies/record/select-pods'
 import { createTrafficRecord } from '#policies/record/traffic-record'
 import { judgeNeed } from './judge-need'
+import { createJudging } from './judging'
 
 export type DeclaredVerification = { readonly connections: number; readonly denied: readonly string[] }
 
@@ -26,22 +25,17 @@ export function verifyDeclared(
   const { base } = preparedPoliciesOf(drafted)
   const record = createTrafficRecord(directoryOfCluster(context.cluster))
   const inventory = buildPodInventory(record.collector, 'networkpolicy')
-  const evaluator = createFlowEvaluator(base, inventory.index)
-  const sources = {
-    inventory,
-    evaluator,
-    record,
-    revisions: createRevisions(inventory, base),
-    since: 0,
-    probePortsOf: () => [],
-  }
-  const isSelected = ({ uses }: Need): boolean =>
-    uses.some(
-      ({ pair }) =>
-        policiesSelecting(base, 'ingress', pair.target.of).policies.length +
-          policiesSelecting(base, 'egress', pair.source.of).policies.length >
-        0,
-    )
+  const judging = createJudging({ inventory, ends: record.collector.ends, isPluginUnknown: false }, base)
+  const sources = { ...judging, record, since: 0, probePortsOf: () => [] }
+  const isSelected = (need: Need): boolean =>
+    judging
+      .usesOf(need)
+      .some(
+        ({ pair }) =>
+          policiesSelecting(base, 'ingress', pair.target.of).policies.length +
+            policiesSelecting(base, 'egress', pair.source.of).policies.length >
+          0,
+      )
   const judged = new Set<Resolution>()
   const denied = new Map<Resolution, string>()
   for (const connection of seenConnectionsOf(context)) {

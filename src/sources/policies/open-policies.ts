@@ -1,16 +1,20 @@
-/** The policy files of a review: reads them, keeps the edits of each namespace, proves them by a render, and writes them. */
+/** The policy files of a review: reads them, proves their edits by a render, and writes them. */
 
 import { cpSync, existsSync, lstatSync, readFileSync, statSync } from 'node:fs'
-import { basename, isAbsolute, join, relative, resolve, sep } from 'node:path'
+import { basename, isAbsolute, join, relative, resolve } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
-import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import { type NamespaceInput, parseInput } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
-import { type PolicyFiles, parsePolicyFiles } from '#policies/files/policy-files'
-import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import { parsePolicyFiles } from '#policies/files/policy-files'
+import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
 import { readPolicyFiles, rejectChangedFiles, writeFiles } from '../policy-directory'
 import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
@@ -23,8 +27,7 @@ import { renderNamespace } from './render-namespace'
 import { isFile, type Piece, tracePolicies } from './trace-policies'
 
 /** The input of one namespace's review. `pathOf` turns a key of `files` into a path, and `pieces` is empty for a plain directory. */
-export type NamespaceFiles = {
-  readonly files: PolicyFiles
+export type NamespaceFiles = NamespaceInput & {
   readonly directory: string | undefined
   readonly rendering: Rendering | PlainDirectory
   readonly pieces: readonly Piece[]
@@ -37,13 +40,12 @@ export type NamespaceFiles = {
 }
 
 export type PolicyStore = {
-  /** Includes the edits so far. */
+  /** The files as they were read. */
   readonly filesOf: (namespace: string) => NamespaceFiles
-  readonly edit: (namespace: string, changed: PolicyFiles) => void
-  readonly write: () => Promise<void>
+  readonly write: (edited: Edited) => Promise<void>
 }
 
-/** With `isOnly`, the user has named one namespace. */
+/** `only` is the namespace that the user has named. */
 export async function openPolicies(
   given: string,
   {
@@ -52,7 +54,7 @@ export async function openPolicies(
     releases = [],
     ...wanted
   }: ReadOptions & { readonly meantFor?: string; readonly marks?: Marks },
-  isOnly: boolean,
+  only: string | undefined,
 ): Promise<PolicyStore> {
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const top = await findRoot(given)
@@ -71,105 +73,111 @@ export async function openPolicies(
   const { isExcluded } = repository
   const isKept = ([key]: readonly [string, string]): boolean =>
     isExcluded(directory) || !isExcluded(join(directory, key))
-  const [read, edits] = [new Map<string, string>(), new Map<string, string>()]
-  const [views, edited] = [new Map<string, NamespaceFiles>(), new Set<string>()]
-  /** The policies of each edited namespace as they are deployed, and the path of each. */
-  const placed = new Map<string, readonly (readonly [string, RawObject])[]>()
-  const editors = new Map<string, string>()
-  const readView = (scope: Scope): NamespaceFiles => {
-    const found = renderNamespace(repository, scope)
-    const isPlain = !('rendering' in found)
-    if (isPlain && plain instanceof Failure) throw plain
-    const files = new Map(isPlain ? (plain instanceof Failure ? [] : [...plain].filter(isKept)) : found.rendering.files)
-    const places = isPlain
-      ? [
-          join(
-            given,
-            parsePolicyFiles(files, scope.namespace, join(given, sep), { ...found, ...scope, parse }).homes.namespace
-              .directory,
-          ),
-        ]
-      : found.places
+  const kept = plain instanceof Failure ? [] : [...plain].filter(isKept)
+  const plainFiles: PolicyFiles = new Map(kept.filter(([key]) => key !== decisionsFile))
+  const scopeOf = (namespace: string): Scope => ({ namespace, isOnly: namespace === only })
+  const decisionFiles = new Map<string, NamespaceInput['decisions']>()
+  /** The nearest file that exists, or else the first of the places. */
+  const findDecisions = (places: readonly string[], limit: string): NamespaceInput['decisions'] => {
     const above = parentsOf(resolve(places[0] ?? ''))
-      .filter((one) => isWithin(isPlain ? given : root, one))
+      .filter((one) => isWithin(limit, one))
       .map((one) => join(root, relative(top, one)))
     const candidates = [...places, ...above, directory].map((one) => join(one, decisionsFile))
-    const decisions = candidates.find((path) => edits.has(resolve(path)) || isFile(path)) ?? candidates[0] ?? ''
-    if (!mayRead(decisions)) throw new Failure('usage.bad-argument', boundary.describe(decisions))
-    files.delete(decisionsFile)
-    if (isFile(decisions)) files.set(decisionsFile, read.get(resolve(decisions)) ?? readFileSync(decisions, 'utf8'))
-    const pathOf = (key: string): string => (key === decisionsFile ? decisions : isPlain ? join(given, key) : key)
-    for (const [key, text] of files) read.set(resolve(pathOf(key)), text)
-    return isPlain
-      ? {
-          files,
-          directory: given,
-          rendering: { ...found, ...scope, parse },
-          pieces: [],
-          hasExcluded: !(plain instanceof Failure) && ![...plain].every(isKept),
-          obstacle: found.obstacle,
-          pathOf,
-        }
-      : { ...found, rendering: { ...found.rendering, parse }, files, directory: undefined, pathOf }
+    const path = candidates.find(isFile) ?? candidates[0] ?? ''
+    if (!mayRead(path)) throw new Failure('usage.bad-argument', boundary.describe(path))
+    return getOrAdd(decisionFiles, resolve(path), () => ({
+      path,
+      text: isFile(path) ? readFileSync(path, 'utf8') : undefined,
+    }))
   }
-  const filesOf = (namespace: string): NamespaceFiles => {
-    const view = views.get(namespace) ?? readView({ namespace, isOnly })
-    views.set(namespace, view)
-    const files = new Map(view.files)
-    const keyOf = (path: string): string =>
-      view.directory === undefined ? join(root, relative(top, path)) : relative(given, path).replaceAll(sep, '/')
-    const isApart = (other = namespace): boolean => other !== namespace && (edited.has(other) || !view.directory)
-    for (const [path, text] of edits) {
-      if (path === resolve(view.pathOf(decisionsFile))) files.set(decisionsFile, text)
-      else if (basename(path) !== decisionsFile && (files.has(keyOf(path)) || !isApart(editors.get(path))))
-        files.set(keyOf(path), text)
+  const readView = (scope: Scope): NamespaceFiles => {
+    const found = renderNamespace(repository, scope)
+    if ('rendering' in found) {
+      const decisions = findDecisions(found.places, root)
+      const { files, homes } = found.rendering
+      return {
+        ...found,
+        files,
+        decisions,
+        rendering: { ...found.rendering, parse },
+        directory: undefined,
+        hasOthers: scope.isOnly,
+        isOutside:
+          !found.hasHome || found.obstacle !== undefined || !isWithin(directory, homes.workloads.directory || '.'),
+        pathOf: (key) => (key === decisionsFile ? decisions.path : key),
+      }
     }
-    // Only its own rendering shows what a file of another namespace becomes, so this view gets the result.
-    const known = new Set(
-      'policies' in view.rendering ? view.rendering.policies.map(({ object }) => nameOf(object)) : [],
-    )
-    for (const [path, object] of [...placed].flatMap(([other, policies]) => (isApart(other) ? policies : [])))
-      if (!view.files.has(keyOf(path)) && !known.has(nameOf(object)))
-        files.set(keyOf(path), `${files.get(keyOf(path)) ?? ''}---\n${JSON.stringify(object.value)}\n`)
-    return { ...view, files }
+    if (plain instanceof Failure) throw plain
+    const input = {
+      files: plainFiles,
+      directory: given,
+      rendering: { ...found, ...scope, parse },
+      hasOthers: scope.isOnly,
+    }
+    const decisions = findDecisions([join(given, parseInput(scope.namespace, input).homes.namespace.directory)], given)
+    return {
+      ...input,
+      decisions,
+      pieces: [],
+      hasExcluded: kept.length < plain.size,
+      obstacle: found.obstacle,
+      isOutside: found.obstacle !== undefined,
+      pathOf: (key) => (key === decisionsFile ? decisions.path : join(given, key)),
+    }
   }
+  const views = new Map<string, NamespaceFiles>()
+  const filesOf = (namespace: string): NamespaceFiles => getOrAdd(views, namespace, () => readView(scopeOf(namespace)))
   return {
     filesOf,
-    edit(namespace, changed) {
-      const { pathOf, directory: isPlain, files, hasHome, sharer, rendering, obstacle } = filesOf(namespace)
-      if (obstacle !== undefined && [...changed.keys()].some((key) => key !== decisionsFile))
-        throw refusal(obstacle, [])
-      const added = [...changed].flatMap(([key, text]) => (files.has(key) || key === decisionsFile ? [] : text))
-      if (hasHome === false && added.length > 0)
-        throw refusal(
-          `no kustomization or chart of ${given} deploys only to ${namespace} in one cluster${sharer ? ` (shared by ${sharer})` : ''}. A separate directory of policies can be reviewed instead`,
-          added,
-        )
-      for (const [key, text] of changed) {
-        if (!mayRead(pathOf(key))) throw new Failure('usage.bad-argument', boundary.describe(pathOf(key)))
-        edits.set(resolve(pathOf(key)), text)
-        editors.set(resolve(pathOf(key)), namespace)
-        if (key !== decisionsFile && !isPlain) edited.add(namespace)
+    async write(edited) {
+      const edits = new Map<string, string>()
+      const withPolicies = new Set<string>()
+      for (const namespace of edited.paths.keys()) {
+        const view = filesOf(namespace)
+        const changed = changedFilesOf(edited, namespace)
+        rejectUndeployable(view, changed, given, namespace)
+        for (const [key, text] of changed) {
+          const path = view.pathOf(key)
+          if (!mayRead(path)) throw new Failure('usage.bad-argument', boundary.describe(path))
+          if ((edits.get(resolve(path)) ?? text) !== text)
+            throw refusal(`two namespaces would write ${path} differently; decide them one at a time`, [])
+          edits.set(resolve(path), text)
+          if (key !== decisionsFile) withPolicies.add(namespace)
+        }
       }
-      if ([...changed.keys()].every((key) => key === decisionsFile)) return
-      const { manifests } = parsePolicyFiles(filesOf(namespace).files, namespace, '', rendering)
-      const own = [...manifests.values()].filter((one) => namespaceOf(one) === namespace)
-      placed.set(
-        namespace,
-        own.map((one) => [resolve(pathOf(one.origin.file)), one]),
-      )
-    },
-    async write() {
       if (edits.size === 0) return
-      const expected = [...edited].map((namespace) => ({ scope: { namespace, isOnly }, ...filesOf(namespace) }))
-      if (expected.length > 0) await proveEdits(repository, edits, expected, options, new Set(placed.keys()))
-      rejectChangedFiles(read, [...edits.keys()])
+      const expected = [...withPolicies]
+        .map((namespace) => ({ ...filesOf(namespace), scope: scopeOf(namespace) }))
+        .filter((view) => view.directory === undefined)
+        .map((view) => ({ ...view, files: edited.workspace.get(view.scope.namespace)?.files ?? view.files }))
+      if (expected.length > 0) await proveEdits(repository, edits, expected, options, withPolicies)
+      rejectChangedFiles(textsOf([...views.values()]), [...edits.keys()])
       writeFiles(given, new Map([...edits].map(([path, text]) => [relative(given, path), text])))
     },
   }
 }
 
-const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
+/** The text that the review has read of each file, by its absolute path. */
+function textsOf(views: readonly NamespaceFiles[]): ReadonlyMap<string, string> {
+  const texts = new Map<string, string>()
+  for (const [files, [{ pathOf }]] of groupBy(views, (view) => view.files))
+    for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
+  for (const { decisions } of views)
+    if (decisions.text !== undefined) texts.set(resolve(decisions.path), decisions.text)
+  return texts
+}
+
+function rejectUndeployable(view: NamespaceFiles, changed: PolicyFiles, given: string, namespace: string): void {
+  const { files, hasHome, sharer, obstacle } = view
+  const policies = [...changed].filter(([key]) => key !== decisionsFile)
+  if (obstacle !== undefined && policies.length > 0) throw refusal(obstacle, [])
+  const added = policies.flatMap(([key, text]) => (files.has(key) ? [] : text))
+  if (hasHome === false && added.length > 0)
+    throw refusal(
+      `no kustomization or chart of ${given} deploys only to ${namespace} in one cluster${sharer ? ` (shared by ${sharer})` : ''}. A separate directory of policies can be reviewed instead`,
+      added,
+    )
+}
 
 async function readRepository(
   { root, directory, marks }: Pick<Repository, 'root' | 'directory' | 'marks'>,

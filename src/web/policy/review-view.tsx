@@ -3,7 +3,8 @@
 import { ArrowLeft, Download, Undo2 } from 'lucide-react'
 import type { ChangeEvent, ReactNode } from 'react'
 import { Link } from 'wouter'
-import { decisionsFile, parseDecisions } from '#policies/decisions/decisions'
+import { decisionsFile } from '#policies/decisions/decisions'
+import { parseDecisions } from '#policies/decisions/decisions-text'
 import type { NamespaceReview } from '#wire/review-record'
 import { isBlocking } from '#wire/review-sections'
 import { useServer } from '../api/use-server'
@@ -25,7 +26,7 @@ export function ReviewView({ namespace }: { readonly namespace: string }): React
   const { session, review, change, undo } = useReview(namespace, since)
   const { direction: _, ...undirected } = session
   const decisions = session.files.find(({ path }) => path === decisionsFile)?.text ?? ''
-  const closed = parseDecisions(decisions, namespace, decisionsFile).directions
+  const closed = parseDecisions(decisions, decisionsFile).directions.get(namespace) ?? []
   const directions = review.data?.directions ?? []
   const load = ({ target }: ChangeEvent<HTMLInputElement>): void => {
     if (target.files?.length) change.mutate(withFiles(session, [...target.files]))

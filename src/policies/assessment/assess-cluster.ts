@@ -1,0 +1,98 @@
+/** Compiles the files of all namespaces into one set of policies, and opens the ledger under it. */
+
+import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import { createContext, withPolicyEngineOf } from '#diagnosis/context/context'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import type { Cluster } from '#objects/model/cluster'
+import type { Decisions } from '#policies/decisions/decisions'
+import { type DeployedState, deployedState } from '#policies/files/deployed-state'
+import { rejectErrors } from '#policies/files/parse-policies'
+import { buildNeeds, type ClusterNeeds } from '#policies/needs/build-needs'
+import { joinDeployed } from '#policies/needs/deployed-objects'
+import type { Need } from '#policies/needs/need'
+import { withCilium } from '#policies/record/flow-engine'
+import { createLedger, type Ledger } from '#policies/standing/ledger'
+import { type Standing, standingOf } from '#policies/standing/standing'
+import type { Evidence } from './collect-evidence'
+import { decisionsOfWorkspace, parseInput, rootOf, type Workspace } from './workspace'
+
+/** `context` has the policies that the cluster will have once the files are deployed. */
+export type ClusterAssessment = Evidence &
+  Ledger & {
+    readonly workspace: Workspace
+    /** The namespaces that are reviewed together. Their files are taken to be all of their policies. */
+    readonly judged: ReadonlySet<string>
+    readonly clusterNeeds: ClusterNeeds
+    readonly leftOut: DeployedState['leftOut']
+    /** The ledger under the policies that the cluster has now. */
+    readonly today: Ledger
+    readonly decisions: Decisions
+    readonly standingOf: (need: Need) => Standing
+  }
+
+export type Assessor = (workspace: Workspace, judged: ReadonlySet<string>) => ClusterAssessment
+
+type Compiled = Omit<ClusterAssessment, 'decisions' | 'standingOf'>
+
+/** The needs are built once, however many versions of the files are assessed. */
+export function createAssessor(evidence: Evidence): Assessor {
+  let last: Compiled | undefined
+  return (workspace, judged) => {
+    if (last === undefined || !hasSamePolicies(last, workspace, judged))
+      last = compile(evidence, workspace, judged, last)
+    last = { ...last, workspace }
+    return withStandings({ ...last, decisions: decisionsOfWorkspace(workspace) })
+  }
+}
+
+export function withStandings(sources: Omit<ClusterAssessment, 'standingOf'>): ClusterAssessment {
+  return { ...sources, standingOf: memoize((need: Need) => standingOf(sources, need)) }
+}
+
+function hasSamePolicies(known: Compiled, workspace: Workspace, judged: ReadonlySet<string>): boolean {
+  return (
+    [...known.judged].join() === [...judged].join() &&
+    [...known.workspace].every(([namespace, { files }]) => workspace.get(namespace)?.files === files)
+  )
+}
+
+function compile(
+  evidence: Evidence,
+  workspace: Workspace,
+  judged: ReadonlySet<string>,
+  earlier: Compiled | undefined,
+): Compiled {
+  const parsed = new Map([...workspace].map(([namespace, input]) => [namespace, parseInput(namespace, input)]))
+  const deployed = joinDeployed(new Map([...evidence.namespaces].map((name) => [name, parsed.get(name)?.deployed])))
+  const { cluster, leftOut, alternatives, before } = deployedState(evidence.context.cluster, {
+    parsed,
+    judged,
+    deployed,
+  })
+  const merged = createContext({ cluster }, evidence.context.options)
+  const isShownByFlows = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
+  const context = { ...(isShownByFlows ? withCilium(merged) : merged), hasObjects: evidence.context.hasObjects }
+  const { base: policies, findings } = preparedPoliciesOf(context)
+  for (const [namespace, input] of workspace) {
+    const own = findings.filter(({ object }) => object && parsed.get(namespace)?.manifests.has(printRef(object)))
+    rejectErrors(own, rootOf(input))
+  }
+  // Only the files may show the network plugin, so the needs cannot be built before their first version is read.
+  const applied = withPolicyEngineOf(evidence.context, context)
+  const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence)
+  const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
+  const policiesOf = (state: Cluster): PolicyIndex => preparedPoliciesOf({ ...context, cluster: state }).base
+  const rollout = { alternatives: alternatives.map(policiesOf), before: before && policiesOf(before), deployed }
+  return {
+    ...evidence,
+    ...createLedger(sources, clusterNeeds, policies, rollout),
+    context,
+    workspace,
+    judged,
+    clusterNeeds,
+    leftOut,
+    today: earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base),
+  }
+}

@@ -1,0 +1,154 @@
+/** One namespace's view of the cluster's ledger: its needs, its policies and its files. */
+
+import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup, groupBy } from '#base/group-by'
+import { invariant } from '#base/invariant'
+import { memoize } from '#base/memoize'
+import { type AuditEndpoint, resolvedPod } from '#network/policy/audit/flow-endpoints'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import type { ParsedFiles } from '#policies/files/policy-files'
+import { namespaceOf } from '#policies/files/policy-manifest'
+import { type Need, subjectOf } from '#policies/needs/need'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { directions, type Obstacle } from '#policies/standing/judge-need'
+import type { Judging } from '#policies/standing/judging'
+import type { ClusterAssessment } from './assess-cluster'
+import type { NamespaceRecord } from './collect-evidence'
+import { type NamespaceInput, parseInput, rootOf } from './workspace'
+
+export type Assessed = ClusterAssessment &
+  NamespaceRecord & {
+    readonly assessment: ClusterAssessment
+    readonly namespace: string
+    readonly input: NamespaceInput
+    /** The directory as the user named it, with a final slash. */
+    readonly root: string
+    readonly files: PolicyFiles
+    readonly parsed: ParsedFiles
+    /** The needs with an end in the namespace. */
+    readonly needs: readonly Need[]
+    /** Its own policies and the cluster-wide ones. */
+    readonly policies: readonly CompiledPolicy[]
+    /** The workloads that each policy selects in this namespace, by `printRef`. */
+    readonly subjects: ReadonlyMap<string, readonly PodOwner[]>
+    /** A pod of the namespace without labels. */
+    readonly newcomer: AuditEndpoint
+  }
+
+const views = memoize((_assessment: ClusterAssessment) => new Map<string, Assessed>())
+
+/** The workspace must have the namespace. */
+export function viewOf(assessment: ClusterAssessment, namespace: string): Assessed {
+  return getOrAdd(views(assessment), namespace, (): Assessed => {
+    const { policyIndex, clusterNeeds } = assessment
+    const input = assessment.workspace.get(namespace)
+    invariant(input !== undefined, `the workspace has the namespace ${namespace}`)
+    return {
+      ...assessment,
+      ...assessment.recordOf(namespace),
+      assessment,
+      namespace,
+      input,
+      root: rootOf(input),
+      files: input.files,
+      parsed: parseInput(namespace, input),
+      needs: [...(clusterNeeds.byNamespace.get(namespace) ?? []), ...clusterNeeds.homeless],
+      policies: [namespace, ''].flatMap((name) => policiesByNamespace(policyIndex).get(name) ?? []),
+      subjects: subjectsOf(assessment, namespace),
+      newcomer: newcomerOf(assessment, namespace),
+    }
+  })
+}
+
+export function newcomerOf({ policyIndex, inventory }: Judging, namespace: string): AuditEndpoint {
+  const pod = {
+    kind: 'pod',
+    address: '',
+    namespace,
+    name: 'new-pod',
+    workload: null,
+    labels: {},
+    pod: undefined,
+  } as const
+  return resolvedPod(policyIndex, inventory.index, pod)
+}
+
+const policiesByNamespace = memoize(({ policies }: PolicyIndex) =>
+  groupBy(policies, ({ source }) => source.object.namespace ?? ''),
+)
+
+function subjectsOf(
+  { inventory, policyIndex, endpointOf }: ClusterAssessment,
+  namespace: string,
+): Assessed['subjects'] {
+  const subjects = new Map<string, PodOwner[]>()
+  for (const owner of inventory.byLabel.get(namespace) ?? []) {
+    const policies = directions.flatMap(
+      (direction) => policiesSelecting(policyIndex, direction, endpointOf(owner).of).policies,
+    )
+    for (const key of new Set(policies.map(({ source }) => printRef(source.object)))) addToGroup(subjects, key, owner)
+  }
+  return subjects
+}
+
+/** The view of the namespace whose files can have a policy, or else the given one. */
+export function viewOfPolicy(assessed: Assessed, { source: { object } }: CompiledPolicy): Assessed {
+  const { namespace = '' } = object
+  return assessed.workspace.has(namespace) ? viewOf(assessed.assessment, namespace) : assessed
+}
+
+export function isEditable({ parsed, namespace }: Assessed, { source: { object } }: CompiledPolicy): boolean {
+  const isKnownKind = object.kind === 'CiliumNetworkPolicy' || object.kind === 'NetworkPolicy'
+  return isKnownKind && object.namespace === namespace && parsed.manifests.has(printRef(object))
+}
+
+export const defaultDenyName = 'zz-default-deny'
+
+/** Whether the files close a direction for every pod. */
+export function hasDefaultDeny(assessed: Assessed, direction: Direction): boolean {
+  const { policyIndex, newcomer, parsed, inventory, namespace, endpointOf } = assessed
+  const workloads = (inventory.byLabel.get(namespace) ?? []).map(endpointOf)
+  return policiesSelecting(policyIndex, direction, newcomer.of).policies.some(
+    ({ isolates, source, subject }) =>
+      isolates &&
+      parsed.manifests.has(printRef(source.object)) &&
+      workloads.every(({ of }) => policyIndex.semantics.matchSubject(subject, of)),
+  )
+}
+
+/** Whether a decision may edit the files of a namespace. */
+export function isHeld({ workspace, judged }: ClusterAssessment, namespace: string): boolean {
+  const input = workspace.get(namespace)
+  return input !== undefined && (judged.has(namespace) || (!input.isOutside && hasOwnPolicies(namespace, input)))
+}
+
+export function hasOwnPolicies(namespace: string, input: NamespaceInput): boolean {
+  for (const manifest of parseInput(namespace, input).manifests.values())
+    if (namespaceOf(manifest) === namespace) return true
+  return false
+}
+
+/** The directions in which a policy of this namespace decides a need. */
+export function ownDirections({ namespace }: Assessed, need: Need): readonly Direction[] {
+  return directions.filter((direction) => subjectOf(need, direction).owner?.namespace === namespace)
+}
+
+/** The directions that a decision about a need edits: both, if the files have the policies of both ends. */
+export function editableDirections(assessed: Assessed, need: Need): readonly Direction[] {
+  if (need.serverGroup !== undefined) return ownDirections(assessed, need)
+  return directions.filter((direction) => isHeld(assessed, subjectOf(need, direction).owner?.namespace ?? ''))
+}
+
+/** The obstacles that a rule in the files could remove. */
+export function removableObstacles(
+  assessed: Assessed,
+  need: Need,
+  { obstacles } = assessed.verdictOf(need),
+): readonly Obstacle[] {
+  const editable = obstacles.length === 0 ? [] : editableDirections(assessed, need)
+  return obstacles.filter(({ direction }) => editable.includes(direction))
+}

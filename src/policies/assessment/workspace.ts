@@ -1,0 +1,50 @@
+/** The files of each namespace that a review reads and may edit. */
+
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
+import { type Decisions, indexDecisions } from '#policies/decisions/decisions'
+import { parseDecisions } from '#policies/decisions/decisions-text'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
+import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+
+export type NamespaceInput = {
+  /** Namespaces in one plain directory share this map. */
+  readonly files: PolicyFiles
+  /** What a repository deploys. Without it, the files are a plain directory. */
+  readonly rendering?: Rendering | PlainDirectory | undefined
+  /** Names the directory in messages. */
+  readonly directory?: string | undefined
+  /** Namespaces can share this file too. `text` is undefined if it does not exist yet. */
+  readonly decisions: { readonly path: string; readonly text: string | undefined }
+  /** Set if these files also supply the policies of the namespaces that have no input of their own. */
+  readonly hasOthers?: boolean
+  /** Set if only a review of this namespace may edit its files, because they are outside the directory. */
+  readonly isOutside?: boolean
+}
+
+export type Workspace = ReadonlyMap<string, NamespaceInput>
+
+/** The directory as the user named it, with a final slash. */
+export function rootOf({ directory }: Pick<NamespaceInput, 'directory'>): string {
+  return directory === undefined ? '' : directory.replace(/\/*$/, '/')
+}
+
+const parsedByNamespace = memoize((_files: PolicyFiles) => new Map<string, ParsedFiles>())
+
+/** Throws for a broken file. */
+export function parseInput(namespace: string, input: Omit<NamespaceInput, 'decisions'>): ParsedFiles {
+  const { files, rendering, hasOthers } = input
+  return getOrAdd(parsedByNamespace(files), namespace, () =>
+    parsePolicyFiles(files, namespace, rootOf(input), rendering, hasOthers ? 'all' : 'own'),
+  )
+}
+
+export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['decisions']) =>
+  parseDecisions(text, path),
+)
+
+export function decisionsOfWorkspace(workspace: Workspace): Decisions {
+  const byPath = new Map([...workspace.values()].map(({ decisions }) => [decisions.path, decisions]))
+  return indexDecisions([...byPath.values()].flatMap((file) => parseDecisionsOf(file).decisions))
+}

@@ -1,0 +1,71 @@
+/** Finds the decisions that apply to a need. Each holds at both of its ends. */
+
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { addressesOf, type End, failedPublicClients, hasPassed, type Need, publicClients } from '#policies/needs/need'
+import { isGone, type Lifetimes } from '#policies/needs/obsolete-needs'
+import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
+import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
+import { type ItemKind, idsOfNeed, membersOf } from './ids'
+
+export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
+
+/** Whether the user denied a need, or removed its rule after its last connection. */
+export function isDecided(deciding: Deciding, need: Need): boolean {
+  if (deciding.decisions.byId.size === 0) return false
+  if (isDeniedByUser(deciding, need)) return true
+  const stillHolds = ({ verb, time = 0, isUndeclared }: Decision): boolean =>
+    verb !== 'retire' || (need.lastSeen <= time && !(isUndeclared && need.reasons.size > 0))
+  if (decisionsOf(deciding, need).some(stillHolds)) return true
+  const { follows, standIn, group } = need
+  if (standIn !== undefined && isDecided(deciding, standIn)) return true
+  // A summary of the memory has other connections besides the one that it follows.
+  return (
+    follows !== undefined && (group?.isStandard || !isDeniedByUser(deciding, follows)) && isDecided(deciding, follows)
+  )
+}
+
+export function decisionsOf({ decisions }: Deciding, need: Need, kind: ItemKind = 'denied'): readonly StoredDecision[] {
+  return decisions.byId.size === 0 ? [] : idsOfNeed(need, kind).flatMap((id) => decisions.byId.get(id) ?? [])
+}
+
+export function isDeniedByUser(deciding: Deciding, need: Need): boolean {
+  if (denialsOf(deciding, need).length > 0) return true
+  return indexOf(deciding.decisions).hasBareDenials && decisionsOf(deciding, need).some(({ verb }) => verb === 'deny')
+}
+
+/** A denial holds for its ends and port, also after the pod gets an owner, or the address gains or loses its name. */
+export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
+  const { source, target } = need
+  const denials = indexOf(deciding.decisions).byPort.get(`${need.port}/${need.protocol}`)
+  if (denials === undefined) return []
+  const ids = idsOfNeed(need)
+  // Two workloads of different kinds can have one name, and then only the id tells them apart.
+  const isUnique = (title: string): boolean =>
+    (ownersByTitle(deciding.inventory).get(title) ?? []).filter((one) => !isGone(deciding, one) && one.kind !== 'Pod')
+      .length < 2
+  const isTitled = (end: End, title: string): boolean => end.title === title && isUnique(title)
+  const isSource = ({ source: title }: Denial): boolean =>
+    isTitled(source, title) ||
+    (source.kind === 'public' && (title === publicClients || (title === failedPublicClients && !hasPassed(need))))
+  // Many names share the addresses of a CDN.
+  const isDeniedAddress = (address: string): boolean => denials.some((one) => one.target === address)
+  const isTarget = ({ target: title, addresses }: Denial): boolean =>
+    isTitled(target, title) ||
+    (target.kind === 'name'
+      ? need.reasons.size === 0 && addressesOf(need).includes(title) && addressesOf(need).every(isDeniedAddress)
+      : target.owner === undefined && addresses.includes(target.title))
+  const hasId = (denial: Denial): boolean =>
+    ids.includes(denial.id) && [source, ...membersOf(source)].some(({ title }) => title === denial.source)
+  return denials.filter((denial) => (isSource(denial) && isTarget(denial)) || hasId(denial))
+}
+
+const indexOf = memoize(({ denials, all }: Decisions) => ({
+  byPort: groupBy(denials, ({ port, protocol }) => `${port}/${protocol}`),
+  hasBareDenials: all.some(({ verb, subject }) => verb === 'deny' && typeof subject === 'string'),
+}))
+
+export const ownersByTitle = memoize(
+  ({ byKey }: PodOwners): ReadonlyMap<string, readonly PodOwner[]> =>
+    groupBy(byKey.values(), ({ namespace, name }) => `${namespace}/${name}`),
+)

@@ -1,0 +1,128 @@
+/**
+ * The text of the decisions file. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`, or
+ * `direction NAMESPACE ingress|egress`. The order of the lines has no meaning.
+ */
+
+import { getOrAdd } from '#base/get-or-add'
+import { addToGroup } from '#base/group-by'
+import { escapeControlCharacters } from '#base/text'
+import { badRequest } from '#diagnosis/context/query-error'
+import { parseInstant, printInstant } from '#flows/instant'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { type DecidedConnection, type Decision, type StoredDecision, titleOfDecision } from './decisions'
+
+export type DecisionsFile = {
+  readonly decisions: readonly StoredDecision[]
+  /** By namespace. One without an entry closes both directions. */
+  readonly directions: ReadonlyMap<string, readonly Direction[]>
+}
+
+const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
+const undeclared = ' (not declared)'
+
+/** `path` names the file in errors. */
+export function parseDecisions(text: string, path: string): DecisionsFile {
+  if (text.includes('\0')) throw badRequest(`${path} is not UTF-8 text; save it as UTF-8`)
+  const decisions: StoredDecision[] = []
+  const directions = new Map<string, Direction[]>()
+  const earlier = new Map<string, { readonly verb: string; readonly line: number }>()
+  for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
+    const [verb = '', id = '', third = ''] = row.trim().split(/\s+/)
+    const place = `${path}:${index + 1}`
+    if (verb === '' || verb.startsWith('#')) continue
+    if (/^(?:<{7}|={7}|>{7})/.test(verb))
+      throw badRequest(`${place}: the file has a merge conflict; keep the lines of both sides, and delete the markers`)
+    if (verb === 'direction' && (third === 'ingress' || third === 'egress')) {
+      addToGroup(directions, id, third)
+      continue
+    }
+    decisions.push(parseLine(row.trim(), place))
+    if (verb === 'retire') continue
+    const first = getOrAdd(earlier, id, () => ({ verb, line: index + 1 }))
+    if (first.verb !== verb)
+      throw badRequest(
+        `${place}: "${verb} ${id}" conflicts with "${first.verb} ${id}" in line ${first.line}; delete one of them`,
+      )
+  }
+  return { decisions, directions }
+}
+
+function parseLine(row: string, place: string): StoredDecision {
+  const fieldsAt = row.search(/\s\|\s+(?:from|until|digest|reason)=/)
+  const head = (fieldsAt < 0 ? row : row.slice(0, fieldsAt)).replace(/\s#.*/, '')
+  const [verb = '', id = '', ...words] = head.trim().split(/\s+/)
+  const time = verb === 'retire' ? parseInstant(words.shift() ?? '') : 0
+  if ((verb !== 'deny' && verb !== 'accept' && verb !== 'retire') || !/^[0-9a-f]{8}$/.test(id) || time === undefined)
+    throw badRequest(
+      `${place}: expected "deny ID", "accept ID", "retire ID TIME" or "direction NAMESPACE ingress|egress"`,
+    )
+  const text = words.join(' ')
+  const fields = fieldsAt < 0 ? {} : parseFields(row.slice(fieldsAt + 2), place)
+  return {
+    verb,
+    id,
+    place,
+    subject: (verb !== 'accept' && parseConnection(text)) || text,
+    ...(verb === 'retire' && { time, isUndeclared: text.includes(undeclared) }),
+    isForInternetOnly: fields.digest === undefined && /^the internet →|→ the internet\b/.test(text),
+    ...fields,
+  }
+}
+
+/** Whatever someone has written after the connection does not change it. */
+function parseConnection(text: string): DecidedConnection | undefined {
+  const [, source, target, port, protocol = 'TCP', addresses] =
+    /^([^→]+) → ([^→]+?):(\d+)(?:\/(\w+))?(?: \(at ([^()]+)\))?(?:$|[ #;,])/.exec(text) ?? []
+  if (source === undefined || target === undefined) return undefined
+  return { source, target, port: Number(port), protocol, addresses: addresses?.split(' ') ?? [] }
+}
+
+function parseFields(text: string, place: string): Pick<Decision, 'period' | 'digest' | 'reason'> {
+  const values = new Map<string, string>()
+  let rest = text.trim()
+  while (rest !== '' && !rest.startsWith('#')) {
+    const [field, key, quoted, plain] =
+      /^(from|until|digest|reason)=(?:"((?:[^"\\]|\\.)*)"|([^\s"]+))\s*/.exec(rest) ?? []
+    if (field === undefined || key === undefined)
+      throw badRequest(`${place}: expected from=TIME, until=TIME, digest=HEX or reason="TEXT" after the bar`)
+    values.set(key, plain ?? quoted?.replaceAll(/\\(["\\])/g, '$1') ?? '')
+    rest = rest.slice(field.length)
+  }
+  const [from, until] = ['from', 'until'].map((key) => parseInstant(values.get(key) ?? ''))
+  const period = from === undefined || until === undefined ? undefined : { from, until }
+  if (period === undefined && (values.has('from') || values.has('until')))
+    throw badRequest(`${place}: a period needs from=TIME and until=TIME, such as 2026-12-01T06:00:00Z`)
+  return { period, digest: values.get('digest'), reason: values.get('reason') }
+}
+
+export function printDecision(decision: Decision): string {
+  const { verb, id, subject, time, isUndeclared, period, digest, reason } = decision
+  const addresses = typeof subject === 'string' ? [] : subject.addresses
+  const title =
+    titleOfDecision(decision).replaceAll(/(?<=\s)[|#]/g, '?') +
+    (addresses.length === 0 ? '' : ` (at ${addresses.join(' ')})`) +
+    (isUndeclared ? undeclared : '')
+  const fields = [
+    period && `from=${printInstant(period.from)} until=${printInstant(period.until)}`,
+    digest && `digest=${digest}`,
+    reason && `reason="${reason.replaceAll(/["\\]/g, '\\$&')}"`,
+  ].filter(Boolean)
+  const words = [verb, id, ...(time === undefined ? [] : [printInstant(time)]), title]
+  return escapeControlCharacters([...words, ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '))
+}
+
+/** Puts each line before the first one with a greater id, so that two branches rarely change the same place. */
+export function addDecisionLines(text: string | undefined, lines: readonly string[]): string {
+  const old = text || header
+  const rows = old.replace(/\r?\n$/, '').split(/\r?\n/)
+  const idOf = (row: string): string => /^\s*(?:deny|accept|retire)\s+(\w+)/.exec(row)?.[1] ?? ''
+  for (const line of lines) {
+    if (rows.includes(line)) continue
+    let at = rows.findIndex((row) => idOf(row) > idOf(line))
+    // A comment belongs to the line below it.
+    while (at > 1 && rows[at - 1]?.trimStart().startsWith('#')) at--
+    rows.splice(at < 0 ? rows.length : at, 0, line)
+  }
+  const newline = old.includes('\r\n') ? '\r\n' : '\n'
+  return rows.join(newline) + newline
+}

@@ -1,0 +1,47 @@
+/** The ids by which users decide items and connections. */
+
+import { sha256Hex } from '#base/hash'
+import { type End, homeOf, keyOfNeed, type Need, namespacesOf } from '#policies/needs/need'
+
+export const itemKinds = ['denied', 'open', 'unseen', 'unused', 'fragile'] as const
+export type ItemKind = (typeof itemKinds)[number]
+
+/** `meaning` must not depend on pods, counts or the places of rules. */
+export function itemId(kind: ItemKind, namespace: string, meaning: string): string {
+  return sha256Hex(`${kind} ${namespace} ${meaning}`, 8).toLowerCase()
+}
+
+/** The one id of a connection, from whichever end it is viewed. `change` tells apart the reasons for which it is unknown. */
+export function idOfNeed(need: Need, kind: ItemKind = 'denied', change = ''): string {
+  return itemId(kind, homeOf(need), need.key + change)
+}
+
+/**
+ * Every id that names a connection. Before 0.8.0, it had one in the namespace of each end, and one for each member of a group.
+ * `others` are further namespaces, for a need whose own are unknown.
+ */
+export function idsOfNeed(
+  need: Need,
+  kind: ItemKind = 'denied',
+  change = '',
+  others: Iterable<string> = [],
+): readonly string[] {
+  const keys = [
+    need.key,
+    ...membersOf(need.source).map((source) => keyOfNeed({ ...need, source })),
+    ...membersOf(need.target).map((target) => keyOfNeed({ ...need, target })),
+  ]
+  const namespaces = homeOf(need) === '' ? ['', ...others] : namespacesOf(need)
+  return namespaces.flatMap((namespace) => keys.map((key) => itemId(kind, namespace, key + change)))
+}
+
+/** The ends that the members of a group would be alone. */
+export function membersOf(end: End): readonly End[] {
+  const { namespace, kind, members = [] } = end.owner ?? {}
+  return [...members].map((name) => ({ ...end, key: `${namespace}/${kind}/${name}`, title: `${namespace}/${name}` }))
+}
+
+/** Identifies what was accepted, whatever the order of its parts. */
+export function digestOf(parts: readonly string[]): string {
+  return sha256Hex([...new Set(parts)].sort().join('\n'), 12).toLowerCase()
+}

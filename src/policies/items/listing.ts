@@ -1,0 +1,67 @@
+/** Lists a connection between two reviewed namespaces under one of them, so that it is one item. */
+
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { type Assessed, removableObstacles, viewOf } from '#policies/assessment/namespace-view'
+import { itemId } from '#policies/decisions/ids'
+import type { ClusterNeeds } from '#policies/needs/build-needs'
+import { hasPassed, homeOf, isPing, type Need, namespacesOf, ownersOf } from '#policies/needs/need'
+import type { PodOwner } from '#policies/record/pod-owners'
+import type { Standing } from '#policies/standing/standing'
+import { unseenWorkloads } from './unseen-workloads'
+
+/** This many workloads with the same peer are one item. */
+export const minSharing = 3
+
+export function isListedHere(assessed: Assessed, need: Need): boolean {
+  const [client, server] = namespacesOf(need)
+  const { judged, namespace } = assessed
+  if (client === undefined) return namespace === [...judged][0]
+  if (server === undefined || !judged.has(client) || !judged.has(server)) return true
+  const denying = new Set(
+    assessed.verdictOf(need).obstacles.map(({ direction }) => (direction === 'egress' ? client : server)),
+  )
+  if (need.serverGroup !== undefined && denying.size > 0) return denying.has(namespace)
+  const awaited = awaitedWorkload(assessed, need)
+  if (awaited !== undefined) return namespace === awaited.namespace
+  if (need.standIn !== undefined && need.group?.widening) return namespace === homeOf(need.standIn)
+  if (!hasPassed(need)) return namespace === client
+  if (denying.size === 1) return denying.has(namespace)
+  const isFanOut = (fanOutsOf(assessed.clusterNeeds).get(fanOutKey(need))?.length ?? 0) >= minSharing
+  return namespace === (isFanOut ? server : client)
+}
+
+function fanOutKey({ source, target, port }: Need): string {
+  return `${source.key} ${target.owner?.namespace} ${port}`
+}
+
+const fanOutsOf = memoize(({ all }: ClusterNeeds) => groupBy(all.values(), fanOutKey))
+
+export function unseenIdOf({ namespace, key }: PodOwner): string {
+  return itemId('unseen', namespace, key)
+}
+
+export const unseenOf = memoize(unseenWorkloads)
+
+/** The declared connections of a workload that did not run are decided with it, and later ones on their own. */
+export function awaitedWorkload(assessed: Assessed, need: Need): PodOwner | undefined {
+  if (need.facts.length > 0 || need.group?.widening || need.group?.isStandard || !canBeAllowed(assessed, need))
+    return undefined
+  return ownersOf(need).find(
+    (owner) =>
+      assessed.judged.has(owner.namespace) &&
+      unseenOf(viewOf(assessed.assessment, owner.namespace)).has(owner) &&
+      !assessed.decisions.byId.has(unseenIdOf(owner)),
+  )
+}
+
+/** Whether a rule in the files would help. Only Cilium has rules for pings. */
+export function canBeAllowed(assessed: Assessed, need: Need): boolean {
+  const isSupported = !isPing(need) || assessed.policyIndex.semantics.hasEntities
+  return isSupported && removableObstacles(assessed, need).length > 0
+}
+
+/** The needs with this standing that are listed under the namespace. */
+export function needsWith(assessed: Assessed, standing: Standing): readonly Need[] {
+  return assessed.needs.filter((need) => assessed.standingOf(need) === standing && isListedHere(assessed, need))
+}

@@ -1,0 +1,264 @@
+/** What the record lacks about one namespace, and has not been accepted to lack. */
+
+import { groupBy } from '#base/group-by'
+import { clusterDomainOf } from '#diagnosis/dependencies/look-up'
+import type { Period } from '#flows/directory'
+import { dnsPort } from '#flows/identify-peer'
+import { microsPerSecond, parseInstant, printDay } from '#flows/instant'
+import { printLength } from '#flows/recorded-period'
+import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
+import { platformObjectsOf } from '#objects/model/platform-object'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import type { CoverageGap } from '#policies/coverage/coverage-gap'
+import type { Decision } from '#policies/decisions/decisions'
+import { digestOf, itemId } from '#policies/decisions/ids'
+import { workloadsOf } from '#policies/needs/deployed-objects'
+import { periodOf } from '#policies/needs/keeps-changing'
+import { isGone } from '#policies/needs/obsolete-needs'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { withoutNumbers } from '#policies/record/successions'
+import { dayMicros } from '#policies/record/traffic'
+import { unseenOf } from './listing'
+
+/** Part of the ids, so they must never change. */
+export const lackKinds = [
+  'length',
+  'gap',
+  'traffic',
+  'start',
+  'operator',
+  'release',
+  'renewal',
+  'deployed',
+  'search',
+] as const
+export type LackKind = (typeof lackKinds)[number]
+
+/** `subject` is a workload, a Certificate or the namespace. `details` are its reasons or its likely connections. */
+export type Lack = {
+  readonly subject: string
+  /** Absent for the namespace. */
+  readonly name?: string
+  readonly details: readonly string[]
+  readonly owner?: PodOwner
+  /** The periods or conditions that an acceptance covers. Without them, it lasts. */
+  readonly scopes?: readonly Pick<Decision, 'period' | 'digest'>[]
+}
+
+export function idOfLack(namespace: string, kind: LackKind, { subject }: Pick<Lack, 'subject'>): string {
+  return itemId('unseen', namespace, `${kind} ${subject}`)
+}
+
+export function lacksOf(assessed: Assessed, kind: LackKind): readonly Lack[] {
+  return findLacks(assessed, kind).filter(
+    (lack) => lack.scopes !== undefined || !assessed.decisions.byId.has(idOfLack(assessed.namespace, kind, lack)),
+  )
+}
+
+function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
+  const { coverage, lastRecorded, since } = assessed
+  // These have an item of their own, because nothing of them was recorded.
+  const silent = unseenOf(assessed)
+  const present = [...coverage.workloads.keys()].filter(
+    (owner) => owner.running.size > 0 || ((lastRecorded.get(owner) ?? -1) >= since && !isGone(assessed, owner)),
+  )
+  const lasting = present.filter((owner) => !owner.isScheduled && owner.kind !== 'Pod' && !silent.has(owner))
+  const unstarted = lasting.filter((owner) => !coverage.workloads.get(owner)?.hasStart)
+  switch (kind) {
+    case 'length':
+      return shortRecord(assessed)
+    case 'gap':
+      return present.flatMap((owner) => gapsOf(assessed, owner))
+    case 'traffic':
+      return isFiltered(assessed) ? present.map((owner) => lackOf(owner, [])) : []
+    case 'start':
+      return unstarted
+        .filter((owner) => builtIn.test(owner.kind))
+        .map((owner) => lackOf(owner, likelyCalls(assessed, owner)))
+    case 'operator':
+      return unstarted.filter((owner) => !builtIn.test(owner.kind)).map((owner) => lackOf(owner, operatorPods(owner)))
+    case 'release':
+      return unreleased(assessed, lasting, [...silent.keys()])
+    case 'renewal':
+      return renewals(assessed)
+    case 'deployed':
+      return unrecorded(assessed)
+    case 'search':
+      return refusedSearches(assessed)
+    default:
+      return kind satisfies never
+  }
+}
+
+export const weekMicros = 7 * dayMicros
+
+/** An acceptance covers any record that is nearly as long as the accepted one, or longer. */
+function shortRecord({ period, namespace, decisions }: Assessed): readonly Lack[] {
+  const lengthOf = ({ from, until }: Period): number => until - from
+  if (period === undefined || lengthOf(period) >= weekMicros) return []
+  const accepted = decisions.acceptances.get(idOfLack(namespace, 'length', { subject: namespace })) ?? []
+  if (accepted.some((one) => one.period === undefined || lengthOf(period) >= 0.9 * lengthOf(one.period))) return []
+  const details = [`it covers ${printLength(period)}, and has a week on ${printDay(period.from + weekMicros)}`]
+  return [{ subject: namespace, details, scopes: [{ period }] }]
+}
+
+/** The user needs some time to commit and apply the files after accepting a gap that is still open. */
+const openGapMicros = 3600 * microsPerSecond
+
+function gapsOf({ coverage, decisions, namespace, now }: Assessed, owner: PodOwner): readonly Lack[] {
+  const all = coverage.workloads.get(owner)?.gaps ?? []
+  if (all.length === 0) return []
+  const accepted = decisions.acceptances.get(idOfLack(namespace, 'gap', lackOf(owner, []))) ?? []
+  // A condition stays the same on other pods and nodes.
+  const conditionOf = ({ reason }: CoverageGap): string => digestOf([withoutNumbers(reason)])
+  const covers = ({ period, digest }: Decision, gap: CoverageGap): boolean => {
+    if (gap.isStanding) return digest === conditionOf(gap)
+    if (period === undefined) return digest === undefined && gap.until !== undefined
+    return gap.from <= period.until && (gap.until ?? now) <= period.until + openGapMicros
+  }
+  const gaps = all.filter((gap) => !accepted.some((acceptance) => covers(acceptance, gap)))
+  const timed = gaps.filter(({ isStanding }) => !isStanding)
+  const period = periodOf(timed.map(({ from, until = now }) => ({ firstSeen: from, lastSeen: Math.max(from, until) })))
+  const scopes = [
+    ...(timed.length === 0 ? [] : [{ period }]),
+    ...gaps.flatMap((gap) => (gap.isStanding ? { digest: conditionOf(gap) } : [])),
+  ]
+  return gaps.length === 0
+    ? []
+    : [
+        {
+          ...lackOf(
+            owner,
+            gaps.map(({ reason }) => reason),
+          ),
+          scopes,
+        },
+      ]
+}
+
+/** A workload that the cluster's objects have gets an item of its own. */
+function unrecorded({ parsed, inventory, namespace }: Assessed): readonly Lack[] {
+  // Hubble can omit the StatefulSet of a pod.
+  const known = new Set(
+    inventory.byLabel.get(namespace)?.map(({ kind, name }) => (kind === 'Pod' ? name.replace(/-\d+$/, '') : name)),
+  )
+  return workloadsOf(parsed.deployed)
+    .filter((one) => one.namespace === namespace && !one.isHostNetwork && !known.has(one.name))
+    .map((one) => ({ subject: printOwner(one), name: one.name, details: [] }))
+}
+
+/** A pod first tries a name with each search domain, and only glibc continues after a refusal. */
+function refusedSearches({ needs, policyIndex, endpointOf, namespace }: Assessed): readonly Lack[] {
+  return [...groupBy(needs, ({ source }) => source.owner)].flatMap(([owner, own]) => {
+    const proxy = owner?.namespace === namespace ? lookupsOfSubject(policyIndex, endpointOf(owner).of) : undefined
+    if (!owner || !proxy?.limitedBy) return []
+    const [query] = own
+      .filter(({ lookups, target }) => [...(lookups ?? [target.title])].every(proxy.isSeen))
+      .flatMap(({ hosts, target }) => [...(hosts ?? (target.kind === 'name' ? [target.title] : []))])
+      .filter((name) => !name.endsWith('.'))
+      .map((name) => `${name}.${namespace}.svc.${clusterDomainOf(policyIndex).domain}`)
+      .filter((name) => !proxy.isSeen(name))
+    return query ? lackOf(owner, [`the DNS proxy refuses queries of the search list, such as ${query}`]) : []
+  })
+}
+
+const builtIn =
+  /^(?:Deployment|StatefulSet|DaemonSet|ReplicaSet|ReplicationController|Rollout|DeploymentConfig|CloneSet)$/
+
+function lackOf(owner: PodOwner, details: readonly string[]): Lack {
+  return { subject: `${owner.namespace}/${owner.name} (${owner.kind})`, name: owner.name, details, owner }
+}
+
+function isFiltered({ coverage, needs }: Assessed): boolean {
+  const hasTraffic = needs.some(({ port, facts }) => port !== dnsPort && facts.some(({ isAllowed }) => isAllowed))
+  return coverage.exported !== undefined && !hasTraffic
+}
+
+/** What the settings name and no flow shows. A setting can also be an address that the program only passes on. */
+function likelyCalls({ context, coverage, needs }: Assessed, owner: PodOwner): readonly string[] {
+  const [pod] = coverage.workloads.get(owner)?.pods ?? []
+  const workload = context.cluster.workloads.get(printOwner(owner))
+  const addresses = ((workload ?? pod)?.settings?.addresses ?? []).filter(
+    ({ host, urlScheme = '', isInText, needs: doubt }) =>
+      (isInText || doubt) && /^https?$/.test(urlScheme) && /^[\w-]+\.[\w.-]+$/.test(host),
+  )
+  const account = (workload?.template.spec ?? pod)?.serviceAccountName ?? 'default'
+  const calls = [
+    ...addresses.map(({ host, setting, isOfInit }) => ({
+      host,
+      why: isOfInit ? 'an init container names it' : setting.replace(`${host} in `, 'in '),
+    })),
+    ...(account === 'default' ? [] : [{ host: 'the API server', why: `it has the ServiceAccount ${account}` }]),
+  ]
+  const called =
+    calls.length === 0 ? [] : needs.filter(({ source, facts }) => source.owner === owner && facts.length > 0)
+  return calls.flatMap(({ host, why }) =>
+    called.some(({ target }) => target.title === host) ? [] : `${owner.name} may call ${host} (${why})`,
+  )
+}
+
+function operatorPods({ name, running }: PodOwner): readonly string[] {
+  const keys = Object.entries([...running.values()][0] ?? {}).flatMap(([key, value]) => (value === name ? key : []))
+  const key = keys.find((one) => !one.startsWith('app.kubernetes.io/')) ?? keys[0]
+  return key === undefined ? [] : [`a rule for the label ${key}=${name} would probably cover all its pods`]
+}
+
+const restartMicros = 1800 * microsPerSecond
+
+/** A chart among the objects shows its hooks. `kubectl rollout restart` makes a new revision too, and runs none. */
+function unreleased(
+  { context: { cluster }, coverage, namespace, lastRecorded }: Assessed,
+  owners: readonly PodOwner[],
+  silent: readonly PodOwner[],
+): readonly Lack[] {
+  const byRelease = groupBy(owners, (owner) => {
+    const meta = cluster.workloads.get(printOwner(owner))?.meta
+    const labels = { ...[...owner.labelSets.values()][0], ...meta?.labels }
+    const isHelm =
+      labels['app.kubernetes.io/managed-by'] === 'Helm' || 'helm.sh/chart' in labels || labels.heritage === 'Helm'
+    return (
+      meta?.annotations['meta.helm.sh/release-name'] ??
+      (isHelm ? (labels[instanceLabel] ?? labels.release ?? '') : undefined)
+    )
+  })
+  const isReleased = (owner: PodOwner): boolean => {
+    const { rollouts = [], pods = [] } = coverage.workloads.get(owner) ?? {}
+    const restarts = pods.flatMap(
+      ({ meta }) => parseInstant(meta.annotations['kubectl.kubernetes.io/restartedAt'] ?? '') ?? [],
+    )
+    return rollouts.some((time) => restarts.every((restart) => Math.abs(time - restart) > restartMicros))
+  }
+  if ([...byRelease.keys()].every((release) => release === undefined)) return []
+  const hooks = [...cluster.workloads.values(), ...cluster.pods.values()].filter(
+    ({ meta }) => meta.namespace === namespace && 'helm.sh/hook' in meta.annotations,
+  )
+  // A hook that finished before the record began has neither flows nor an item of its own.
+  const reviewed = new Set([...silent, ...lastRecorded.keys()].map((one) => `${one.namespace}/${one.name}`))
+  return [...byRelease].flatMap(([release, same]) => {
+    if (release === undefined || same.some(isReleased)) return []
+    const own = hooks.filter(({ meta }) => (meta.labels[instanceLabel] ?? release) === release)
+    const missed = own.filter(({ meta }) => !reviewed.has(`${namespace}/${meta.name}`))
+    const details = missed.map(({ meta }) => `no run of the hook ${meta.name} was recorded`)
+    return own.length > 0 && missed.length === 0 ? [] : same.map((owner) => lackOf(owner, details))
+  })
+}
+
+const instanceLabel = 'app.kubernetes.io/instance'
+export const solverLabel = 'acme.cert-manager.io/http01-solver'
+
+/** Only ACME's HTTP-01 challenge starts a pod. If the issuer is not among the objects, the names show whether it is possible. */
+function renewals({ context: { cluster }, namespace, inventory, lastRecorded }: Assessed): readonly Lack[] {
+  if (
+    inventory.byLabel.get(`${namespace} ${solverLabel}=true`)?.some((owner) => lastRecorded.has(owner) || owner.isPeer)
+  )
+    return []
+  const issuers = platformObjectsOf(cluster, 'issuer')
+  return platformObjectsOf(cluster, 'certificate').flatMap(({ meta, issuer, hasPublicName, renewalTime }) => {
+    const known = issuers.find(
+      (one) => `${one.meta.kind}/${one.meta.name}` === issuer && [namespace, ''].includes(one.meta.namespace),
+    )
+    if (meta.namespace !== namespace || !(known?.solvesHttp ?? hasPublicName)) return []
+    const details = parseInstant(renewalTime ?? '') ? [`${meta.name} is due on ${renewalTime?.slice(0, 10)}`] : []
+    return { subject: `${namespace}/${meta.name}`, name: meta.name, details }
+  })
+}

@@ -1,0 +1,90 @@
+/** Builds the needs of a cluster from its record and its declarations. No policy has a part in that. */
+
+import { addToGroup, groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { compareText } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { createFlowEvaluator } from '#network/policy/audit/evaluate-flow'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { withoutPolicies } from '#policies/record/flow-engine'
+import { createRevisions } from '#policies/record/revisions'
+import type { DeclaredTraffic } from '#policies/rules/declared-rules'
+import { addDeclaredNeeds } from './declared-needs'
+import { addDnsNeeds, addDnsServerNeeds } from './dns-needs'
+import { addFutureNeeds } from './future-needs'
+import { addMergedNeeds } from './merged-needs'
+import { addNamespaceNeeds } from './namespace-needs'
+import { homeOf, type Need, namespacesOf, type PlainEndpoint } from './need'
+import { type Lifetimes, markObsoleteNeeds } from './obsolete-needs'
+import { addRecordedNeeds, type NeedSources } from './recorded-needs'
+import { addServiceNeeds } from './service-needs'
+
+export type ClusterNeeds = {
+  /** By key, and sorted. */
+  readonly all: ReadonlyMap<string, Need>
+  /** The needs with an end in each namespace. */
+  readonly byNamespace: ReadonlyMap<string, readonly Need[]>
+  /** The needs of pods whose namespace was not recorded, which can be in any. */
+  readonly homeless: readonly Need[]
+}
+
+export type NeedEvidence = Omit<NeedSources, 'evaluator' | 'revisions'> &
+  Lifetimes & {
+    readonly declared: readonly DeclaredTraffic[]
+    /** Only the needs with an end in one of these are built. */
+    readonly namespaces: ReadonlySet<string>
+  }
+
+/** `context` supplies the objects and the network plugin. Its policies are ignored. */
+export function buildNeeds(context: Context, evidence: NeedEvidence): ClusterNeeds {
+  const { inventory, record, namespaces } = evidence
+  const { base } = preparedPoliciesOf(withoutPolicies(context))
+  const sources: NeedSources = {
+    ...evidence,
+    evaluator: createFlowEvaluator(base, inventory.index, record.collector.ends),
+    revisions: createRevisions(inventory, base),
+  }
+  const found = new Map<string, Need>()
+  addRecordedNeeds(found, sources)
+  for (const need of found.values()) dropReplacedUses(need, evidence)
+  addServiceNeeds(found, sources)
+  addDeclaredNeeds(found, sources, evidence.declared)
+  addDnsServerNeeds(found, sources)
+  addNamespaceNeeds(found, sources)
+  const isInScope = (need: Need): boolean => isHomeless(need) || namespacesOf(need).some((name) => namespaces.has(name))
+  const byHome = groupBy([...found.values()].filter(isInScope), homeOf)
+  const needs = [...new Set([...namespaces, ...byHome.keys()])].flatMap((home) => {
+    const own = new Map(byHome.get(home)?.map((need) => [need.key, need]))
+    if (namespaces.has(home)) addDnsNeeds(own, sources, home)
+    addFutureNeeds(own, sources)
+    addMergedNeeds(own, sources)
+    return [...own.values()]
+  })
+  markObsoleteNeeds(needs, evidence)
+  dropClasses(needs)
+  needs.sort((a, b) => compareText(a.key, b.key))
+  const byNamespace = new Map<string, Need[]>()
+  for (const need of needs) for (const namespace of namespacesOf(need)) addToGroup(byNamespace, namespace, need)
+  return { all: new Map(needs.map((need) => [need.key, need])), byNamespace, homeless: needs.filter(isHomeless) }
+}
+
+function isHomeless(need: Need): boolean {
+  const { unevaluated, source, target } = need
+  return unevaluated !== undefined && homeOf(need) === '' && [source.kind, target.kind].includes('unattributed')
+}
+
+/** Old labels and nodes do not return, but the earlier address of a name does, in the next failover. */
+function dropReplacedUses({ uses, target }: Need, { since, isSinceGiven }: Lifetimes): void {
+  if (target.kind === 'name' && !isSinceGiven) return
+  const recent = uses.filter(({ lastSeen }) => lastSeen >= since)
+  if (recent.length < uses.length && recent.some(({ isProbe }) => !isProbe)) uses.splice(0, uses.length, ...recent)
+}
+
+/** The builders get their endpoints with a class, which means nothing under any real policies. */
+function dropClasses(needs: readonly Need[]): void {
+  const plain = memoize(({ of: _, ...end }: PlainEndpoint & Partial<AuditEndpoint>): PlainEndpoint => end)
+  for (const { uses } of needs)
+    for (const [at, use] of uses.entries())
+      uses[at] = { ...use, pair: { ...use.pair, source: plain(use.pair.source), target: plain(use.pair.target) } }
+}

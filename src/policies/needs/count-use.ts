@@ -1,0 +1,52 @@
+/** Adds up the traffic of needs. */
+
+import { groupBy } from '#base/group-by'
+import type { Traffic } from '#policies/record/traffic'
+import type { Need } from './need'
+
+/** `count` includes the `failed` attempts. */
+export type UseCounts = Pick<Traffic, 'firstSeen' | 'lastSeen' | 'bytes' | 'days'> & {
+  readonly count: number
+  readonly failed: number
+}
+
+/** Both ends can record a connection, so the larger count applies. */
+export function countUse(needs: readonly Need[]): UseCounts | undefined {
+  const total = {
+    count: 0,
+    failed: 0,
+    bytes: 0,
+    firstSeen: Number.POSITIVE_INFINITY,
+    lastSeen: 0,
+    days: new Set<number>(),
+  }
+  // The flows to a Service belong to the need of each backend.
+  const facts = [...new Set(needs.flatMap((need) => need.facts))]
+  for (const side of groupBy(facts, ({ isEgress }) => isEgress).values()) {
+    const sum = (pick: (fact: Traffic) => number): number => side.reduce((all, fact) => all + pick(fact), 0)
+    total.count = Math.max(
+      total.count,
+      sum(({ hits }) => hits),
+    )
+    total.failed = Math.max(
+      total.failed,
+      sum(({ hits, isAllowed }) => (isAllowed ? 0 : hits)),
+    )
+    total.bytes = Math.max(
+      total.bytes,
+      sum(({ bytes }) => bytes),
+    )
+  }
+  for (const { firstSeen, lastSeen, days } of facts) {
+    total.firstSeen = Math.min(total.firstSeen, firstSeen)
+    total.lastSeen = Math.max(total.lastSeen, lastSeen)
+    for (const day of days) total.days.add(day)
+  }
+  return facts.length === 0 ? undefined : total
+}
+
+/** The most days from one day with traffic to the next. */
+export function longestPause(days: ReadonlySet<number>): number {
+  const sorted = [...days].sort((a, b) => a - b)
+  return Math.max(1, ...sorted.slice(1).map((day, at) => day - (sorted[at] ?? day)))
+}

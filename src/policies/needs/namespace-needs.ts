@@ -1,0 +1,137 @@
+/** Namespaces that replace each other, such as previews, are one end. Its need is that of the next namespace. */
+
+import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
+import type { Period } from '#flows/directory'
+import type { Labels } from '#flows/ip-owner'
+import type { Endpoint } from '#network/policy/evaluate/endpoint'
+import { namespaceLabelsOf } from '#network/policy/evaluate/endpoint-facts'
+import { matchesSelector } from '#objects/model/selector'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { selectionOf } from '#policies/record/select-pods'
+import { commonLabels, withoutNumbers } from '#policies/record/successions'
+import { anyNamespace, labelsText } from '#policies/rules/rule-draft'
+import { periodOf } from './keeps-changing'
+import { addNeed, keyOfNeed, type Need, namedEnd, namespacesOf, needTitle, type Side, type Use } from './need'
+import type { NeedSources } from './recorded-needs'
+
+const nameLabel = 'kubernetes.io/metadata.name'
+const nextNamespace = 'next-namespace'
+
+/** One namespace's part of a need. `labels` are those of the namespace, without its name. */
+type Member = Period & {
+  readonly need: Need
+  readonly use: Use
+  readonly owner: PodOwner
+  readonly labels: Labels
+  readonly hasEnded: boolean
+}
+
+export function addNamespaceNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+  const isEmpty = (namespace: string): boolean =>
+    (sources.inventory.byLabel.get(namespace) ?? []).every(({ running }) => running.size === 0)
+  const across = [...needs.values()].filter(
+    (need) => need.facts.length > 0 && namespacesOf(need).length === 2 && need.serverGroup === undefined,
+  )
+  if (!across.some((need) => namespacesOf(need).some(isEmpty))) return
+  for (const side of ['source', 'target'] as const) {
+    const members = across.flatMap((need): readonly Member[] => {
+      const { owner } = need[side]
+      const [use] = need.uses
+      if (owner === undefined || use === undefined) return []
+      const { [nameLabel]: _, ...labels } = namespaceLabelsOf(
+        sources.evaluator.policyIndex.cluster,
+        use.pair[side].endpoint,
+      )
+      return [{ need, use, owner, labels, hasEnded: isEmpty(owner.namespace), ...periodOf(need.facts) }]
+    })
+    const roleOf = ({ need, owner }: Member): string =>
+      keyOfNeed({ ...need, [side]: namedEnd(`${owner.kind}/${nameInGroup(owner)}`, 'guess') })
+    for (const role of groupBy(members, roleOf).values())
+      for (const family of familiesOf(role)) addNextNamespace(needs, sources, side, family)
+  }
+}
+
+/** A release often has the name of its namespace. */
+function nameInGroup({ namespace, name }: PodOwner): string {
+  return name.replace(namespace, '*')
+}
+
+type Family = readonly [Member, ...Member[]]
+
+/** One replacement shows a family of numbered names. Other names need equal labels, and a second replacement. */
+function familiesOf(role: Family): readonly Family[] {
+  const numbered = [...groupBy(role, ({ owner }) => withoutNumbers(owner.namespace)).values()].filter(
+    (family) => countReplaced(family) >= 1,
+  )
+  const found = new Set(numbered.flat())
+  const others = role.filter((member) => !found.has(member) && Object.keys(member.labels).length > 0)
+  const labelsOf = ({ owner, labels }: Member): string =>
+    Object.entries(labels)
+      .map(([key, value]) => (owner.namespace.endsWith(value) ? key : `${key}=${withoutNumbers(value)}`))
+      .sort()
+      .join()
+  return [...numbered, ...[...groupBy(others, labelsOf).values()].filter((family) => countReplaced(family) >= 2)]
+}
+
+/** How many namespaces had ended when the newest one appeared. */
+function countReplaced(family: Family): number {
+  const newest = family.reduce((time, { from }) => Math.max(time, from), 0)
+  return family.filter(({ hasEnded, until }) => hasEnded && until < newest).length
+}
+
+function addNextNamespace(needs: Map<string, Need>, sources: NeedSources, side: Side, family: Family): void {
+  const { inventory } = sources
+  const [{ need, use, owner }] = family
+  const recorded = use.pair[side]
+  if (recorded.endpoint.kind !== 'pod') return
+  const namespaceLabels = lastingLabelsOf(family)
+  const selector = commonLabels(family.map((one) => selectionOf(inventory, one.owner)?.selector.matchLabels ?? {}))
+  const place = labelsText(namespaceLabels) ? `namespaces with ${labelsText(namespaceLabels)}` : 'any namespace'
+  const next = addNeed(needs, { ...need, [side]: namedEnd(`${nameInGroup(owner)} in ${place}`, 'guess') })
+  const { pod } = recorded.endpoint
+  const labels = commonLabels(family.flatMap((one) => [...one.owner.labelSets.values()]))
+  const endpoint: Endpoint = {
+    kind: 'pod',
+    pod: { ...pod, podIPs: [], meta: { ...pod.meta, namespace: nextNamespace, labels } },
+    namespaceLabels: { ...namespaceLabels, [nameLabel]: nextNamespace },
+  }
+  const { workload: _, ...notes } = recorded
+  next.uses.push({
+    pair: { ...use.pair, [side]: { ...notes, namespace: nextNamespace, endpoint } },
+    lastSeen: Number.POSITIVE_INFINITY,
+  })
+  const names = family.map((one) => one.owner.namespace)
+  const strangers = [...sources.evaluator.policyIndex.cluster.namespaces].flatMap(([name, { meta }]) =>
+    !names.includes(name) && matchesSelector({ matchLabels: namespaceLabels, matchExpressions: [] }, meta.labels)
+      ? name
+      : [],
+  )
+  const pods = labelsText(selector) ? `the pods with ${labelsText(selector)}` : 'every pod'
+  next.group = {
+    key: next.key,
+    title: needTitle(next),
+    evidence: `these namespaces replace each other: ${joinWithLimit(names.sort(), 3)}`,
+    widening: {
+      side,
+      text: `${pods} in ${place}${strangers.length > 0 ? `, also in ${joinWithLimit(strangers, 5)}` : ''}`,
+      peer: { kind: 'pods', namespace: anyNamespace, namespaceLabels, labels: selector, expressions: [] },
+    },
+  }
+  const newest = family.reduce((time, { from }) => Math.max(time, from), 0)
+  for (const member of family) {
+    next.facts.push(...member.need.facts)
+    next.lastSeen = Math.max(next.lastSeen, member.until)
+    member.need.group = next.group
+    member.need.standIn = next
+    if (member.hasEnded && member.until < newest)
+      member.need.obsolete = `another namespace has replaced ${member.owner.namespace}`
+  }
+}
+
+/** The labels of a deleted namespace can be unknown. Those of a single one do not show which of them name only that one. */
+function lastingLabelsOf(family: Family): Labels {
+  const known = family.filter(({ labels }) => Object.keys(labels).length > 0)
+  const shared = Object.entries(commonLabels(known.map(({ labels }) => labels)))
+  return Object.fromEntries(shared.filter(([, value]) => known.length > 1 || !/\d/.test(value)))
+}

@@ -1,0 +1,138 @@
+/** Marks the needs that nothing has any more. Age alone is no evidence: a yearly call is as old as a deleted one. */
+
+import { groupBy } from '#base/group-by'
+import { type Instant, printDay } from '#flows/instant'
+import type { PodOwner } from '#policies/record/pod-owners'
+import type { PodInventory } from '#policies/record/select-pods'
+import { commonLabels } from '#policies/record/successions'
+import { dayMicros } from '#policies/record/traffic'
+import { countUse, longestPause, type UseCounts } from './count-use'
+import { hasPassed, type Need, ownersOf } from './need'
+import { liveServicesOf } from './service-needs'
+
+export type Lifetimes = {
+  readonly inventory: PodInventory
+  /** The namespaces whose workloads only the repository has. */
+  readonly unlisted: ReadonlySet<string>
+  /** The start of the recent part of the record. With `isSinceGiven`, the user has asked to ignore what is older. */
+  readonly since: Instant
+  readonly isSinceGiven: boolean
+  /** The time of the last flow. */
+  readonly until: Instant
+}
+
+/** A call is regular if it came on this many days, over at least a week. */
+const regular = { days: 4, micros: 7 * dayMicros }
+
+/** How many times its longest pause a call must be silent. */
+const silence = { idle: 2, obsolete: 4 }
+
+export function markObsoleteNeeds(needs: readonly Need[], lifetimes: Lifetimes): void {
+  const lastActive = new Map<PodOwner, Instant>()
+  for (const need of needs)
+    for (const owner of ownersOf(need)) lastActive.set(owner, Math.max(lastActive.get(owner) ?? 0, need.lastSeen))
+  const history = { ...lifetimes, lastActive, byClient: groupBy(needs, ({ source }) => source.key) }
+  for (const need of needs) {
+    if (need.facts.length === 0 || need.follows !== undefined) continue
+    if (need.reasons.size === 0) need.obsolete ??= whyObsolete(history, need)
+    need.isIdle = isIdle(history, need)
+  }
+  for (const need of needs) {
+    if (need.follows === undefined) continue
+    need.obsolete = need.follows.obsolete
+    need.isIdle = need.follows.isIdle === true
+  }
+}
+
+type History = Lifetimes & {
+  readonly lastActive: ReadonlyMap<PodOwner, Instant>
+  readonly byClient: ReadonlyMap<string, readonly Need[]>
+}
+
+function whyObsolete(history: History, need: Need): string | undefined {
+  const { source, target } = need
+  const isRecent = need.lastSeen >= history.since
+  // A blocked attempt can be that of an intruder, who does not stay.
+  if (isRecent && !hasPassed(need)) return undefined
+  if (source.owner && hasEnded(history, source.owner)) return `${source.title} no longer exists`
+  if (target.owner && hasEnded(history, target.owner) && !mayHaveSuccessor(history, need, target.owner))
+    return `${target.title} no longer exists`
+  if (isRecent) return undefined
+  if (source.kind === 'public' && !hasPassed(need)) return 'a client on the internet failed, and has not returned'
+  if (source.key === target.key && hasPassed(need)) return undefined
+  const jobs = ownersOf(need).filter(({ isScheduled }) => isScheduled)
+  if (history.isSinceGiven && jobs.length === 0) return 'it is older than --since'
+  const use = countUse([need])
+  if (use === undefined || !isRegular(use)) return undefined
+  // A job that has not run since, such as a suspended one, has had no occasion to call.
+  const end = Math.min(history.until, ...jobs.map((job) => history.lastActive.get(job) ?? 0))
+  const isSilent = end - need.lastSeen > silence.obsolete * longestPause(use.days) * dayMicros
+  return isSilent ? `it was regular, and stopped on ${printDay(need.lastSeen)}` : undefined
+}
+
+function isRegular({ days, firstSeen, lastSeen }: UseCounts): boolean {
+  return days.size >= regular.days && lastSeen - firstSeen >= regular.micros
+}
+
+/** A rule stays in use between the runs of a job, between replicas, and through the usual pause of its call. */
+function isIdle(history: History, need: Need): boolean {
+  if (need.lastSeen >= history.since) return false
+  const owners = ownersOf(need)
+  if (need.obsolete !== undefined || !hasPassed(need)) return true
+  if (owners.some(({ isScheduled }) => isScheduled) || owners[0] === owners[1]) return false
+  const pause = longestPause(countUse([need])?.days ?? new Set())
+  return history.isSinceGiven || history.until - need.lastSeen > silence.idle * pause * dayMicros
+}
+
+/** Objects can be incomplete, so a workload that they lack has ended only if the record agrees. */
+function hasEnded(history: History, owner: PodOwner): boolean {
+  if (!isGone(history, owner)) return false
+  const { inventory, since, until } = history
+  const lastActive = history.lastActive.get(owner) ?? 0
+  if (lastActive < since || isNamespaceDeleted(inventory, owner.namespace)) return true
+  // Nothing shows whether someone starts such a pod again.
+  if (owner.kind === 'Pod') return false
+  if (inventory.index.history?.agents !== undefined) return true
+  return !owner.isScheduled && until - lastActive > dayMicros
+}
+
+/**
+ * A Service can have moved on to another workload, which the client's next call would reach. The record has that call
+ * already if the client calls every day, or has called a workload with a label of the old one on that port.
+ */
+function mayHaveSuccessor({ inventory, byClient }: History, need: Need, server: PodOwner): boolean {
+  const use = countUse([need])
+  if (use !== undefined && use.days.size >= regular.days && longestPause(use.days) === 1) return false
+  const isSuccessor = ({ target: { owner }, port }: Need): boolean =>
+    port === need.port &&
+    owner?.namespace === server.namespace &&
+    owner.running.size > 0 &&
+    Object.keys(commonLabels([...owner.running.values(), ...server.labelSets.values()])).length > 0
+  if (byClient.get(need.source.key)?.some(isSuccessor)) return false
+  if (inventory.index.services.length === 0) return true
+  return liveServicesOf(inventory.index, server.namespace).some(({ ports }) =>
+    ports.some(({ targetPort }) => targetPort === need.port || typeof targetPort === 'string'),
+  )
+}
+
+const listedKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Pod)$/
+
+/** Whether a workload was deleted. Without the objects of its kind in its namespace, that is unknown. */
+export function isGone({ inventory, unlisted }: Pick<Lifetimes, 'inventory' | 'unlisted'>, owner: PodOwner): boolean {
+  const { running, namespace, kind, isScheduled, name } = owner
+  if (running.size > 0 || unlisted.has(namespace)) return false
+  if (isNamespaceDeleted(inventory, namespace)) return true
+  if (isScheduled && kind !== 'CronJob') return false
+  if (kind === 'Service')
+    return (
+      inventory.index.servicesByName.get(`${namespace}/${name}`)?.every(({ deletedAt }) => deletedAt !== null) === true
+    )
+  // The objects have no custom resources, so only agents can know that an operator's pods have ended.
+  if (!listedKind.test(kind) && inventory.index.history?.agents === undefined) return false
+  const others = inventory.byLabel.get(namespace) ?? []
+  return others.some((other) => (isScheduled ? other.selector !== undefined : other.running.size > 0))
+}
+
+function isNamespaceDeleted({ index }: PodInventory, namespace: string): boolean {
+  return (index.namespacesByName.get(namespace)?.deletedAt ?? null) !== null
+}

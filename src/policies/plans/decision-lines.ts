@@ -1,0 +1,109 @@
+/** The decisions of a plan that no rule records. */
+
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { isDecided } from '#policies/decisions/decided-needs'
+import type { DecidedConnection, Decision } from '#policies/decisions/decisions'
+import { printDecision } from '#policies/decisions/decisions-text'
+import { idOfNeed } from '#policies/decisions/ids'
+import { sideEffectsOf } from '#policies/items/denied-items'
+import type { ListedItem } from '#policies/items/item'
+import { openItems } from '#policies/items/rule-items'
+import { addressesOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { directions } from '#policies/standing/judge-need'
+import type { Chosen, Review } from './choose-items'
+import type { DecisionLine } from './edit-workspace'
+
+/** A decision, and the namespaces in whose files it is stored. */
+type Placed = Decision & { readonly namespaces: readonly string[] }
+
+const maxAddresses = 16
+
+/** A decision about a connection is stored at both ends, so that a review of either directory alone finds it. */
+export function decisionLines(
+  before: Review,
+  after: ClusterAssessment,
+  chosen: Chosen,
+  reason: string | undefined,
+): readonly DecisionLine[] {
+  const decisions = [
+    ...chosen.deny.flatMap(denialsOfItem),
+    ...chosen.allow.flatMap((item) => acceptancesOf(after, item)),
+    ...wideRulesOf(before, after, chosen),
+    ...chosen.remove.flatMap((item) =>
+      item.connections
+        .filter((need) => item.kind === 'unused' && after.verdictOf(need).kind === 'denied' && !isDecided(after, need))
+        .map((need) => retirementOf(item, need)),
+    ),
+  ]
+  return decisions.flatMap(({ namespaces, ...decision }) =>
+    [...new Set(namespaces)]
+      .filter((namespace) => isHeld(after, namespace))
+      .map((namespace) => ({ namespace, line: printDecision({ ...decision, reason }) })),
+  )
+}
+
+function connectionOf(need: Need): DecidedConnection | string {
+  const { source, target, port, protocol } = need
+  return port === 0 ? needTitle(need) : { source: source.title, target: target.title, port, protocol, addresses: [] }
+}
+
+function atBothEnds(item: ListedItem, need: Need): Pick<Placed, 'namespaces' | 'subject'> {
+  return { namespaces: [item.namespace, ...namespacesOf(need)], subject: connectionOf(need) }
+}
+
+function ofItem(verb: Decision['verb'], { id, title, namespace }: ListedItem): Placed {
+  return { verb, id, subject: title, namespaces: [namespace] }
+}
+
+function retirementOf(item: ListedItem, need: Need): Placed {
+  return {
+    ...atBothEnds(item, need),
+    verb: 'retire',
+    id: idOfNeed(need),
+    time: need.lastSeen,
+    isUndeclared: need.reasons.size === 0,
+  }
+}
+
+function denialsOfItem(item: ListedItem): readonly Placed[] {
+  if (item.crowd !== undefined || item.widening?.peer?.kind === 'world') return [ofItem('deny', item)]
+  if (!item.isDecidedByNeed) return [ofItem('deny', item), ...item.connections.map((need) => retirementOf(item, need))]
+  return item.connections.map((need) => {
+    const { namespaces, subject } = atBothEnds(item, need)
+    const addresses = need.target.kind === 'name' ? addressesOf(need).slice(0, maxAddresses) : []
+    return {
+      verb: 'deny',
+      id: idOfNeed(need),
+      namespaces,
+      subject: typeof subject === 'string' ? subject : { ...subject, addresses },
+    }
+  })
+}
+
+function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly Placed[] {
+  if (item.accepts)
+    return item.accepts.map(({ namespace, ...rest }) => ({ ...rest, verb: 'accept', namespaces: [namespace] }))
+  if (!item.isDecidedByNeed) return item.adds === undefined || item.kind === 'unseen' ? [ofItem('accept', item)] : []
+  return item.connections.flatMap((need): readonly Placed[] => {
+    const { kind, change } = after.verdictOf(need)
+    if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
+    if (item.kind !== 'unseen' || kind !== 'unknown') return []
+    return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
+  })
+}
+
+/** Whoever allows a wide item has accepted its wide rule. */
+function wideRulesOf(before: Review, after: ClusterAssessment, chosen: Chosen): readonly Placed[] {
+  const isWide = ({ adds, widening, connections, namespace }: ListedItem): boolean =>
+    adds !== undefined &&
+    (widening !== undefined ||
+      connections.some((need) => sideEffectsOf(viewOf(before.assessment, namespace), need).length > 0))
+  const known = new Set(before.items.map(({ id }) => id))
+  const namespaces = new Set([...chosen.allow, ...chosen.routine].filter(isWide).map(({ namespace }) => namespace))
+  return [...namespaces].flatMap((namespace) =>
+    openItems(viewOf(after, namespace), before.closed.get(namespace) ?? directions)
+      .filter(({ id, isAccepted }) => !isAccepted && !known.has(id))
+      .flatMap((item) => acceptancesOf(after, { ...item, namespace })),
+  )
+}

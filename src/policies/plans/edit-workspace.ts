@@ -1,0 +1,91 @@
+/** Applies the edits of several namespaces to their files, some of which they can share. */
+
+import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import type { NamespaceInput, Workspace } from '#policies/assessment/workspace'
+import { decisionsFile } from '#policies/decisions/decisions'
+import { addDecisionLines } from '#policies/decisions/decisions-text'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import { type Edits, listInKustomization, withEdits } from './write-rules'
+
+/** The files that were edited for each namespace. The decisions have the key `decisionsFile`, wherever they are. */
+export type EditedPaths = ReadonlyMap<string, ReadonlySet<string>>
+
+export type Edited = { readonly workspace: Workspace; readonly paths: EditedPaths }
+
+export function editPolicies(
+  assessment: ClusterAssessment,
+  namespaces: Iterable<string>,
+  edit: (view: Assessed, edits: Edits) => void,
+): Edited {
+  const paths = new Map<string, ReadonlySet<string>>()
+  // A path is relative to its directory. A new file belongs only to the namespaces that read the same files.
+  const existing = new Map<string | undefined, Edits>()
+  const created = new Map<PolicyFiles, Edits>()
+  for (const namespace of namespaces) {
+    const view = viewOf(assessment, namespace)
+    const earlier = getOrAdd(existing, view.input.directory, (): Edits => new Map())
+    const edits: Edits = new Map([...earlier].filter(([path]) => view.files.has(path)))
+    edit(view, edits)
+    listInKustomization(view, edits)
+    const own = [...edits].filter(([path, documents]) => earlier.get(path) !== documents)
+    if (own.length > 0) paths.set(namespace, new Set(own.map(([path]) => path)))
+    for (const [path, documents] of own) {
+      const into = view.files.has(path) ? earlier : getOrAdd(created, view.files, (): Edits => new Map())
+      into.set(path, documents)
+    }
+  }
+  const results = new Map<PolicyFiles, PolicyFiles>()
+  const editedFiles = ({ files, directory }: NamespaceInput): PolicyFiles =>
+    getOrAdd(results, files, () => {
+      const edits = [
+        ...[...(existing.get(directory) ?? [])].filter(([path]) => files.has(path)),
+        ...(created.get(files) ?? []),
+      ]
+      return edits.length === 0 ? files : withEdits(files, new Map(edits))
+    })
+  const inputs = [...assessment.workspace].map(
+    ([name, input]) => [name, { ...input, files: editedFiles(input) }] as const,
+  )
+  return { workspace: new Map(inputs), paths }
+}
+
+export type DecisionLine = { readonly namespace: string; readonly line: string }
+
+export function editDecisions(workspace: Workspace, lines: readonly DecisionLine[]): Edited {
+  const files = new Map<string, NamespaceInput['decisions']>()
+  const paths = new Map<string, ReadonlySet<string>>()
+  for (const [namespace, own] of groupBy(lines, (one) => one.namespace)) {
+    const stored = workspace.get(namespace)?.decisions
+    if (stored === undefined) continue
+    const { path, text } = files.get(stored.path) ?? stored
+    const edited = addDecisionLines(
+      text,
+      own.map(({ line }) => line),
+    )
+    if (edited === text) continue
+    files.set(path, { path, text: edited })
+    paths.set(namespace, new Set([decisionsFile]))
+  }
+  const inputs = [...workspace].map(
+    ([name, input]) => [name, { ...input, decisions: files.get(input.decisions.path) ?? input.decisions }] as const,
+  )
+  return { workspace: new Map(inputs), paths }
+}
+
+export function joinPaths(...all: readonly EditedPaths[]): EditedPaths {
+  const joined = new Map<string, ReadonlySet<string>>()
+  for (const [namespace, paths] of all.flatMap((one) => [...one]))
+    joined.set(namespace, new Set([...(joined.get(namespace) ?? []), ...paths]))
+  return joined
+}
+
+/** The new text of each file that was edited for a namespace. */
+export function changedFilesOf({ workspace, paths }: Edited, namespace: string): PolicyFiles {
+  const input = workspace.get(namespace)
+  const textOf = (path: string): string =>
+    (path === decisionsFile ? input?.decisions.text : input?.files.get(path)) ?? ''
+  return new Map([...(paths.get(namespace) ?? [])].map((path) => [path, textOf(path)]))
+}

@@ -1,0 +1,104 @@
+/** Finds the item of an id: a listed one, a part of one, one of an earlier release, or one that was allowed. */
+
+import { memoize } from '#base/memoize'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { idsOfNeed, itemId } from '#policies/decisions/ids'
+import { admittedItems } from '#policies/items/admitted-items'
+import { deniedItem, deniedItems } from '#policies/items/denied-items'
+import { alone } from '#policies/items/group-needs'
+import type { Item, ListedItem } from '#policies/items/item'
+import { type ClosedDirections, listItems } from '#policies/items/list-items'
+import { needsWith } from '#policies/items/listing'
+import { narrowestParts } from '#policies/items/rule-parts'
+import { unknownItem } from '#policies/items/unknown-items'
+import type { ClusterNeeds } from '#policies/needs/build-needs'
+import { isGuessed, type Need } from '#policies/needs/need'
+
+type Listing = {
+  readonly assessment: ClusterAssessment
+  readonly closed: ClosedDirections
+  readonly items: readonly ListedItem[]
+}
+
+const needsById = memoize(
+  ({ all }: ClusterNeeds) =>
+    new Map([...all.values()].flatMap((need) => idsOfNeed(need).map((id) => [id, need] as const))),
+)
+
+export function needOfId({ clusterNeeds }: ClusterAssessment, id: string): Need | undefined {
+  return needsById(clusterNeeds).get(id)
+}
+
+/** Each namespace as `-n` shows it. */
+const viewsAlone = memoize((assessment: ClusterAssessment): readonly Assessed[] =>
+  [...assessment.judged].map((name) =>
+    viewOf(assessment.judged.size === 1 ? assessment : { ...assessment, judged: new Set([name]) }, name),
+  ),
+)
+
+function findInViews({ assessment }: Listing, find: (view: Assessed) => Item | undefined): ListedItem | undefined {
+  for (const view of viewsAlone(assessment)) {
+    const item = find(view)
+    if (item !== undefined) return { ...item, namespace: view.namespace }
+  }
+  return undefined
+}
+
+function withId<Found extends Item>(items: readonly Found[], id: string): Found | undefined {
+  return items.find((item) => item.id === id) ?? items.find(({ formerIds }) => formerIds?.includes(id))
+}
+
+export function findOpenItem(listing: Listing, id: string): ListedItem | undefined {
+  const isCluster = listing.assessment.judged.size > 1
+  return (
+    withId(listing.items, id) ??
+    findInViews(listing, (view) => partOfItem(view, id)) ??
+    (isCluster ? findInViews(listing, (view) => withId(listItems(view.assessment, listing.closed), id)) : undefined)
+  )
+}
+
+/** Each need of a grouped item has an id of its own. So have the public clients of a port, however they are grouped. */
+function partOfItem(assessed: Assessed, id: string): Item | undefined {
+  const denied = needsWith(assessed, 'denied')
+  const need = needOfId(assessed, id)
+  const isObsolete =
+    need?.obsolete !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
+  if (need !== undefined && (denied.includes(need) || isObsolete)) return deniedItem(assessed, alone(need))
+  const [first, ...others] = denied.filter(
+    ({ source, target, port, protocol }) =>
+      source.kind === 'public' &&
+      itemId('denied', assessed.namespace, `public ${target.key} ${port}/${protocol}`) === id,
+  )
+  if (first !== undefined) return { ...deniedItem(assessed, { ...alone(first), needs: [first, ...others] }), id }
+  for (const open of admittedItems(assessed)) {
+    const connections = open.connections.filter((one) => idsOfNeed(one, 'open').includes(id))
+    if (connections.length > 0) return { ...open, id, connections }
+  }
+  const unknown = needsWith(assessed, 'unknown').find(
+    (one) => one === need || idsOfNeed(one, 'unseen', assessed.verdictOf(one).change, assessed.judged).includes(id),
+  )
+  return unknown && unknownItem(assessed, [unknown], assessed.verdictOf(unknown).why ?? '')
+}
+
+/** The item that a need was before it was allowed, with the rules that allow it now. */
+export function findAllowedItem(listing: Listing, id: string): ListedItem | undefined {
+  const need = needOfId(listing.assessment, id)
+  const isAlone = need !== undefined && (!need.group?.widening || isGuessed(need))
+  return findInViews(listing, (view) => {
+    const allowed = view.needs.filter((one) => {
+      const { kind, isPartlyAllowed } = view.verdictOf(one)
+      return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
+    })
+    if (isAlone && !allowed.includes(need)) return undefined
+    const item = isAlone ? deniedItem(view, alone(need)) : withId(deniedItems(view, allowed), id)
+    const parts = item === undefined ? [] : narrowestParts(view, item.connections)
+    return item && parts.length > 0 ? { ...item, parts, verbs: ['deny', 'remove'] } : undefined
+  })
+}
+
+export function isDeniedGroup(listing: Listing, id: string): boolean {
+  const deniedIn = (view: Assessed): readonly Need[] => view.needs.filter((need) => isDeniedByUser(view, need))
+  return findInViews(listing, (view) => withId(deniedItems(view, deniedIn(view)), id)) !== undefined
+}

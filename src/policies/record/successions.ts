@@ -1,0 +1,125 @@
+/** Finds the pods and runs that replace each other under new names, such as CI pods and numbered jobs. */
+
+import { groupBy } from '#base/group-by'
+import { sha256Hex } from '#base/hash'
+import type { Period } from '#flows/directory'
+import { generatedNamePatterns } from '#flows/generated-names'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import type { Labels } from '#flows/ip-owner'
+import { collectedConnections, type FlowCollector } from './gather-flows'
+import { type OwnedPod, ownerOfPod, type PodOwner, type PodOwners } from './pod-owners'
+import { dayMicros, type Traffic } from './traffic'
+
+/** An owner with the times of its flows. Both are infinite if it has not run yet. */
+type Member = Period & { readonly owner: PodOwner }
+
+const runKind = new RegExp(generatedNamePatterns.runKind)
+const hourMicros = 3600 * microsPerSecond
+const minUnrelatedRuns = 3
+
+/** Returns the name of its group for the key of each member. A likeness alone makes no group: the record must show a replacement. */
+export function findSuccessions(owners: PodOwners, collector: FlowCollector): ReadonlyMap<string, string> {
+  const candidates = [...owners.byKey.values()].filter(
+    ({ kind, isHostNetwork, labelSets }) =>
+      runKind.test(kind) && kind !== 'ReplicaSet' && !isHostNetwork && labelSets.size > 0,
+  )
+  const names = new Map<string, string>()
+  if (candidates.length < 2) return names
+  const times = timesOf(owners, collector)
+  const unrecorded = { from: Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY }
+  const members = candidates.map((owner): Member => ({ owner, ...(times.get(owner) ?? unrecorded) }))
+  const taken = new Set<string>()
+  const addGroup = (group: readonly [Member, ...Member[]]): void => {
+    const { namespace, kind } = group[0].owner
+    const isTaken = (key: string): boolean =>
+      taken.has(key) || (owners.byKey.has(key) && !group.some(({ owner }) => owner.key === key))
+    let name = commonName(group)
+    if (isTaken(`${namespace}/${kind}/${name}`)) name += `-${sha256Hex(likenessOf(group[0]), 4).toLowerCase()}`
+    taken.add(`${namespace}/${kind}/${name}`)
+    for (const { owner } of group) names.set(owner.key, name)
+  }
+  for (const family of groupBy(members, labelKeysOf).values()) {
+    const likes = [...groupBy(family, likenessOf).values()]
+    if (areSingleRuns(family, likes)) addGroup(family)
+    else for (const like of likes) if (hasReplacement(like)) addGroup(like)
+  }
+  return names
+}
+
+function timesOf(owners: PodOwners, collector: FlowCollector): ReadonlyMap<PodOwner, Period> {
+  const times = new Map<PodOwner, Period>()
+  const extend = (pod: OwnedPod, { firstSeen, lastSeen }: Traffic): void => {
+    const owner = ownerOfPod(owners, pod)
+    const { from = firstSeen, until = lastSeen } = times.get(owner) ?? {}
+    times.set(owner, { from: Math.min(from, firstSeen), until: Math.max(until, lastSeen) })
+  }
+  for (const fact of collectedConnections(collector)) {
+    const { namespace, name, workload } = fact.own
+    if (namespace !== null) extend({ namespace, name, workload }, fact)
+    if (fact.peer.identity.kind === 'pod') extend(fact.peer.identity, fact)
+  }
+  return times
+}
+
+function labelsOf({ owner }: Member): Labels {
+  return [...owner.labelSets.values()][0] ?? {}
+}
+
+function labelKeysOf(member: Member): string {
+  const { namespace, kind } = member.owner
+  return JSON.stringify([namespace, kind, Object.keys(labelsOf(member)).sort()])
+}
+
+/** Replaces each word that has a digit, such as a counter, a hash or a version. */
+export function withoutNumbers(text: string): string {
+  return text.replaceAll(/[a-z\d]+/gi, (word) => (/\d/.test(word) ? '#' : word))
+}
+
+/** Equal for members that differ only in numbers. The name of a pod can end in any random word, so its labels decide. */
+function likenessOf(member: Member): string {
+  const { kind, name, runKeys } = member.owner
+  const values = Object.entries(labelsOf(member)).map(
+    ([key, value]) => `${key}=${runKeys.has(key) ? '#' : withoutNumbers(value)}`,
+  )
+  return JSON.stringify([kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name), values.sort()])
+}
+
+/** Whether one member first appeared after a run of another had ended, so that a rule for the earlier ones lacked it. */
+function hasReplacement(members: readonly Member[]): boolean {
+  // Without a shared label, only a job can be selected.
+  if (members.length < 2 || (members[0]?.owner.kind !== 'Job' && sharedValues(members).length === 0)) return false
+  const firstEnd = members.reduce((time, member) => Math.min(time, endOfFirstRun(member)), Number.POSITIVE_INFINITY)
+  return members.some(({ from }) => from > firstEnd)
+}
+
+function endOfFirstRun({ owner, from, until }: Member): Instant {
+  if (owner.kind === 'Pod' && owner.hasRuns) return Math.min(until, from + hourMicros)
+  return owner.kind === 'Pod' && owner.running.size > 0 ? Number.POSITIVE_INFINITY : until
+}
+
+/** Members with unrelated names, such as those of branches, are a group if new ones came on several days and most never returned. */
+function areSingleRuns(family: readonly Member[], likes: readonly (readonly Member[])[]): boolean {
+  const single = likes.flatMap(([member, second]) =>
+    member !== undefined && second === undefined && member.until - member.from < dayMicros / 2 ? member : [],
+  )
+  const days = new Set(single.map(({ from }) => Math.floor(from / dayMicros)))
+  return days.size >= minUnrelatedRuns && single.length * 2 > likes.length && sharedValues(family).length > 0
+}
+
+function sharedValues(members: readonly Member[]): readonly string[] {
+  return Object.values(commonLabels(members.map(labelsOf)))
+}
+
+export function commonLabels([first = {}, ...others]: readonly Labels[]): Labels {
+  return Object.fromEntries(
+    Object.entries(first).filter(([key, value]) => others.every((labels) => labels[key] === value)),
+  )
+}
+
+/** The first words that all names share, up to a number, so that further members do not change it. */
+function commonName(members: readonly Member[]): string {
+  const [first = [], ...others] = members.map(({ owner }) => owner.name.split('-'))
+  const end = first.findIndex((word, at) => (at > 0 && /\d/.test(word)) || others.some((words) => words[at] !== word))
+  const name = first.slice(0, end < 0 ? undefined : end).join('-')
+  return name || (sharedValues(members).find((value) => /^[a-z\d]+(?:-[a-z\d]+)*$/.test(value)) ?? 'runs')
+}

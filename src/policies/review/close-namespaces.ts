@@ -1,0 +1,106 @@
+/** Assumes the default deny of some namespaces, lists their items, and applies the user's decisions. */
+
+import { memoize } from '#base/memoize'
+import type { Instant } from '#flows/instant'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
+import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
+import { parseDecisionsOf, type Workspace } from '#policies/assessment/workspace'
+import { missingDefaultDeny } from '#policies/items/default-deny-items'
+import { choiceVerbs } from '#policies/items/item'
+import { type ClosedDirections, listItems } from '#policies/items/list-items'
+import { type Need, subjectOf } from '#policies/needs/need'
+import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
+import type { Choices, Review } from '#policies/plans/choose-items'
+import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
+import { writeDefaultDeny } from '#policies/plans/write-rules'
+import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
+
+export type ReviewOptions = Choices & {
+  readonly direction?: Direction | undefined
+  /** Defaults to 14 days before `now`, or else before the last flow. Pass older flows too, because scheduled jobs need them. */
+  readonly since?: Instant | undefined
+  /** Set if the record should reach the present, as that of a broker does. */
+  readonly now?: Instant | undefined
+  /** With `unused`, a rule that nothing needs blocks READY. */
+  readonly failOn?: 'unused' | undefined
+  /** Fills `access` of the report. */
+  readonly listsAccess?: boolean | undefined
+}
+
+export type Outcome = Review &
+  Pick<Decided, 'taken' | 'leftOut'> & {
+    /** The directions whose default deny is still only assumed. */
+    readonly assumed: ClosedDirections
+    readonly edited: Edited
+  }
+
+type Setting = ReviewOptions & { readonly assess: Assessor }
+
+export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<string>, setting: Setting): Outcome {
+  const { assess, direction } = setting
+  const closing = assumeDefaultDeny(given, [...judged], direction)
+  const before = undecided(assess(closing.workspace, judged), closing, given.workspace)
+  if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
+  const notes =
+    direction === undefined
+      ? []
+      : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
+  const { workspace, paths, taken, leftOut } = applyDecisions(before, setting, assess, notes)
+  // The default deny of a template is written by hand.
+  const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
+  const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))
+  const written = new Map([...closing.paths].filter(([namespace]) => isWritten(namespace)))
+  const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
+  return { ...after, taken, leftOut, edited: { workspace, paths: joinPaths(written, paths) } }
+}
+
+/** What the review of each namespace would list if it alone were started next. */
+export function previewNamespaces(
+  main: ClusterAssessment,
+  names: readonly string[],
+  setting: Setting,
+): ReadonlyMap<string, Outcome> {
+  const closing = assumeDefaultDeny(main, names, setting.direction)
+  const all = setting.assess(closing.workspace, new Set([...main.judged, ...names]))
+  const preview = (namespace: string): Outcome => {
+    const verdictOf = memoize((need: Need): NeedVerdict => {
+      const isOwn = ({ direction }: Obstacle): boolean => subjectOf(need, direction).owner?.namespace === namespace
+      const verdict = all.verdictOf(need)
+      if (verdict.obstacles.every(isOwn)) return verdict
+      const own = verdict.obstacles.filter(isOwn)
+      const present = main.verdictOf(need)
+      return own.length === 0
+        ? present
+        : { ...verdict, obstacles: [...own, ...present.obstacles.filter((one) => !isOwn(one))] }
+    })
+    return undecided(withStandings({ ...all, verdictOf, judged: new Set([namespace]) }), closing, main.workspace)
+  }
+  return new Map(names.map((name) => [name, preview(name)]))
+}
+
+type Closing = Edited & Pick<Outcome, 'closed' | 'assumed'>
+
+function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], wanted: Direction | undefined): Closing {
+  const closed = new Map<string, readonly Direction[]>()
+  const assumed = new Map<string, readonly Direction[]>()
+  const edited = editPolicies(given, names, (view, edits) => {
+    const remembered = parseDecisionsOf(view.input.decisions).directions.get(view.namespace) ?? []
+    const named = [...remembered, ...(wanted === undefined ? [] : [wanted])]
+    const own = directions.filter((one) => named.length === 0 || named.includes(one) || hasDefaultDeny(view, one))
+    const missing = own.filter((one) => !hasDefaultDeny(view, one))
+    closed.set(view.namespace, own)
+    if (missing.length > 0) assumed.set(view.namespace, missing)
+    for (const direction of missing) writeDefaultDeny(view, direction, edits)
+  })
+  return { ...edited, closed, assumed }
+}
+
+/** `workspace` has the files without what is only assumed. */
+function undecided(assessment: ClusterAssessment, { closed, assumed }: Closing, workspace: Workspace): Outcome {
+  const missing = [...assumed]
+    .filter(([namespace]) => assessment.judged.has(namespace))
+    .map(([namespace, own]) => ({ ...missingDefaultDeny(namespace, own), namespace }))
+  const items = [...listItems(assessment, closed), ...missing]
+  return { assessment, closed, assumed, items, taken: [], leftOut: [], edited: { workspace, paths: new Map() } }
+}

@@ -1,0 +1,128 @@
+/** The `policy review` query: compares policy files with the cluster's needs, and applies the user's decisions to them. */
+
+import { didYouMean } from '#base/closest-name'
+import type { Context } from '#diagnosis/context/context'
+import { QueryError } from '#diagnosis/context/query-error'
+import { type Directory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { type Assessor, createAssessor } from '#policies/assessment/assess-cluster'
+import { collectEvidence, type Evidence } from '#policies/assessment/collect-evidence'
+import { closedToday } from '#policies/assessment/denied-today'
+import { type Assessed, hasDefaultDeny, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
+import { type NamespaceInput, parseDecisionsOf, parseInput } from '#policies/assessment/workspace'
+import { namespaceOf } from '#policies/files/policy-manifest'
+import { joinDeployed } from '#policies/needs/deployed-objects'
+import { namespacesOf } from '#policies/needs/need'
+import type { Edited } from '#policies/plans/edit-workspace'
+import type { FlowQuery } from '#policies/record/flow-query'
+import { directions } from '#policies/standing/judge-need'
+import { closeNamespaces, previewNamespaces, type ReviewOptions } from './close-namespaces'
+import { type ReportSetting, type ReviewReport, reportNamespace } from './report-namespace'
+
+export type ClusterRequest = ReviewOptions & {
+  /** Reviews only this namespace, and starts it. */
+  readonly namespace?: string | undefined
+  readonly inputOf: (namespace: string) => NamespaceInput
+}
+
+/** `workspace` has the files after the decisions, and `paths` those that changed. */
+export type ClusterReview = Edited & { readonly reports: readonly ReviewReport[] }
+
+/** Throws a `QueryError` for a broken file or a decision that it refuses. */
+export function queryClusterReview(
+  context: Context,
+  request: ClusterRequest,
+  directory: Directory,
+): FlowQuery<ClusterReview> {
+  const { namespace, inputOf } = request
+  const known = joinDirectories(directoryOfCluster(context.cluster), directory)
+  const names =
+    namespace === undefined ? [...known.workloads, ...known.pods].flatMap((one) => one.namespace || []) : [namespace]
+  const deployed = joinDeployed(new Map([...new Set(names)].map((name) => [name, inputOf(name).rendering?.deployed])))
+  const collection = collectEvidence(context, { ...request, deployed }, known)
+  return {
+    add: collection.add,
+    finish(findings) {
+      const evidence = collection.finish(findings)
+      const setting = { ...request, assess: createAssessor(evidence), findings, inputFindings: context.findings }
+      return namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
+    },
+  }
+}
+
+type Setting = ClusterRequest & ReportSetting & { readonly assess: Assessor }
+
+function reviewOne(evidence: Evidence, setting: Setting, namespace: string): ClusterReview {
+  const input = { ...setting.inputOf(namespace), hasOthers: true }
+  const judged = new Set([namespace])
+  const alone = viewOf(setting.assess(new Map([[namespace, input]]), judged), namespace)
+  if (!evidence.namespaces.has(namespace)) {
+    const hint = didYouMean(
+      namespace,
+      [...evidence.inventory.byKey.values()].map((owner) => owner.namespace),
+    )
+    throw new QueryError(
+      'usage.not-found',
+      `neither the flows nor the objects have a workload in namespace ${namespace}${hint ?? ''}`,
+    )
+  }
+  const workspace = new Map([[namespace, input], ...neighborsOf(alone, setting)])
+  const outcome = closeNamespaces(setting.assess(workspace, judged), judged, setting)
+  return {
+    ...outcome.edited,
+    reports: [reportNamespace(outcome, namespace, { ...setting, isStarted: isStarted(alone) })],
+  }
+}
+
+/** The other ends of the namespace's needs, if its files have their policies too. */
+function neighborsOf(
+  { needs, parsed, namespace }: Assessed,
+  { inputOf }: Setting,
+): readonly [string, NamespaceInput][] {
+  const written = new Set([...parsed.manifests.values()].map(namespaceOf))
+  const names = [...new Set(needs.flatMap(namespacesOf))].filter((name) => name !== namespace && written.has(name))
+  return names.flatMap((name): [string, NamespaceInput][] => {
+    try {
+      const input = inputOf(name)
+      const isSame = [...parseInput(name, input).manifests.keys()].every((key) => parsed.manifests.has(key))
+      return isSame && !input.isOutside ? [[name, input]] : []
+    } catch (error) {
+      // These files make sense only for the namespace that the user named.
+      if (error instanceof QueryError) return []
+      throw error
+    }
+  })
+}
+
+function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
+  const names = [...evidence.namespaces]
+  const workspace = new Map(names.map((name) => [name, setting.inputOf(name)]))
+  // These are usually the started ones, and the policies are then compiled only once.
+  const written = [...workspace].flatMap(([name, input]) => (hasOwnPolicies(name, input) ? name : []))
+  const given = setting.assess(workspace, new Set(written))
+  const started = new Set(names.filter((name) => isStarted(viewOf(given, name))))
+  const outcome = closeNamespaces(given, started, setting)
+  const previews = previewNamespaces(
+    outcome.assessment,
+    names.filter((name) => !started.has(name)),
+    setting,
+  )
+  const reports = names.map((name) =>
+    reportNamespace(previews.get(name) ?? outcome, name, { ...setting, isStarted: started.has(name) }),
+  )
+  return { ...outcome.edited, reports }
+}
+
+/** Whether the files or the cluster have a default deny, or the files show an earlier decision. */
+function isStarted(assessed: Assessed): boolean {
+  const { parsed, namespace, input } = assessed
+  const policies = [...parsed.cluster.networkPolicies.values(), ...parsed.cluster.ciliumPolicies.values()]
+  return (
+    directions.some((direction) => hasDefaultDeny(assessed, direction)) ||
+    closedToday(assessed).length > 0 ||
+    parseDecisionsOf(input.decisions).directions.has(namespace) ||
+    policies.some(
+      ({ meta }) => meta.namespace === namespace && meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+    )
+  )
+}

@@ -1,0 +1,97 @@
+/** The findings of a review: what it could not read, and what the user should know beside the items. */
+
+import { type Finding, printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
+import { gapFinding } from '#diagnosis/context/coverage/coverage'
+import { gapMayHidePods } from '#diagnosis/context/coverage/object-gaps'
+import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
+import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
+import type { Period } from '#flows/directory'
+import { printLength } from '#flows/recorded-period'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
+import { reviewFinding } from '#policies/findings/review-findings'
+import { needsWith } from '#policies/items/listing'
+import { pluginNotes } from '#policies/items/plugin-notes'
+import { weekMicros } from '#policies/items/record-lacks'
+import { openItems } from '#policies/items/rule-items'
+import { isTooShort } from '#policies/items/usual'
+import { needTitle } from '#policies/needs/need'
+import { flowGaps } from '#policies/record/flow-query'
+import type { Outcome } from './close-namespaces'
+
+/** The reasons why a namespace without items is not known to be ready. */
+export function blindFindings(
+  { context, namespace, parsed }: Assessed,
+  parseFindings: readonly Finding[],
+): readonly Finding[] {
+  const gaps = context.gaps.filter(
+    (gap) =>
+      gapMayHidePods(gap, namespace) || (gapMayHidePolicy(context, gap) && (gap.namespace ?? namespace) === namespace),
+  )
+  return [...[...gaps, ...flowGaps(context, parseFindings)].map(gapFinding), ...parsed.doubts]
+}
+
+/** `length` is as long as the time that the record covers. */
+export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period | undefined): readonly Finding[] {
+  const { namespace } = assessed
+  const assumed = outcome.assumed.get(namespace)
+  return [
+    ...deniedElsewhere(assessed),
+    ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
+      own === namespace ? reviewFinding('review.left-out', { message }) : [],
+    ),
+    ...unusualAllowed(outcome, assessed),
+    ...acceptedRules(assessed, outcome.closed.get(namespace) ?? []),
+    ...pluginNotes(assessed),
+    ...unenforcedOf(assessed.context),
+    ...[...shortness(assessed, length), ...assessed.doubts].map((message) =>
+      reviewFinding('review.weak-evidence', { message }),
+    ),
+    ...(assumed === undefined ? [] : [assumedFinding(assumed)]),
+  ]
+}
+
+const unenforcedOf = memoize((context: Context) => warnIfDraftUnenforced(context))
+
+function deniedElsewhere(assessed: Assessed): readonly Finding[] {
+  return needsWith(assessed, 'denied')
+    .filter((need) => removableObstacles(assessed, need).length === 0)
+    .map((need) => {
+      const policies = new Set(
+        assessed.verdictOf(need).obstacles.flatMap((obstacle) => obstacle.policies.map(printRef)),
+      )
+      return reviewFinding('review.denied-elsewhere', {
+        message: `${joinWithLimit([...policies], 3)} still denies ${needTitle(need)}`,
+      })
+    })
+}
+
+function unusualAllowed({ taken }: Outcome, assessed: Assessed): readonly Finding[] {
+  const unusual = taken.filter(({ isUsual, namespace }) => !isUsual && namespace === assessed.namespace)
+  if (unusual.length === 0 || isTooShort(assessed)) return []
+  const names = unusual.map(({ id, title }) => `${title} (${id})`).join(', ')
+  const message = `--allow all took ${pluralize(unusual.length, 'unusual item')}: ${names}`
+  return [reviewFinding('review.unusual-allowed', { message, hint: 'undo one with --deny ID' })]
+}
+
+function acceptedRules(assessed: Assessed, closed: readonly Direction[]): readonly Finding[] {
+  if (assessed.decisions.acceptances.size === 0) return []
+  return openItems(assessed, closed)
+    .filter(({ isAccepted }) => isAccepted)
+    .map(({ title }) => reviewFinding('review.open-accepted', { message: `an accepted rule admits ${title}` }))
+}
+
+function shortness(assessed: Assessed, length: Period | undefined): readonly string[] {
+  if (length === undefined || length.until - length.from >= weekMicros) return []
+  const usual = isTooShort(assessed) ? ', and it is too short to tell what is usual' : ''
+  return [`the record covers ${printLength(length)}, so weekly and rarer connections can be missing${usual}`]
+}
+
+function assumedFinding(assumed: readonly Direction[]): Finding {
+  return reviewFinding('review.default-deny-assumed', {
+    message: `the files have no default deny for ${assumed.join(' and ')} yet, so the review assumes one; the first decision writes it`,
+  })
+}

@@ -1,0 +1,28 @@
+/** Gives each need its one standing. The status of a review follows from these, and items only present them. */
+
+import { type Deciding, isDecided } from '#policies/decisions/decided-needs'
+import { idsOfNeed } from '#policies/decisions/ids'
+import { hasPassed, type Need } from '#policies/needs/need'
+import type { NeedVerdict } from './judge-need'
+import type { Ledger } from './ledger'
+
+export type Standing = NeedVerdict['kind'] | 'decided' | 'obsolete'
+
+export type StandingSources = Deciding & Pick<Ledger, 'verdictOf'> & { readonly namespaces: Iterable<string> }
+
+export function standingOf(sources: StandingSources, need: Need): Standing {
+  const { kind, change, obstacles } = sources.verdictOf(need)
+  if (kind === 'allowed' || kind === 'exempt') return kind
+  if (isDecided(sources, need)) return 'decided'
+  if (need.obsolete !== undefined) return 'obsolete'
+  if (kind === 'denied') return kind
+  if (idsOfNeed(need, 'unseen', change, sources.namespaces).some((id) => sources.decisions.byId.has(id)))
+    return 'decided'
+  // No policy can break what never worked, and no rule would make it work.
+  return hasPassed(need) || need.reasons.size > 0 || obstacles.length > 0 ? kind : 'exempt'
+}
+
+/** Whether the policies must allow a need, whatever they do now. */
+export function isRequired(deciding: Deciding, need: Need): boolean {
+  return need.obsolete === undefined && !isDecided(deciding, need)
+}
