@@ -83,6 +83,10 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan policy review policies -n shop --flows samples/review/flows.jsonl --from samples/review/cluster.yaml',
     'portolan policy review policies -n shop --broker http://127.0.0.1:8090 --context prod --allow usual',
   ],
+  'policy trial': [
+    'portolan policy trial shop/web --from samples/policies',
+    'portolan policy trial -n shop --for 2h --from samples/policies',
+  ],
   'policy audit': [
     'portolan policy audit --flows samples/flows/shop.jsonl --from samples/flows/cluster.yaml --policies samples/flows/proposed.yaml',
     'portolan policy audit --broker http://127.0.0.1:8090 --policies proposed.yaml --since 24h -o json',
@@ -130,6 +134,7 @@ const commonOptions: Readonly<Record<string, string>> = {
   'policy matrix': 'from context namespace focus explain output',
   'policy diff': 'context namespace output',
   'policy lint': 'from context namespace output',
+  'policy trial': 'namespace for except from context output',
   'policy list': 'from context namespace output',
   'policy review': 'namespace all-namespaces allow deny remove direction broker flows since from context output',
   'policy audit': 'from context namespace policies broker flows since output',

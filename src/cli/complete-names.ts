@@ -1,4 +1,4 @@
-/** Lists the contexts, namespaces or Services that a completion script offers for a command line. */
+/** Lists the contexts, namespaces, Services or workloads that a completion script offers for a command line. */
 
 import { Failure } from '#base/failure'
 import { keyOf } from '#objects/model/meta'
@@ -6,7 +6,13 @@ import { readFrom } from '#sources/read-from'
 import { localBroker } from './bare-broker'
 import { findCluster } from './input/read-inputs-objects'
 
-export type NameKind = 'contexts' | 'namespaces' | 'services'
+export type NameKind = 'contexts' | 'namespaces' | 'services' | 'workloads'
+
+const listedKinds = {
+  namespaces: ['Namespace'],
+  services: ['Service'],
+  workloads: ['Deployment', 'StatefulSet', 'DaemonSet', 'CronJob'],
+}
 
 /** Uses the files, the cluster or the broker that `words` name. An unreadable source has no names. */
 export async function completeNames(kind: NameKind, words: readonly string[]): Promise<readonly string[]> {
@@ -44,12 +50,10 @@ async function readNames(kind: NameKind, words: readonly string[]): Promise<read
           await import('#sources/cluster/read-cluster')
         ).readLiveCluster(
           chosen,
-          { kinds: [kind === 'services' ? 'Service' : 'Namespace'], fallbackNamespaces: [chosen.namespace] },
+          { kinds: listedKinds[kind], fallbackNamespaces: [chosen.namespace] },
           { environment: process.env, say: () => {} },
         )
       ).cluster
     : (await readFrom(from)).value
-  return kind === 'services'
-    ? [...cluster.services.values()].map(({ meta }) => keyOf(meta))
-    : [...cluster.namespaces.keys()]
+  return [...cluster[kind].values()].flatMap(({ meta }) => (listedKinds[kind].includes(meta.kind) ? keyOf(meta) : []))
 }

@@ -1,4 +1,4 @@
-/** `portolan completion SHELL`: a completion script. It starts a process only to list contexts, namespaces and Services. */
+/** `portolan completion SHELL`: a completion script. It starts a process only to list contexts, namespaces, Services and workloads. */
 
 import { Argument, type Command, Option } from 'commander'
 import type { CommandContext } from './command'
@@ -22,7 +22,7 @@ export function addCompletion(program: Command, { io }: CommandContext): void {
     .argument('[words...]', 'The command line, which the script passes to list names')
     .addOption(
       new Option('--names <kind>', 'List these names for the script')
-        .choices(['contexts', 'namespaces', 'services'])
+        .choices(['contexts', 'namespaces', 'services', 'workloads'])
         .hideHelp(),
     )
     .action(
@@ -41,8 +41,14 @@ export function addCompletion(program: Command, { io }: CommandContext): void {
 const maxWaitMs = 4000
 const takesServices = /^portolan (explain|endpoints|path|top|flows|policy (eval|list))$/
 
+function argumentsOf({ path, command }: Entry, printNames: (kind: NameKind) => string | undefined): string | undefined {
+  if (path === 'portolan policy trial') return printNames('workloads')
+  return takesServices.test(path) ? printNames('services') : wordsOf(command)
+}
+
 function namesOf({ long = '' }: Option): NameKind | undefined {
   if (long === '--context') return 'contexts'
+  if (long === '--except') return 'namespaces'
   return long.endsWith('namespace') ? 'namespaces' : /^--(to|focus|.*workload)$/.test(long) ? 'services' : undefined
 }
 
@@ -72,7 +78,7 @@ function printBash(entries: readonly Entry[], arrayFlag: '-a' | '-A'): string {
         return `${patterns.join('|')}) choices="${bashNames(namesOf(option)) ?? argChoices.join(' ')}"`
       }),
     `"${path}:"*:-*) choices="${[...command.options.map(({ long }) => long).filter((long) => long !== '--names'), '--help'].join(' ')}"`,
-    `"${path}:"*) choices="${takesServices.test(path) ? bashNames('services') : wordsOf(command)}"`,
+    `"${path}:"*) choices="${argumentsOf({ path, command }, bashNames)}"`,
   ])
   return `_portolan_names() {
   local typed
@@ -101,7 +107,7 @@ function printFish(entries: readonly Entry[]): string {
         .filter(Boolean)
         .join(' ')
     })
-    const words = takesServices.test(path) ? fishNames('services') : wordsOf(command)
+    const words = argumentsOf({ path, command }, fishNames)
     return [...(words === '' ? [] : [`-f -a '${words}'`]), ...options].map(
       (rest) => `complete -c portolan -n '__portolan_is "${path}"' ${rest}\n`,
     )

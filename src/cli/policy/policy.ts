@@ -10,9 +10,11 @@ import { addPolicyLint } from './policy-lint'
 import { addPolicyList } from './policy-list'
 import { addPolicyMatrix } from './policy-matrix'
 import { addPolicyReview } from './policy-review'
+import { addPolicyTrial } from './policy-trial'
 
 const commands: readonly AddCommand[] = [
   addPolicyReview,
+  addPolicyTrial,
   addPolicyList,
   addPolicyEval,
   addPolicyMatrix,

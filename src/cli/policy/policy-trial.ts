@@ -1,0 +1,132 @@
+/** `portolan policy trial`: prints the policies that open a workload or a namespace for a limited time. */
+
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import { badArgument } from '#base/failure'
+import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
+import { policyFindings } from '#diagnosis/context/policies'
+import type { Cluster } from '#objects/model/cluster'
+import { isFromManifest } from '#objects/model/pod'
+import { addUndeployed } from '#policies/trial/add-undeployed'
+import { planTrials } from '#policies/trial/plan-trials'
+import { maxTrialDays, maxTrialMs } from '#policies/trial/trial-marks'
+import type { CommandContext, ExitCode } from '../command'
+import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
+import { findCluster, type LoadedObjects, selectsLiveCluster } from '../input/read-inputs-objects'
+import { type Io, terminalStyle } from '../io'
+import { addObjectOptions, asNamespace, repeatableOption } from '../options'
+import { outputOption, printData } from '../output'
+import { printFindings } from '../print-findings'
+import { addEngineOptions } from './engine-options'
+import { printTrialInput, printTrialNotes } from './print-trial'
+
+type TrialFlags = Omit<ContextFlags, 'namespace'> & {
+  readonly namespace?: readonly string[]
+  readonly except?: readonly string[]
+  /** In milliseconds. */
+  readonly for: number
+  readonly output: 'text' | 'wide' | 'json' | 'yaml'
+}
+
+const unitsMs: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+
+export function addPolicyTrial(policy: Command, { io, end }: CommandContext): void {
+  const command = policy
+    .command('trial')
+    .description('Print policies that open a workload or namespace for a time')
+    .argument('[WORKLOAD...]', 'NAMESPACE/NAME or NAMESPACE/KIND/NAME, to open at both ends')
+    .option(
+      '-n, --namespace <name>',
+      'Without WORKLOAD, open this namespace’s own end; may repeat',
+      repeatableOption(asNamespace),
+    )
+    .addOption(
+      new Option('--for <period>', `Time until the trial is overdue, at most ${maxTrialDays}d`)
+        .argParser(asPeriodMs)
+        .default(asPeriodMs('7d'), '7d'),
+    )
+    .option(
+      '--except <namespace>',
+      'Keep this namespace closed to the workload; may repeat',
+      repeatableOption(asNamespace),
+    )
+  addEngineOptions(addObjectOptions(command))
+    .addOption(outputOption(['wide']))
+    .action(async (workloads: readonly string[], flags: TrialFlags) => end(await runTrial(io, workloads, flags)))
+  const from = command.options.find(({ long }) => long === '--from')
+  if (from)
+    from.description = 'Add manifests that are not deployed yet, or read an export instead of the cluster; may repeat'
+}
+
+async function runTrial(io: Io, workloads: readonly string[], given: TrialFlags): Promise<ExitCode> {
+  const { namespace: namespaces = [], except = [], output } = given
+  checkSubjects(workloads, namespaces, except)
+  const flags = { ...given, namespace: namespaces[0] }
+  const objects = await readTrialObjects(io, flags, [...workloads, ...namespaces.map((name) => `${name}/`)])
+  const context = await buildQueryContext(io, flags, { objects })
+  printFindings(
+    io,
+    policyFindings(context).filter(({ severity }) => severity !== 'info'),
+  )
+
+  const until = new Date(Date.now() + given.for).toISOString().replace(/\.\d+/, '')
+  const plans = planTrials(context, workloads.length > 0 ? { workloads, except, until } : { namespaces, until })
+  if (flags.namespace !== undefined && !plans.some(({ subject }) => subject.namespace === flags.namespace))
+    throw badArgument(
+      `no WORKLOAD is in namespace ${flags.namespace}; to put that namespace on trial, run a second command`,
+    )
+  const items = plans.flatMap(({ manifests }) => manifests)
+  if (output === 'json' || output === 'yaml') io.out(printData({ apiVersion: 'v1', kind: 'List', items }, output))
+  else io.out(items.map((manifest) => `---\n${printData(manifest, 'yaml')}`).join(''))
+
+  const style = terminalStyle(io)
+  const gaps = context.gaps.filter((gap) => gapMayHidePolicy(context, gap))
+  const options = {
+    style,
+    until,
+    except,
+    isWide: output === 'wide',
+    context: flags.context,
+    kubeconfig: flags.kubeconfig,
+  }
+  io.err(printTrialInput(style, { cluster: objects.live?.context, hasFiles: flags.from !== undefined, gaps }))
+  io.err(plans.map((plan) => printTrialNotes(plan, options)).join('\n'))
+  return gaps.length > 0 ? 3 : 0
+}
+
+function checkSubjects(workloads: readonly string[], namespaces: readonly string[], except: readonly string[]): void {
+  if (workloads.length === 0 && namespaces.length === 0)
+    throw badArgument('NAMESPACE/WORKLOAD or -n NAMESPACE is required')
+  if (workloads.length > 0 && namespaces.length > 1)
+    throw badArgument('with a WORKLOAD, -n is its namespace and cannot repeat; write NAMESPACE/WORKLOAD')
+  if (workloads.length === 0 && except.length > 0)
+    throw badArgument('--except requires a WORKLOAD, because a namespace’s trial opens no other namespace')
+}
+
+/** Manifests are added to the kubeconfig's cluster. An export replaces it, unless a flag selects a cluster. */
+async function readTrialObjects(io: Io, flags: ContextFlags, targets: readonly string[]): Promise<LoadedObjects> {
+  const wanted = { command: 'policy lint', targets } as const
+  const { from, ...clusterFlags } = flags
+  if (from === undefined) return readQueryObjects(io, flags, wanted)
+  const files = await readQueryObjects(io, { from }, wanted)
+  const usesCluster =
+    selectsLiveCluster(flags) || (!isExport(files.cluster) && (await findCluster(flags)) !== undefined)
+  if (!usesCluster) return files
+  const live = await readQueryObjects(io, clusterFlags, wanted)
+  const errors = files.findings.filter(({ severity }) => severity === 'error')
+  return { ...live, cluster: addUndeployed(live.cluster, files.cluster), findings: [...live.findings, ...errors] }
+}
+
+function isExport({ pods, nodes }: Cluster): boolean {
+  return (
+    [...pods.values()].some((pod) => !isFromManifest(pod)) ||
+    [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
+  )
+}
+
+function asPeriodMs(text: string): number {
+  const [, count, unit = ''] = /^(\d+)([smhd])$/.exec(text) ?? []
+  const periodMs = Number(count) * (unitsMs[unit] ?? 0)
+  if (!(periodMs > 0)) throw new InvalidArgumentError(`"${text}" is not a period such as 30m, 12h or 7d.`)
+  if (periodMs > maxTrialMs) throw new InvalidArgumentError(`A trial lasts at most ${maxTrialDays} days.`)
+  return periodMs
+}

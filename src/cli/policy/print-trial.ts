@@ -1,0 +1,125 @@
+/** Prints what a trial opens, what it risks and how it ends. */
+import { shellCommand } from '#base/shell-command'
+import { printLabeledField, type TerminalStyle } from '#base/terminal'
+import { escapeControlCharacters, joinWithLimit, pluralize, printLines } from '#base/text'
+import { printSelector } from '#network/policy/selector-text'
+import type { Gap } from '#objects/model/gap'
+import type { TrialPlan, WorkloadAccess } from '#policies/trial/plan-trials'
+import { describeSubject } from '#policies/trial/trial-marks'
+import { printPort } from '#policies/trial/trial-workloads'
+
+type NoteOptions = {
+  readonly style: TerminalStyle
+  readonly until: string
+  readonly except: readonly string[]
+  readonly isWide: boolean
+  /** The flags that selected the cluster, which the printed commands repeat. */
+  readonly context: string | undefined
+  readonly kubeconfig: string | undefined
+}
+
+type TrialInput = { readonly cluster: string | undefined; readonly hasFiles: boolean; readonly gaps: readonly Gap[] }
+
+const labelWidth = 11
+const maxListed = 5
+
+export function printTrialInput(style: TerminalStyle, { cluster, hasFiles, gaps }: TrialInput): string {
+  const source =
+    cluster === undefined
+      ? 'Only the files. If one of their policies is not applied, the trial can isolate its pods.'
+      : `Cluster ${cluster}, and the workloads of the files.`
+  const unread = joinWithLimit(
+    gaps.map(({ message }) => message),
+    maxListed,
+  )
+  return (
+    printField(style, 'Input', hasFiles ? [source] : []) +
+    printField(style, 'Unknown', gaps.length > 0 ? [`Policies that were not evaluated can still deny: ${unread}`] : [])
+  )
+}
+
+export function printTrialNotes(plan: TrialPlan, options: NoteOptions): string {
+  const { subject, manifests, access, overridden, stillDenying } = plan
+  const { style, until } = options
+  const denying = stillDenying.length === 0 ? [] : [`The trial cannot override ${listPolicies(stillDenying, options)}.`]
+  if (manifests.length === 0)
+    return (
+      printField(style, 'No trial', [
+        `The input has no policy that a trial of ${describeSubject(subject)} would override.`,
+      ]) +
+      printField(style, 'Closed', denying) +
+      printLeftovers(plan, options)
+    )
+  const namespaces = new Set(manifests.map(({ metadata }) => metadata.namespace))
+  const count = `${pluralize(manifests.length, 'policy', 'policies')} in ${pluralize(namespaces.size, 'namespace')}`
+  const limits = access ? describeLimits(access, options) : ['Other closed namespaces still refuse new calls.']
+  return [
+    printField(style, 'Trial', [`${describeSubject(subject)} until ${until}: ${count}.`, describeAccess(plan)]),
+    printField(style, 'Risk', describeRisks(plan)),
+    printField(style, 'Overrides', overridden.length === 0 ? [] : [listPolicies(overridden, options)]),
+    printField(style, 'Closed', [...denying, ...limits]),
+    printLeftovers(plan, options),
+    printField(style, 'End', ['The trial does not end by itself. Delete its file if you commit it, or run:']),
+    printCommand(plan.endCommand, options),
+  ].join('')
+}
+
+function describeAccess({ access }: TrialPlan): string {
+  if (access === undefined) return 'Once applied, the namespace’s own end allows every connection.'
+  const ports =
+    access.ports.length === 0 ? 'every port, because it declares none' : joinWithLimit(access.ports.map(printPort))
+  return `Once applied, it can call any server, and any client can call it on ${ports}.`
+}
+
+function describeRisks({ subject: { namespace }, access }: TrialPlan): readonly string[] {
+  if (access === undefined)
+    return [
+      `A compromised pod of ${namespace} can reach every server that admits it, the internet and link-local addresses.`,
+    ]
+  const { selector, alsoSelected, openExceptions } = access
+  return [
+    `If it is compromised, it can reach every server. So can any pod of ${namespace} with the labels ${printSelector(selector)}.`,
+    ...alsoSelected.map((other) => `Those labels also put ${describeSubject(other)} on trial.`),
+    ...openExceptions.map((name) => `Despite --except, it can reach the pods of ${name} that no policy closes.`),
+  ]
+}
+
+function describeLimits(access: WorkloadAccess, { except }: NoteOptions): readonly string[] {
+  return [
+    'The trial opens no link-local address, such as a cloud’s metadata service.',
+    ...access.closedResolvers.map((address) => `DNS queries to ${address} are denied, and need a rule of their own.`),
+    ...(access.areNodesClosed ? ['On this platform, the trial cannot open the nodes.'] : []),
+    ...access.unmatchedServices.map(
+      (name) =>
+        `Closed clients cannot call the ClusterIP of Service ${name}, because its selector lacks the trial’s labels.`,
+    ),
+    ...(except.length > 0 ? [`The policies of ${joinWithLimit(except)} still decide for their pods.`] : []),
+  ]
+}
+
+function printLeftovers({ leftovers }: TrialPlan, options: NoteOptions): string {
+  if (leftovers.length === 0) return ''
+  const commands = leftovers.map(({ kind, namespace, name }) =>
+    printCommand(shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}`, options),
+  )
+  return (
+    printField(options.style, 'Earlier', ['These policies of an earlier trial apply until you delete them:']) +
+    commands.join('')
+  )
+}
+
+function listPolicies(policies: readonly string[], { isWide }: NoteOptions): string {
+  if (isWide || policies.length <= maxListed) return joinWithLimit(policies, policies.length)
+  return `${joinWithLimit(policies, maxListed)} (-o wide lists all)`
+}
+
+function printField(style: TerminalStyle, label: string, paragraphs: readonly string[]): string {
+  return printLines(printLabeledField(style, label.padEnd(labelWidth), paragraphs.map(escapeControlCharacters)))
+}
+
+function printCommand(command: string, { context, kubeconfig }: NoteOptions): string {
+  const words = [command]
+  if (kubeconfig !== undefined) words.push(shellCommand`--kubeconfig ${kubeconfig}`)
+  if (context !== undefined) words.push(shellCommand`--context ${context}`)
+  return `${' '.repeat(labelWidth + 2)}${escapeControlCharacters(words.join(' '))}\n`
+}

@@ -1,0 +1,63 @@
+/** Sorts the policies that restrict a trial's subject into those that the trial overrides, and those that can still deny. */
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { classOf } from '#network/policy/evaluate/classify'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
+import { refOf } from '#objects/model/meta'
+import type { Pod } from '#objects/model/pod'
+import { matchesSelector } from '#objects/model/selector'
+import { directions } from './closed-selectors'
+import type { Opening } from './render-trial'
+
+/** Each is `KIND NAMESPACE/NAME`. A policy is in both lists if the trial overrides only a part of it. */
+export type AffectedPolicies = { readonly overridden: readonly string[]; readonly stillDenying: readonly string[] }
+
+type Ends = Readonly<Record<Opening['end'], readonly Pod[]>>
+
+/** Calico gives every NetworkPolicy this order. */
+const networkPolicyOrder = 1000
+
+export function affectedPolicies(index: PolicyIndex, ends: Ends, openings: readonly Opening[]): AffectedPolicies {
+  const overridden = new Set<string>()
+  const stillDenying = new Set(policiesOfOtherLayers(index, ends))
+  const byPlace = groupBy(openings, ({ end, direction, namespace }) => `${end} ${direction} ${namespace}`)
+  const subjects = [...new Set(ends.subject.map((pod) => classOf(index, { kind: 'pod', pod })))]
+
+  function sortPoliciesOf(pod: Pod, end: Opening['end'], direction: Direction): void {
+    const subject = classOf(index, { kind: 'pod', pod })
+    const near = byPlace.get(`${end} ${direction} ${pod.meta.namespace}`) ?? []
+    const isOpened = near.some(({ selector }) => matchesSelector(selector, pod.meta.labels))
+    const { policies, rules } = policiesSelecting(index, direction, subject)
+    const relevant =
+      end === 'subject'
+        ? rules
+        : subjects.flatMap((peer) => selectRules(index, direction, { subject, peer, locality: 'apart' }).matched)
+    for (const policy of policies) {
+      const denies = relevant.some((one) => one.policy === policy && one.rule.action === 'deny')
+      if (!denies && !policy.isolates) continue
+      const prevails = !isOpened || policy.tier === 'admin' || (denies && deniesFirst(policy))
+      const list = prevails ? stillDenying : overridden
+      list.add(printRef(policy.source.object))
+    }
+  }
+
+  for (const end of ['subject', 'peer'] as const)
+    for (const pod of ends[end]) for (const direction of directions) sortPoliciesOf(pod, end, direction)
+  return { overridden: [...overridden].sort(), stillDenying: [...stillDenying].sort() }
+}
+
+/** Cilium's policies have no order, and their deny rules always win. */
+function deniesFirst({ tier, orderedTier, priority }: CompiledPolicy): boolean {
+  return tier === 'normal' && (orderedTier === undefined || priority <= networkPolicyOrder)
+}
+
+/** A mesh and a TrafficPolicy filter a connection whatever the network plugin decides. */
+function policiesOfOtherLayers({ cluster }: PolicyIndex, { subject, peer }: Ends): readonly string[] {
+  const namespaces = new Set([...subject, ...peer].map(({ meta }) => meta.namespace))
+  const ofMesh = [...cluster.platformObjects.values()].filter(({ meta }) => meta.kind.startsWith('AuthorizationPolicy'))
+  return [...ofMesh, ...cluster.trafficPolicies.values()]
+    .filter(({ meta }) => namespaces.has(meta.namespace))
+    .map(({ meta }) => printRef(refOf(meta)))
+}
