@@ -111,9 +111,11 @@ const candidatesByBackend = memoize(({ candidates }: EntryPoint) => {
   return index
 })
 
+export function isPrometheus(labels: Pod['meta']['labels'] = {}): boolean {
+  return /^prometheus(?:-agent)?$/.test(labels['app.kubernetes.io/name'] ?? '')
+}
+
 const scraperOf = memoizePerObjects(({ cluster }): Caller => {
-  const isPrometheus = (labels: Pod['meta']['labels'] = {}): boolean =>
-    /^prometheus(?:-agent)?$/.test(labels['app.kubernetes.io/name'] ?? '')
   return {
     kind: 'scraper',
     pods: onePerWorkload(

@@ -5,11 +5,14 @@ import { contextWithMesh, isProxied, meshVerdictOf } from '#diagnosis/context/me
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
 import { calledServiceOf } from '#network/policy/evaluate/evaluate-policies'
+import { addressConnections } from './address-connections'
 import { connectionsOf, type DeclaredConnection, declaredConnectionsOf } from './declared-connections'
 import { queriedName } from './look-up'
 import { podOfSet } from './pod-sets'
 import { ownProxyCall } from './resolve-external'
+import { scrapeConnections } from './scrape-connections'
 
+/** Includes IP addresses and scrape annotations, which are reason enough to ask for a rule, but not to fail `check`. */
 export const seenConnectionsOf = memoizePerObjects((context): readonly DeclaredConnection[] =>
   declaredConnectionsOf(context)
     .flatMap((connection) => {
@@ -20,6 +23,7 @@ export const seenConnectionsOf = memoizePerObjects((context): readonly DeclaredC
       const host = policySupportOf(context).hasNameRules ? queriedName(context, resolution) : callee.host
       return { ...connection, callee: { ...callee, host } }
     })
+    .concat(addressConnections(context), scrapeConnections(context.cluster))
     .map((connection) => onWire(context, connection)),
 )
 

@@ -1,4 +1,5 @@
 /** Parses connection strings as their drivers do. A string with two readings has no address, because one may be a password. */
+import { canonicalIp } from '#base/ip'
 
 /** `host` and `port` can have references such as `$(NAME)`. `isBare` is set if no syntax shows that this is an address. */
 export type Endpoint = {
@@ -12,8 +13,15 @@ const reference = String.raw`\$\([\w.-]+\)`
 const hostAndPort = new RegExp(
   String.raw`^((?:[a-z]|${reference})(?:[-a-z\d.]|${reference})*)(?::(\d{2,5}|${reference}))?$`,
 )
-/** An address that names no host, so that it is skipped without making the rest of a list invalid. */
-const literalAddress = /^(?:[\d.]+|\[[\da-f:.]+\]|\*)?(?::\d+)?$/i
+/** An address without a name. Unless it is a peer's IP address, it is skipped without making the rest of a list invalid. */
+const literalAddress = new RegExp(String.raw`^(?:([\d.]+)|\[([\da-f:.]+)\]|\*)?(?::(\d+|${reference}))?$`, 'i')
+/** Wildcard, loopback, multicast and reserved addresses, which include netmasks. */
+const notPeerAddress = /^(?:(?:0|127|22[4-9]|2[3-5]\d)\.|::|ff[\da-f]{2}:)/
+
+/** Whether the host of an endpoint is an IP address. A parsed name never starts with a digit. */
+export function isIpHost(host: string): boolean {
+  return /^\d|:/.test(host)
+}
 
 /** Undefined if the value has none of the known forms, and may be a script or a file. */
 export function parseConnectionString(value: string): readonly Endpoint[] | undefined {
@@ -67,13 +75,19 @@ function parseUrl(url: string): readonly Endpoint[] | undefined {
 /** `ports` has one port for all hosts, or one for each. */
 function parseHosts(hosts: string, ports?: string): readonly Endpoint[] | undefined {
   const given = ports?.split(',') ?? []
-  const found = hosts.split(',').flatMap((item, index) => {
-    if (literalAddress.test(item)) return []
+  const found = hosts.split(',').flatMap((item, index): readonly (Endpoint | undefined)[] => {
     const port = given[given.length === 1 ? 0 : index]
+    if (literalAddress.test(item)) return parsePeerAddress(port ? `${item.replace(/:\d+$/, '')}:${port}` : item)
     const [, host, digits] = hostAndPort.exec(port ? `${item.split(':')[0]}:${port}` : item) ?? []
     return [host === undefined ? undefined : { host, port: digits }]
   })
   return found.every((one) => one !== undefined) ? found : undefined
+}
+
+function parsePeerAddress(text: string): readonly Endpoint[] {
+  const [, ipv4, ipv6, port] = literalAddress.exec(text) ?? []
+  const host = canonicalIp(ipv4 ?? ipv6 ?? '')
+  return host === undefined || notPeerAddress.test(host) || Number(port) === 0 ? [] : [{ host, port }]
 }
 
 /** `jdbc:oracle:thin:[USER/PASSWORD]@` precedes `[//]HOST:PORT/SERVICE`, `HOST:PORT:SID` or a descriptor. */

@@ -1,5 +1,5 @@
 /** Finds the hosts and ports in a configuration value. The rest of a value can be secret, and is never returned. */
-import { type Endpoint, parseConnectionString } from './connection-string'
+import { type Endpoint, isIpHost, parseConnectionString } from './connection-string'
 
 /** `setting` is the name of the variable or flag that has the address. */
 export type DeclaredAddress = {
@@ -35,6 +35,9 @@ const inboundSetting =
 /** Such a setting often has an address that the program only passes on, for example to a browser. */
 const publishedSetting =
   /listen|bind|advertise(?!.*urls)|origin|allowed|external|public|redirect|issuer|trusted|domain/i
+/** An IP address in such a setting is the program's own, or one that it compares with others. */
+const passiveIpSetting =
+  /advertise|announce|version|(?:white|black|allow|deny|block)[-_.]?list|(?:^|[-_.])(?:allow|den(?:y|ied)|blocked|exclude[ds]?|ignored?|self|my|cidrs?|subnets?)(?:$|[-_.])/i
 export const secretSetting =
   /(?:pass(?:word|wd|phrase)?|pwd|secret|token|key|cred(?:ential)?|login|auth|pin|user(?:name)?|^-u)s?[-_]?\d*$/i
 const otherHost = /^(?:localhost|true|false|null|none|auto)$/
@@ -73,7 +76,7 @@ export function addressesIn(setting: string, value: string): readonly DeclaredAd
   const whole = setting === '' || text.length > 1000 || value.includes('\n\n') ? undefined : parseConnectionString(text)
   const isWord = ({ isBare, port, host }: Endpoint): boolean =>
     isBare === true && port === undefined && !hostSetting.test(setting) && !isFullName(host)
-  if (whole === undefined || (/\s/.test(text) && whole.some(isWord)))
+  if (whole === undefined || (/\s/.test(text) && whole.some((one) => isWord(one) && !isIpHost(one.host))))
     return secretSetting.test(setting) ? [] : addressesInText(setting || 'the command', value)
   return whole
     .filter((one) => !isWord(one))
@@ -88,6 +91,7 @@ function addressOf(endpoint: Endpoint, key = '', isPublished = false): readonly 
   const scheme = written.replace(/\+(?!srv|sentinel).*/, '')
   const protocol = scheme.replace(/^(?:jdbc|r2dbc):/, '')
   if (otherHost.test(host) || otherScheme.test(protocol) || host.length > 253 || Number(digits) > 65535) return []
+  if (isIpHost(host) && (isPublished || !isCalledIp(endpoint, key))) return []
   const needs = hasOtherReading(endpoint, key) ? 'port' : isPublished ? 'service' : undefined
   const hasScheme = scheme !== 'tcp' && /^(?:jdbc:)?[a-z][a-z\d+]{1,19}$/.test(scheme)
   const address: Address = { host, ...(needs && { needs }), ...(hasScheme && { urlScheme: scheme }) }
@@ -97,8 +101,12 @@ function addressOf(endpoint: Endpoint, key = '', isPublished = false): readonly 
   return [port === undefined ? address : { ...address, port, scheme }]
 }
 
+function isCalledIp({ isBare }: Endpoint, key: string): boolean {
+  return !passiveIpSetting.test(key) && !(isBare === true && secretSetting.test(key))
+}
+
 function hasOtherReading({ host, port, isBare }: Endpoint, key: string): boolean {
-  if (isBare !== true || isFullName(host)) return false
+  if (isBare !== true || isFullName(host) || isIpHost(host)) return false
   if (secretSetting.test(key)) return true
   return !(
     hostSetting.test(key) ||

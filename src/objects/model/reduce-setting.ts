@@ -1,4 +1,5 @@
 /** Reduces a configuration value to its hosts and ports, in a form that is read as the original was. */
+import { parseAnnotationScrapes, printAnnotationScrapes } from './annotation-scrapes'
 import { addressesIn, addressesInText, type DeclaredAddress, secretSetting } from './declared-address'
 import { numbersIn, ownAddressIn } from './pod-settings'
 
@@ -24,7 +25,9 @@ export function reduceSetting(names: readonly string[], value: string, isKept = 
 }
 
 export function reduceFile(name: string, text: string, isKept = hasOneReading): string | undefined {
+  const scrapes = parseAnnotationScrapes(text)
   const lines = [
+    ...(scrapes === undefined ? [] : [printAnnotationScrapes(scrapes)]),
     ...addressesInText(name, text)
       .filter(isKept)
       .map(
@@ -39,5 +42,6 @@ export function reduceFile(name: string, text: string, isKept = hasOneReading): 
 
 function printAddress({ host, scheme, urlScheme, port, portReference }: DeclaredAddress, isBare: boolean): string {
   const written = portReference ?? (scheme === undefined ? port : undefined)
-  return `${isBare ? '' : `${scheme ?? urlScheme ?? 'tcp'}://`}${host}${written === undefined ? '' : `:${written}`}`
+  const name = host.includes(':') ? `[${host}]` : host
+  return `${isBare ? '' : `${scheme ?? urlScheme ?? 'tcp'}://`}${name}${written === undefined ? '' : `:${written}`}`
 }

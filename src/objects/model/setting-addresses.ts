@@ -2,6 +2,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Cluster, ConfigMap } from './cluster'
+import { isIpHost } from './connection-string'
 import { addressesIn, addressesInText, type DeclaredAddress } from './declared-address'
 import type { Meta } from './meta'
 import { type DeclaredPort, type PodSettings, portsIn, stemOfSetting } from './pod-settings'
@@ -39,8 +40,16 @@ export function settingAddressesOf(
   ]
   return [...variables, ...inFiles]
     .map((one) => withPort(one, ports))
+    .filter((one) => !isIpHost(one.host) || namesServer(one))
     .filter((one) => isConfirmed(one, namespace, cluster.services) && !settings.aliases.includes(one.host))
     .map((one) => (one.needs === 'service' ? { ...one, isInText: true } : one))
+}
+
+/** An IP address alone can be anything, as in `VIP_ADDRESS` or `HOST`. A port, a scheme or a name such as `DB_HOST` shows a server. */
+function namesServer({ port, urlScheme, setting }: SettingAddress): boolean {
+  return (
+    port !== undefined || urlScheme !== undefined || /[a-z\d][-_.]?(?:host|hostname|server|broker)s?$/i.test(setting)
+  )
 }
 
 /** Whether the value can only be an address, given the Services of the input. */

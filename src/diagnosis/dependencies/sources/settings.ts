@@ -1,11 +1,26 @@
 /** The dependencies in a workload's settings, ConfigMaps and Secrets. A host is joined with the port that belongs to it. */
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
+import { isIpHost } from '#objects/model/connection-string'
 import { type SettingAddress, settingAddressesOf } from '#objects/model/setting-addresses'
 import type { Dependency } from '../dependency'
 import { isScaledToZero, type PodSet, podSetsOf, stateOfPods } from '../pod-sets'
 
+/** Those with a name. */
 export function settingDependencies(cluster: Cluster): readonly Dependency[] {
+  return dependenciesOf(cluster).filter((dependency) => !hasIpTarget(dependency))
+}
+
+export function addressDependencies(cluster: Cluster): readonly Dependency[] {
+  return dependenciesOf(cluster).filter(hasIpTarget)
+}
+
+function hasIpTarget({ target }: Dependency): boolean {
+  return typeof target === 'string' && isIpHost(target)
+}
+
+const dependenciesOf = memoize((cluster: Cluster): readonly Dependency[] => {
   const workloads = [...podSetsOf(cluster).values()].map((workload) => {
     const { meta, settings } = workload
     return { workload, addresses: settings === undefined ? [] : settingAddressesOf(cluster, meta.namespace, settings) }
@@ -46,7 +61,7 @@ export function settingDependencies(cluster: Cluster): readonly Dependency[] {
     const target = { namespace: meta.namespace, name: serviceName }
     return [...declared, { client, from: meta, path: 'spec.serviceName', target, doubt: 'discovery' }]
   })
-}
+})
 
 function doubtOf(workload: PodSet, { isInText, isShared, isOfInit }: SettingAddress): Dependency['doubt'] {
   if (isScaledToZero(workload)) return 'idle'

@@ -138,7 +138,8 @@ function parseTemplate(template: Fields): PodTemplate {
   const metadata = mapAt(template, 'metadata')
   const given = metadata.values.annotations
   const isKept = (key: string): boolean =>
-    key === attachmentAnnotation || /(?:istio|linkerd|kuma)\.io\/|^consul\..*inject$/.test(key)
+    key === attachmentAnnotation ||
+    /(?:istio|linkerd|kuma)\.io\/|^consul\..*inject$|^prometheus\.io\/(?:scrape|port)$/.test(key)
   const annotations = Object.fromEntries(
     Object.entries(isRecord(given) ? given : {}).flatMap(([key, value]) =>
       isKept(key) && typeof value === 'string' ? [[key, value]] : [],
