@@ -26,6 +26,7 @@ export type ClusterCommand =
   | 'policy diff'
   | 'policy lint'
   | 'policy audit'
+  | 'policy trial'
   | 'policy explain'
   | 'policy show'
   | 'maps'
@@ -98,6 +99,7 @@ export const commandKinds: Readonly<Record<ClusterCommand, KindsToRead>> = {
   'policy diff': policies,
   'policy lint': { needed: policies.needed, helpful: [...policies.helpful, ...traffic] },
   'policy audit': policies,
+  'policy trial': { needed: policies.needed, helpful: [...policies.helpful, 'TrafficPolicy'] },
   'policy explain': { needed: ['TrafficPolicy'], helpful: [] },
   'policy show': { needed: traffic, helpful: [] },
   maps: everyNode,

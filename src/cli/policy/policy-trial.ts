@@ -104,7 +104,7 @@ function checkSubjects(workloads: readonly string[], namespaces: readonly string
 
 /** Manifests are added to the kubeconfig's cluster. An export replaces it, unless a flag selects a cluster. */
 async function readTrialObjects(io: Io, flags: ContextFlags, targets: readonly string[]): Promise<LoadedObjects> {
-  const wanted = { command: 'policy lint', targets } as const
+  const wanted = { command: 'policy trial', targets } as const
   const { from, ...clusterFlags } = flags
   if (from === undefined) return readQueryObjects(io, flags, wanted)
   const files = await readQueryObjects(io, { from }, wanted)

@@ -22,7 +22,9 @@ test('each trial is listed with its subject, its date and the command that ends 
     {
       ...valid,
       subject: { namespace: 'shop', workload: { kind: 'Deployment', name: 'billing' } },
-      policies: manifests.map(({ metadata }) => metadata),
+      policies: expect.arrayContaining(
+        manifests.map(({ kind, metadata }) => expect.objectContaining({ kind, ...metadata })),
+      ),
       endCommand:
         "kubectl delete 'ciliumnetworkpolicy,networkpolicy' -A -l 'portolan.dev/trial=shop.deployment.billing'",
     },

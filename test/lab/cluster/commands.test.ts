@@ -110,8 +110,22 @@ describeLab('commands against a real API server', () => {
     expect((await run([...words, 'samples/policies', '--context', 'lab'])).err).toMatch(/F1 or F2/)
   })
 
+  test('the server accepts the trial of a workload that is not deployed, and the printed command ends it', async () => {
+    await cluster.load('samples/policies')
+    const listPolicies = () => lab.kubectl(['get', 'networkpolicy', '-A', '-o', 'name'])
+    const before = await listPolicies()
+    const words = ['policy', 'trial', 'shop/billing', '--from', 'test/policy/programs/billing.yaml']
+    const { code, out, err } = await run([...words, ...access('policy trial')])
+    expect(code, err).toBe(0)
+    await lab.apply(out)
+    expect(await listPolicies()).toContain('00-trial-from-shop.deployment.billing')
+    // The kubeconfig of the command is read-only.
+    await lab.hub.run(['sh', '-c', /kubectl delete .*(?= --kubeconfig)/.exec(err)?.[0] ?? 'false'])
+    expect(await listPolicies()).toBe(before)
+  })
+
   test('the cases cover every command that reads a cluster', () => {
-    const tried = new Set([...cases.map(({ command }) => command), 'policy diff'])
+    const tried = new Set([...cases.map(({ command }) => command), 'policy diff', 'policy trial'])
     expect([...tried].sort()).toEqual(Object.keys(commandKinds).sort())
   })
 })
