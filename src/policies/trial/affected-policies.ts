@@ -1,6 +1,7 @@
 /** Sorts the policies that restrict a trial's subject into those that the trial overrides, and those that can still deny. */
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
@@ -9,6 +10,7 @@ import { refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
 import { directions } from './closed-selectors'
+import { namespaceIndex } from './namespace-index'
 import type { Opening } from './render-trial'
 
 /** Each is `KIND NAMESPACE/NAME`. A policy is in both lists if the trial overrides only a part of it. */
@@ -19,13 +21,16 @@ type Ends = Readonly<Record<Opening['end'], readonly Pod[]>>
 /** Calico gives every NetworkPolicy this order. */
 const networkPolicyOrder = 1000
 
-export function affectedPolicies(index: PolicyIndex, ends: Ends, openings: readonly Opening[]): AffectedPolicies {
+export function affectedPolicies(whole: PolicyIndex, ends: Ends, openings: readonly Opening[]): AffectedPolicies {
   const overridden = new Set<string>()
-  const stillDenying = new Set(policiesOfOtherLayers(index, ends))
+  const stillDenying = new Set(policiesOfOtherLayers(whole, ends))
   const byPlace = groupBy(openings, ({ end, direction, namespace }) => `${end} ${direction} ${namespace}`)
-  const subjects = [...new Set(ends.subject.map((pod) => classOf(index, { kind: 'pod', pod })))]
+  const subjectsIn = memoize((index: PolicyIndex) => [
+    ...new Set(ends.subject.map((pod) => classOf(index, { kind: 'pod', pod }))),
+  ])
 
   function sortPoliciesOf(pod: Pod, end: Opening['end'], direction: Direction): void {
+    const index = namespaceIndex(whole, pod.meta.namespace)
     const subject = classOf(index, { kind: 'pod', pod })
     const near = byPlace.get(`${end} ${direction} ${pod.meta.namespace}`) ?? []
     const isOpened = near.some(({ selector }) => matchesSelector(selector, pod.meta.labels))
@@ -33,7 +38,9 @@ export function affectedPolicies(index: PolicyIndex, ends: Ends, openings: reado
     const relevant =
       end === 'subject'
         ? rules
-        : subjects.flatMap((peer) => selectRules(index, direction, { subject, peer, locality: 'apart' }).matched)
+        : subjectsIn(index).flatMap(
+            (peer) => selectRules(index, direction, { subject, peer, locality: 'apart' }).matched,
+          )
     for (const policy of policies) {
       const denies = relevant.some((one) => one.policy === policy && one.rule.action === 'deny')
       if (!denies && !policy.isolates) continue

@@ -10,6 +10,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
+import { namespaceIndex } from './namespace-index'
 import { selectorOfLabels, widestSelectors } from './selectors'
 import { workloadsIn } from './trial-workloads'
 
@@ -29,7 +30,8 @@ const policiesByNamespace = memoize(({ networkPolicies }: Cluster) =>
  * The selector of a NetworkPolicy is copied. Other kinds have selectors that a NetworkPolicy cannot express, so the whole
  * namespace and each workload are tried against the known pods.
  */
-export function closedSelectors(index: PolicyIndex, namespace: string, direction: Direction): readonly LabelSelector[] {
+export function closedSelectors(whole: PolicyIndex, namespace: string, direction: Direction): readonly LabelSelector[] {
+  const index = namespaceIndex(whole, namespace)
   const copied = (policiesByNamespace(index.cluster).get(namespace) ?? [])
     .filter(({ policyTypes }) => policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
     .map(({ podSelector }) => podSelector)
