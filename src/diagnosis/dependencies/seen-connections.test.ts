@@ -92,6 +92,17 @@ describe('prometheus.io/scrape', () => {
     ['Services', job('service'), ['web 8080/TCP']],
     ['a listed namespace', job('pod', { names: ['shop'] }), ['cart 9100/TCP']],
     ['its own namespace', job('pod', { own_namespace: true }), ['tool 8080/TCP']],
+    [
+      'one application',
+      {
+        ...job('pod'),
+        relabel_configs: [
+          ...job('pod').relabel_configs,
+          { action: 'keep', regex: 'db', source_labels: ['__meta_kubernetes_pod_label_app'] },
+        ],
+      },
+      [],
+    ],
     ['other targets', job('pod', {}, 'drop'), []],
   ])('follows a configuration for %s, also in an archive', (_title, scrape, expected) => {
     const file = dump({ scrape_configs: [scrape] })

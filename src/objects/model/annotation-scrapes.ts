@@ -9,6 +9,8 @@ export const annotatedKinds = ['pod', 'service'] as const
 export type AnnotationScrape = { readonly kind: (typeof annotatedKinds)[number]; readonly namespace: string }
 
 const summaryPrefix = '# annotation scrapes:'
+/** A job that also filters by one of these is for particular workloads, so the annotation alone does not make a target. */
+const narrowingLabel = /^__meta_kubernetes_(?:namespace$|(?:pod|service)_(?:label|name$))/
 
 /** Reads a file or its summary. Undefined if it is not a Prometheus configuration. */
 export function parseAnnotationScrapes(text: string): readonly AnnotationScrape[] | undefined {
@@ -34,6 +36,7 @@ function scrapesOfJob(job: Readonly<Record<string, unknown>>): readonly Annotati
   const required = distinctRecords(job.relabel_configs).flatMap((rule) =>
     rule.action === 'keep' ? rule.source_labels : [],
   )
+  if (required.some((label) => typeof label === 'string' && narrowingLabel.test(label))) return []
   const kinds = annotatedKinds.filter((kind) =>
     required.includes(`__meta_kubernetes_${kind}_annotation_prometheus_io_scrape`),
   )

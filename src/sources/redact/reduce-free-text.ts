@@ -46,6 +46,7 @@ const annotations = new Set([
   'kubernetes.io/ingress.class',
   'linkerd.io/proxy-version',
   'meta.helm.sh/release-name',
+  'prometheus.io/scrape',
   'v1.multus-cni.io/default-network',
 ])
 const annotationFamilies =
