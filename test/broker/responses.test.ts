@@ -93,6 +93,7 @@ const streams = ['/metrics', '/metrics/traffic', '/api/v1/flows/stream', '/api/v
 test('every read route returns non-empty data that matches its schema', async () => {
   const reads = Object.entries(document.paths).filter(([path, { get }]) => get !== undefined && !streams.includes(path))
   expect(reads.length).toBeGreaterThan(18)
+  await broker.store.memory.putNamespaces([{ name: 'shop', labels: {} }], broker.clock.now())
   for (const [path, { get }] of reads) {
     const [[type = '', content] = []] = Object.entries(get?.responses['200']?.content ?? {})
     const schema = content?.schema
