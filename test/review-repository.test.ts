@@ -102,7 +102,7 @@ describe('a plain directory', () => {
   test('applies to the cluster that was named', async () => {
     const context = createContext({ cluster: emptyCluster })
     const view = (await openPolicies(path('deleted'), {}, 'desk')).filesOf('desk')
-    const { apply } = describeDeployment(context, { result: { namespace: 'desk' }, leftOut: [] }, view, {
+    const { apply } = describeDeployment(context, 'desk', view, {
       kubeconfig: 'my config',
       context: 'prod',
     })

@@ -33,6 +33,9 @@ const ReviewItem = Type.Object({
   decisions: Type.Array(enumSchema(['allow', 'deny', 'remove'], 'A decision that the item takes')),
   isRoutine: Type.Boolean({ description: 'Whether allow: [all] takes it' }),
   isUsual: Type.Boolean({ description: 'Whether allow: [usual] takes it' }),
+  isBlocked: Type.Boolean({ description: 'Whether its connections fail under the applied policies' }),
+  isOnTrial: Type.Optional(Type.Boolean({ description: 'Whether it concerns a workload on trial' })),
+  command: Type.Optional(Type.String({ description: 'A command that is the way forward' })),
   connections: Type.Array(
     Type.Object({
       id: Type.String({ description: 'Decides this connection alone' }),

@@ -1,8 +1,10 @@
 /** The sections in which the command line and the web UI list the items of a review, the most urgent first. */
 
-type Item = { readonly kind: 'denied' | 'open' | 'unseen' | 'unused' | 'fragile'; readonly isUsual?: boolean }
+type Item = { readonly kind: 'denied' | 'open' | 'unseen' | 'unused' | 'fragile'; readonly isUsual?: boolean; readonly isBlocked?: boolean; readonly isOnTrial?: boolean }
 
 export const reviewSections = [
+  { name: 'blocked', heading: 'Blocked now', help: '--allow restores it, --deny keeps it blocked' },
+  { name: 'trial', heading: 'On trial', help: '--allow writes the rules that replace the trial' },
   {
     name: 'denied',
     heading: 'Unusual: read each one',
@@ -19,7 +21,9 @@ export const reviewSections = [
   { name: 'fragile', heading: 'Fragile', help: '--allow adds a rule that lasts; without one, the risk remains' },
 ] as const
 
-export function sectionOf({ kind, isUsual }: Item): (typeof reviewSections)[number]['name'] {
+export function sectionOf({ kind, isUsual, isBlocked, isOnTrial }: Item): (typeof reviewSections)[number]['name'] {
+  if (isBlocked === true) return 'blocked'
+  if (isOnTrial === true) return 'trial'
   return isUsual === true ? 'usual' : kind
 }
 

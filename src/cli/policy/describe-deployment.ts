@@ -10,7 +10,6 @@ import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
-import type { ReviewReport } from '#policies/review/report-namespace'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { Piece } from '#sources/policies/trace-policies'
@@ -33,9 +32,10 @@ export type ApplyFlags = Pick<ObjectFlags, 'kubeconfig' | 'context' | 'from'>
 
 export function describeDeployment(
   context: Context,
-  { leftOut, result: { namespace } }: ReviewReport,
+  namespace: string,
   view: NamespaceFiles,
   flags: ApplyFlags,
+  leftOut: Deployment['leftOut'],
 ): Deployment {
   const option = (name: string, values: string | readonly string[] = []): string =>
     [values]

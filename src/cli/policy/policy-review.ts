@@ -1,10 +1,11 @@
 /** `portolan policy review`: takes a namespace to default deny by editing the policy files in a directory. */
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Choices } from '#policies/plans/choose-items'
+import { type ReviewOptions } from '#policies/review/close-namespaces'
 import { kindOfPath } from '#sources/read-text'
 import { parseBrokerUrl } from '../broker/broker-address'
 import type { CommandContext, ExitCode } from '../command'
@@ -21,7 +22,8 @@ type ReviewFlags = FlowSourceFlags &
   Choices & {
     readonly namespace?: string
     readonly allNamespaces?: boolean
-    readonly failOn?: 'unused'
+    readonly failOn?: ReviewOptions['failOn']
+    readonly start?: readonly string[]
     /** Lists the usual items however many there are. */
     readonly listsUsual?: boolean
     readonly direction?: Direction
@@ -34,10 +36,15 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
   const command = policy
     .command('review')
     .description('Take a namespace to default deny, and keep it there')
-    .argument('<DIR>', 'A repository, or the policies in it; may be empty or new')
+    .argument('[DIR]', 'A repository, or the policies in it; may be empty or new. Default: the applied policies')
     .option('-n, --namespace <name>', 'The namespace to review', asNamespace)
     .addOption(new Option('-A, --all-namespaces', 'Review every namespace in one pass').conflicts('namespace'))
-    .addOption(new Option('--fail-on <items>', 'Also exit with status 1 for these items').choices(['unused']))
+    .addOption(decision('--start <name|all>', 'With -A, close this namespace too').conflicts('namespace'))
+    .addOption(
+      new Option('--fail-on <what>', 'Also exit with status 1 for this; may repeat')
+        .choices(failures)
+        .argParser(repeatableOption(asFailure)),
+    )
     .addOption(decision('--allow <id|usual|all>', 'Add the rule of an item to the files, or accept the item'))
     .addOption(decision('--deny <id>', 'Record that an item is unwanted'))
     .addOption(decision('--remove <id>', 'Delete an unused or open rule'))
@@ -51,16 +58,19 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     ),
   )
     .addOption(outputOption(['wide', 'markdown']))
-    .action(async (directory: string, flags: ReviewFlags) => {
+    .action(async (directory: string | undefined, flags: ReviewFlags) => {
       end(await runReview(io, directory, flags, repeatOptions(command)))
     })
 }
 
-export async function runReview(io: Io, directory: string, flags: ReviewFlags, options = ''): Promise<ExitCode> {
+export async function runReview(
+  io: Io,
+  directory: string | undefined,
+  flags: ReviewFlags,
+  options = '',
+): Promise<ExitCode> {
   const { namespace, charts, download, values, output } = flags
-  if (namespace === undefined && !flags.allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
-  if (flags.reason !== undefined && !flags.allow && !flags.deny && !flags.remove)
-    throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
+  rejectMisuse(directory, flags)
   // Import lazily, because no other command needs the YAML editor.
   const [{ openPolicies }, { readMarks }, { parseFlowQuery }] = await Promise.all([
     import('#sources/policies/open-policies'),
@@ -71,12 +81,22 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
   const objects = await readReviewObjects(io, flags)
-  const store = await openPolicies(
-    directory,
-    { charts, download, values, ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)) },
-    namespace,
-  )
-  if (namespace !== undefined) store.filesOf(namespace)
+  if (directory === undefined && objects === undefined)
+    throw badArgument('without DIR, the review needs the applied policies; add --context or --from')
+  const store =
+    directory === undefined
+      ? undefined
+      : await openPolicies(
+          directory,
+          {
+            charts,
+            download,
+            values,
+            ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),
+          },
+          namespace,
+        )
+  if (namespace !== undefined) store?.filesOf(namespace)
   const source = await openFlowSource(io, unlimited, {
     objects: flags.from ?? [],
     ...(namespace !== undefined && { namespace }),
@@ -91,14 +111,17 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
   if (error !== undefined) throw badArgument(`--since ${error.message}`)
   const now = flags.until === undefined ? source.now : undefined
   const context = await buildQueryContext(io, flags, { objects })
-  const request = { ...flags, since: filter.since, now, listsAccess: output === 'markdown' }
+  const request = { ...flags, since: filter.since, now, clock: Date.now() * 1000, listsAccess: output === 'markdown' }
   const { queryClusterReview } = await import('#policies/review/review-cluster')
-  const query = queryClusterReview(context, { ...request, inputOf: store.filesOf }, source.directory)
+  const { appliedInput } = await import('#policies/assessment/workspace')
+  const query = queryClusterReview(context, { ...request, inputOf: store?.filesOf ?? appliedInput }, source.directory)
   const review = query.finish(await source.read(query.add))
-  await store.write(review)
+  await store?.write(review)
   const { printReviews } = await import('./print-reviews')
   const command =
-    shellCommand`portolan policy review ${directory} ` + (namespace === undefined ? '-A' : `-n ${namespace}`) + options
+    shellCommand`portolan policy review ${directory ?? 'DIR'} ` +
+    (namespace === undefined ? '-A' : `-n ${namespace}`) +
+    options
   return printReviews(io, review, {
     context,
     store,
@@ -108,6 +131,26 @@ export async function runReview(io: Io, directory: string, flags: ReviewFlags, o
     isCluster: namespace === undefined,
     listsUsual: flags.listsUsual === true,
   })
+}
+
+const failures = ['unused', 'unapplied']
+
+function asFailure(text: string): string {
+  if (!failures.includes(text)) throw new InvalidArgumentError(`Allowed choices are ${failures.join(', ')}.`)
+  return text
+}
+
+function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
+  const { namespace, allNamespaces, allow, deny, remove, reason, start, direction, failOn } = flags
+  if (namespace === undefined && !allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
+  if (reason !== undefined && !allow && !deny && !remove)
+    throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
+  const [flag] =
+    Object.entries({ allow, deny, remove, start, direction, 'fail-on': failOn }).find(
+      ([, value]) => value !== undefined,
+    ) ?? []
+  if (directory === undefined && flag !== undefined)
+    throw badArgument(`--${flag} needs DIR, the directory of the policy files; it may be new`)
 }
 
 async function treeOf({ from: [path, other] = [] }: ReviewFlags): Promise<string | undefined> {

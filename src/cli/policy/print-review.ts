@@ -1,87 +1,140 @@
-/** Prints a review for a terminal, or as Markdown for a pull request. */
-import { printRef } from '#base/finding'
-import { groupBy } from '#base/group-by'
-import { escapeMarkdown } from '#base/markdown'
-import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
-import { joinWithLimit, pluralize } from '#base/text'
-import { printCoveredPeriod } from '#policies/coverage/covered-time'
-import type { ReviewItem } from '#policies/items/describe-item'
-import type { ReviewReport } from '#policies/review/report-namespace'
-import { isBlocking, reviewSections, sectionOf } from '#wire/review-sections'
+/** Prints the review of a namespace for a terminal. */
 
-const verdicts = {
-  ready: ['READY', 'good'],
-  'not-ready': ['NOT READY', 'bad'],
-  unknown: ['UNKNOWN', 'unsure'],
-} as const
+import { groupBy } from '#base/group-by'
+import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
+import { escapeControlCharacters, joinWithLimit } from '#base/text'
+import { type ReviewItem } from '#policies/items/describe-item'
+import { type ReviewResult } from '#policies/review/report-namespace'
+import { isBlocking, reviewSections, sectionOf } from '#wire/review-sections'
+import { type PrintedReport } from './printed-reports'
+import {
+  describeTrialState,
+  evidenceOf,
+  headline,
+  needsText,
+  nextDecision,
+  recordedText,
+  sentenceOf,
+  shownFindings,
+  verdicts,
+} from './review-words'
 
 /** More usual items than this are only counted. */
 const maxUsual = 8
 const maxHarmless = 50
+const maxWritten = 8
+const labelWidth = 11
 
-/** `command` repeats the review without its decisions. */
-export function printReview(
-  report: ReviewReport,
-  style: TerminalStyle,
-  command: string,
-  isWide = false,
-  listsUsual = false,
-): string {
-  const { status, items, findings, written } = report.result
-  const field = (label: string, ...texts: string[]): readonly string[] =>
-    printLabeledField(style, label.padEnd(11), texts)
-  const [verdict, tone] = verdicts[status]
-  const row = (item: ReviewItem): readonly string[] => {
-    const parts = isWide && item.connections.length > 1 ? item.connections : []
-    const lines = parts.map(
-      ({ id, source, destination, port, protocol }) => `${id}  ${source} → ${destination}:${port}/${protocol}`,
-    )
-    return printLabeledField(style, `  ${item.id}  `, [item.title, evidenceOf(item), ...lines])
-  }
-  const sections = reviewSections.flatMap(({ name, heading, help }) => {
-    const own = items.filter((item) => sectionOf(item) === name)
-    if (own.length === 0) return []
-    const title = ['', `${heading} ${colorize(style, 'faint', `(${help})`)}`]
-    if (name === 'usual' && own.length > maxUsual && !isWide && !listsUsual)
-      return [
-        ...title,
-        ...printLabeledField(style, '  ', [
-          summaryOf(own),
-          'An intruder who was there from the start looks usual too: -o wide lists them all.',
-        ]),
-      ]
-    const rows = isWide || own.some(isBlocking) ? own : own.slice(0, maxHarmless)
-    return [
-      ...title,
-      ...rows.flatMap(row),
-      ...(own.length > rows.length ? [`  and ${own.length - rows.length} more; -o wide lists all`] : []),
-    ]
-  })
-  const next = nextDecision(report)
-  const closing = [
-    ...shownFindings(findings).flatMap((finding) => field('Warning', sentenceOf(finding))),
-    ...(next === undefined ? [] : [`${'Next'.padEnd(11)}${command} ${next}`]),
-  ]
+export type Layout = {
+  readonly style: TerminalStyle
+  /** Repeats the review without its decisions. */
+  readonly command: string
+  readonly isWide: boolean
+  /** Lists the usual items however many there are. */
+  readonly listsUsual: boolean
+}
+
+export function printReview(report: PrintedReport, layout: Layout): string {
+  const { status, items, written, deployment } = report.result
+  const accepted = status === 'ready' ? report.accepted : []
   return [
-    ...printLabeledField(style, verdict.padEnd(11), [headline(report)], tone),
-    ...field('Recorded', recordedText(report)),
-    ...field('Needs', needsText(report)),
-    ...field(
+    ...printVerdict(layout, status, headline(report)),
+    ...printField(layout, 'Recorded', [recordedText(report)]),
+    ...printField(layout, 'Enforced', deployment === undefined ? [enforcementOf(report)] : []),
+    ...printField(layout, 'Needs', [needsText(report)]),
+    ...printField(
+      layout,
       'Accepted',
-      ...(status === 'ready' && report.accepted.length > 0
-        ? [joinWithLimit(report.accepted, isWide ? Infinity : 4)]
-        : []),
+      accepted.length === 0 ? [] : [joinWithLimit(accepted, layout.isWide ? Infinity : 4)],
     ),
-    ...field('Wrote', ...written.slice(0, 8), ...(written.length > 8 ? [`and ${written.length - 8} more`] : [])),
-    ...sections,
-    ...(closing.length > 0 ? ['', ...closing] : []),
+    ...printWritten(layout, written),
+    ...printItems(layout, items),
+    ...printClosing(layout, {
+      ...report,
+      ...report.result,
+      warnings: shownFindings(report.result.findings).map(sentenceOf),
+    }),
     '',
   ].join('\n')
 }
 
-/** An item states these too. */
-function shownFindings(findings: ReviewReport['result']['findings']): ReviewReport['result']['findings'] {
-  return findings.filter(({ code }) => code !== 'review.default-deny-assumed' && code !== 'review.denied-elsewhere')
+export function enforcementOf({ result: { namespace, enforced, trials } }: PrintedReport): string {
+  if (enforced.length > 0) return enforced.join()
+  return trials.some(({ subject }) => subject === namespace) ? 'on trial' : 'no'
+}
+
+export function printField({ style }: Layout, label: string, texts: readonly string[]): readonly string[] {
+  return printLabeledField(style, label.padEnd(labelWidth), texts)
+}
+
+export function printVerdict({ style }: Layout, status: ReviewResult['status'], sentence: string): readonly string[] {
+  const [verdict, tone] = verdicts[status]
+  return printLabeledField(style, verdict.padEnd(labelWidth), [sentence], tone)
+}
+
+export function printWritten(layout: Layout, written: readonly string[]): readonly string[] {
+  const more = written.length > maxWritten ? [`and ${written.length - maxWritten} more`] : []
+  return printField(layout, 'Wrote', [...written.slice(0, maxWritten), ...more])
+}
+
+/** A command is never wrapped. */
+function printCommands(label: string, commands: readonly string[], width = labelWidth): readonly string[] {
+  return commands.map(
+    (command, at) =>
+      (at === 0 ? label : '').padEnd(width) +
+      escapeControlCharacters(command) +
+      (at < commands.length - 1 ? ' &&' : ''),
+  )
+}
+
+export function printItems({ style, isWide, listsUsual }: Layout, items: readonly ReviewItem[]): readonly string[] {
+  const row = (item: ReviewItem): readonly string[] => {
+    const label = `  ${item.id}  `
+    const parts = isWide && item.connections.length > 1 ? item.connections : []
+    const lines = parts.map(
+      ({ id, source, destination, port, protocol }) => `${id}  ${source} → ${destination}:${port}/${protocol}`,
+    )
+    return [
+      ...printLabeledField(style, label, [item.title, evidenceOf(item), ...lines]),
+      ...printCommands('', item.command === undefined ? [] : [item.command], label.length),
+    ]
+  }
+  return reviewSections.flatMap(({ name, heading, help }) => {
+    const own = items.filter((item) => sectionOf(item) === name)
+    if (own.length === 0) return []
+    const title = ['', `${heading} ${colorize(style, 'faint', `(${help})`)}`]
+    const caution = 'An intruder who was there from the start looks usual too: -o wide lists them all.'
+    if (name === 'usual' && own.length > maxUsual && !isWide && !listsUsual)
+      return [...title, ...printLabeledField(style, '  ', [summaryOf(own), caution])]
+    const rows = isWide || own.some(isBlocking) ? own : own.slice(0, maxHarmless)
+    const more = own.length > rows.length ? [`  and ${own.length - rows.length} more; -o wide lists all`] : []
+    return [...title, ...rows.flatMap(row), ...more]
+  })
+}
+
+type Closing = Pick<PrintedReport, 'sentences' | 'commands'> &
+  Pick<ReviewResult, 'items' | 'trials'> & { readonly warnings: readonly string[] }
+
+export function printClosing(
+  layout: Layout,
+  { warnings, items, sentences, commands, trials }: Closing,
+): readonly string[] {
+  const next = nextDecision(items)
+  const advice = [
+    ...warnings.flatMap((warning) => printField(layout, 'Warning', [warning])),
+    ...printCommands('Next', next === undefined ? [] : [`${layout.command} ${next}`]),
+  ]
+  return [
+    ...(advice.length > 0 ? ['', ...advice] : []),
+    ...printField(layout, 'Cluster', sentences),
+    ...printCommands('Apply', commands),
+    ...trials
+      .map(describeTrialState)
+      .flatMap(({ sentence, command }) => [
+        ...printField(layout, 'On trial', [sentence]),
+        ...printCommands('', command === undefined ? [] : [command]),
+      ]),
+  ]
 }
 
 /** A server outside the cluster is always named, because an intruder would call one. */
@@ -90,107 +143,4 @@ function summaryOf(items: readonly ReviewItem[]): string {
   return [...byClient]
     .map(([client, own]) => (own.length === 1 ? own[0].title : `${client} → ${own.length} servers`))
     .join(', ')
-}
-
-/** GitHub rejects a longer comment. The items that block are never cut, so the other tables give way. */
-const maxMarkdown = 60_000
-
-export function printReviewMarkdown(report: ReviewReport, command: string): string {
-  const { status, items, findings } = report.result
-  const cell = (text: string): string => escapeMarkdown(text.slice(0, 400))
-  let room = maxMarkdown
-  const table = (
-    heading: string,
-    columns: readonly string[],
-    all: readonly (readonly string[])[],
-    isWhole = false,
-  ): readonly string[] => {
-    const rows = all
-      .map((row) => `| ${row.join(' | ')} |`)
-      .filter((row) => {
-        room -= row.length + 1
-        return isWhole || room > 0
-      })
-    const more = all.length > rows.length ? `\n\nand ${all.length - rows.length} more` : ''
-    return all.length === 0
-      ? []
-      : [`#### ${heading}\n\n| ${columns.join(' | ')} |\n|${'---|'.repeat(columns.length)}\n${rows.join('\n')}${more}`]
-  }
-  const sections = reviewSections.flatMap(({ name, heading }) => {
-    const own = items.filter((item) => sectionOf(item) === name)
-    const rows = own.map((item) => [`\`${item.id}\``, cell(item.title), cell(evidenceOf(item))])
-    return table(heading, ['ID', 'Item', 'Evidence'], rows, name !== 'usual' && own.some(isBlocking))
-  })
-  const access = report.access.map(({ client, server, reasons, lastUsed = 'never' }) =>
-    [client, server, reasons.join('; '), lastUsed].map(cell),
-  )
-  const next = nextDecision(report)
-  return `${[
-    `### ${verdicts[status][0]}: ${escapeMarkdown(headline(report))}`,
-    `Recorded ${recordedText(report)}. Needs: ${needsText(report)}.`,
-    ...sections,
-    ...table(
-      'Accepted risks',
-      ['Item'],
-      report.accepted.map((title) => [cell(title)]),
-    ),
-    ...table('Who may reach whom, besides cluster DNS', ['Client', 'Server', 'Why', 'Last used'], access),
-    ...shownFindings(findings)
-      .slice(0, 10)
-      .map((finding) => `> **Warning:** ${cell(sentenceOf(finding))}`),
-    ...(next === undefined ? [] : [`    ${command.replaceAll('\n', ' ')} ${next}`]),
-  ].join('\n\n')}\n`
-}
-
-function headline({ result: { namespace, status, items, directions, sharedItems = [] } }: ReviewReport): string {
-  const blocking = items.filter(isBlocking)
-  const usual = blocking.filter(({ isUsual }) => isUsual).length
-  const others = blocking.length - usual
-  const scope = directions.length === 1 ? `${namespace}, ${directions[0]} only` : namespace
-  const counts = [
-    ...(others > 0 ? [`${pluralize(others, 'item needs', 'items need')} your attention`] : []),
-    ...(others > 0 && usual > 0 ? [pluralize(usual, 'is usual', 'are usual')] : []),
-  ]
-  if (others === 0) {
-    const denied = blocking.filter(({ kind }) => kind === 'denied').length
-    if (denied < usual) counts.push('the default deny is missing')
-    if (denied > 0) counts.push(`${pluralize(denied, 'usual connection')} would be cut off`)
-  }
-  if (sharedItems.length > 0) counts.push(`another namespace lists ${joinWithLimit(sharedItems, 5)}`)
-  if (status === 'not-ready' && counts.length === 0) counts.push('the files have rules that nothing needs')
-  if (counts.length > 0) return `${scope}: ${counts.join(', and ')}.`
-  return `${scope}: ${status === 'ready' ? 'under default deny, every need is allowed, exempt, decided or obsolete' : 'nothing needs a decision, but the evidence is incomplete'}.`
-}
-
-function recordedText({ period, result }: ReviewReport): string {
-  return period === undefined ? 'no flows' : printCoveredPeriod(period, result.covered)
-}
-
-function needsText({ standings }: ReviewReport): string {
-  return Object.entries(standings)
-    .filter(([standing, count]) => count > 0 || (standing !== 'decided' && standing !== 'obsolete'))
-    .map(([standing, count]) => `${count} ${standing}`)
-    .join(', ')
-}
-
-function evidenceOf({ evidence, rules }: ReviewItem): string {
-  const places = [...groupBy(rules, ({ file, policy }) => file ?? policy).values()].map((same) => {
-    const [{ policy, path, file }] = same
-    return file === undefined
-      ? `${path} of the applied ${policy}`
-      : `${file}:${[...new Set(same.map(({ line = 0 }) => line))].sort((a, b) => a - b).join()}`
-  })
-  return [...(places.length > 0 ? [joinWithLimit(places, 3)] : []), ...evidence].join('; ')
-}
-
-function sentenceOf({ object, message, hint }: ReviewReport['result']['findings'][number]): string {
-  return `${object === undefined ? '' : `${printRef(object)}: `}${message}${hint === undefined ? '' : `; ${hint}`}`
-}
-
-/** Suggests only what is safe without a closer look. */
-function nextDecision({ result: { items } }: ReviewReport): string | undefined {
-  const blocking = items.filter(isBlocking)
-  if (blocking.some(({ isUsual }) => isUsual)) return '--allow usual'
-  const first = blocking.find(({ decisions }) => decisions.length > 0)
-  return first && `--${first.decisions.join(' ID or --')} ID`
 }

@@ -1,105 +1,143 @@
-/** Prints the review of one namespace, or a row for each and then the started ones that need attention. */
+/** Prints the review of one namespace, or that of the cluster: a row for each namespace, and one list of items. */
+
+import { groupBy } from '#base/group-by'
 import { escapeMarkdown } from '#base/markdown'
-import { printLabeledField, printTable, type TerminalStyle } from '#base/terminal'
-import { escapeControlCharacters } from '#base/text'
-import type { Context } from '#diagnosis/context/context'
+import { printTable } from '#base/terminal'
+import { joinWithLimit, pluralize } from '#base/text'
 import { printLength } from '#flows/recorded-period'
 import { coveredPart } from '#policies/coverage/covered-time'
-import type { ReviewReport } from '#policies/review/report-namespace'
-import type { ClusterReview } from '#policies/review/review-cluster'
-import type { PolicyStore } from '#sources/policies/open-policies'
+import { type TrialReport } from '#policies/items/trial-items'
+import { type ClusterReview } from '#policies/review/review-cluster'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { printReport } from '../print-report'
-import { type ApplyFlags, describeDeployment, printDeployment } from './describe-deployment'
-import { printReview, printReviewMarkdown } from './print-review'
+import {
+  enforcementOf,
+  type Layout,
+  printClosing,
+  printField,
+  printItems,
+  printReview,
+  printVerdict,
+  printWritten,
+} from './print-review'
+import { printReviewMarkdown } from './print-review-markdown'
+import { type DeploySetting, type PrintedReport, printedReports } from './printed-reports'
+import { countItems, reasonOfStatus, sentenceOf, shownFindings } from './review-words'
 
-type Setting = {
-  readonly context: Context
-  readonly store: PolicyStore
-  readonly output: string
-  readonly command: string
-  readonly flags: ApplyFlags
-  readonly isCluster: boolean
-  readonly listsUsual: boolean
-}
+type Setting = DeploySetting & Pick<Layout, 'command' | 'listsUsual'> & { readonly output: string }
 
-export function printReviews(
-  io: Io,
-  review: ClusterReview,
-  { context, store, output, command, flags, isCluster, listsUsual }: Setting,
-): ExitCode {
-  const style = output === 'markdown' ? undefined : terminalStyle(io)
-  const writtenFor = (namespace: string): readonly string[] =>
-    [...(review.paths.get(namespace) ?? [])].map(store.filesOf(namespace).pathOf)
-  const reports = review.reports.map((report) => {
-    const { namespace } = report.result
-    const view = store.filesOf(namespace)
-    const files = review.workspace.get(namespace)?.files ?? view.files
-    const deployment = describeDeployment(context, report, { ...view, files }, flags)
-    // A decision can also edit the other end of a connection.
-    const written = new Set(isCluster ? writtenFor(namespace) : [...review.paths.keys()].flatMap(writtenFor))
-    return { ...report, result: { ...report.result, written: [...written].sort(), deployment } }
-  })
-  const printOne = (report: (typeof reports)[number]): string => {
-    const { sentences, commands } = printDeployment(report.result.deployment, report.status === 'ok')
-    const lines = commands
-      .map(escapeControlCharacters)
-      .map((one, at) => (style && at === 0 ? 'Apply' : '').padEnd(style ? 11 : 4) + one)
-    const apply = lines.length === 0 ? [] : [lines.join(' &&\n')]
-    if (style === undefined)
-      return (
-        printReviewMarkdown(report, command) +
-        [...sentences.map(escapeMarkdown), ...apply].map((one) => `\n${one}\n`).join('')
-      )
-    const closing = [...printLabeledField(style, 'Cluster'.padEnd(11), sentences), ...apply]
-    return (
-      printReview(report, style, command, output === 'wide', listsUsual) + closing.map((line) => `${line}\n`).join('')
+export function printReviews(io: Io, review: ClusterReview, setting: Setting): ExitCode {
+  const { output, command } = setting
+  const layout = { ...setting, style: terminalStyle(io), isWide: output === 'wide' }
+  const reports = printedReports(review, setting)
+  const [first] = reports
+  if (!setting.isCluster && first !== undefined)
+    return printReport(io, first, output, () =>
+      output === 'markdown' ? printReviewMarkdown(first, command) : printReview(first, layout),
     )
-  }
-  const [only] = reports
-  if (!isCluster && only !== undefined) return printReport(io, only, output, () => printOne(only))
-  const started = reports.filter(({ isStarted }) => isStarted)
-  const worst = (['failed', 'unknown', 'ok'] as const).flatMap(
-    (one) => started.find(({ status }) => status === one) ?? [],
-  )[0]
-  const namespaces = reports.map(({ result, isStarted }) => (isStarted ? result : { ...result, status: 'not-started' }))
-  // Without any namespace, the input is probably wrong.
-  const [status, text] =
-    only === undefined
-      ? (['unknown', 'unknown'] as const)
-      : [worst?.status ?? 'ok', worst?.result.status ?? 'not-started']
-  const details = started.filter(
-    ({ result }) =>
-      result.status !== 'ready' ||
-      result.written.length > 0 ||
-      result.deployment.unapplied?.length ||
-      /wide|markdown/.test(output),
-  )
   // A job's summary is cut at a limit, so what blocks comes first.
-  details.sort((a, b) => Number(a.status === 'ok') - Number(b.status === 'ok'))
-  const hint = worst === undefined ? ['No namespace is started. Review one with -n, and make a decision.\n'] : []
-  return printReport(io, { result: { status: text, namespaces }, status, findings: only?.findings ?? [] }, output, () =>
-    [printRows(reports, style), ...details.map(printOne), ...hint].join('\n'),
+  const counted = (['failed', 'unknown', 'ok'] as const).flatMap((one) =>
+    reports.filter(({ affectsStatus, status }) => affectsStatus && status === one),
+  )
+  const [worst] = counted
+  const namespaces = reports.map(({ result, affectsStatus }) =>
+    affectsStatus ? result : { ...result, status: 'not-started' },
+  )
+  // Without any namespace, the input is probably wrong.
+  const status = first === undefined ? 'unknown' : (worst?.status ?? 'ok')
+  const result = { status: first === undefined ? 'unknown' : (worst?.result.status ?? 'not-started'), namespaces }
+  return printReport(io, { result, status, findings: first?.findings ?? [] }, output, () =>
+    output === 'markdown'
+      ? [
+          `${progressOf(reports)}\n`,
+          printMarkdownRows(reports),
+          ...counted.map((one) => printReviewMarkdown(one, command)),
+        ].join('\n')
+      : printCluster(reports, worst, layout),
   )
 }
 
-/** `style` is undefined for Markdown. */
-function printRows(reports: readonly ReviewReport[], style: TerminalStyle | undefined): string {
-  const header = ['NAMESPACE', 'STATUS', 'DIRECTIONS', 'ITEMS', 'RECORDED']
-  const rows = reports.map(
-    ({ isStarted, period, result: { namespace, status, directions, items, covered, sharedItems = [] } }) => [
-      namespace,
-      isStarted ? status.replace('-', ' ').toUpperCase() : 'not started',
-      isStarted ? directions.join() : '-',
-      String(items.filter(isBlocking).length + sharedItems.length),
-      period === undefined ? 'no flows' : printLength(coveredPart(period, covered)),
-    ],
+function printCluster(reports: readonly PrintedReport[], worst: PrintedReport | undefined, layout: Layout): string {
+  const shown = reports.filter(({ affectsStatus, result }) => affectsStatus || result.written.length > 0)
+  const items = shown.flatMap(({ result }) => result.items)
+  const reason = worst && (countItems(items).join(', and ') || reasonOfStatus(worst.result, worst.failsAsUnapplied))
+  const due = shown.filter(
+    ({ result: { deployment } }) => deployment?.unapplied?.length !== 0 || deployment.leftOut.length > 0,
   )
-  return style === undefined
-    ? [header, header.map(() => '---'), ...rows.map((row) => row.map(escapeMarkdown))]
-        .map((row) => `| ${row.join(' | ')} |\n`)
-        .join('')
-    : printTable(header, rows, style)
+  const stillBlocked = reports
+    .flatMap((report) => (shown.includes(report) ? [] : report.result.findings))
+    .filter(({ code }) => code === 'review.still-blocked')
+  const closing = {
+    items,
+    trials: trialsIn(reports),
+    warnings: [...warningsIn(shown), ...stillBlocked.map(sentenceOf)],
+    sentences: [...new Set(due.flatMap(({ sentences }) => sentences))],
+    commands: [...new Set(due.flatMap(({ commands }) => commands))],
+  }
+  return [
+    ...(worst && reason
+      ? printVerdict(
+          layout,
+          worst.result.status,
+          `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${progressOf(reports)}`,
+        )
+      : printField(layout, 'OPEN', [
+          `${progressOf(reports)} No namespace is started: add --start NAMESPACE or --start all.`,
+        ])),
+    ...printWritten(layout, [...new Set(shown.flatMap(({ result }) => result.written))]),
+    '',
+    printTable(header, reports.map(rowOf), layout.style).trimEnd(),
+    ...printItems(layout, items),
+    ...printClosing(layout, closing),
+    '',
+  ].join('\n')
+}
+
+function trialsIn(reports: readonly PrintedReport[]): readonly TrialReport[] {
+  return [...new Map(reports.flatMap(({ result }) => result.trials).map((trial) => [trial.id, trial])).values()]
+}
+
+/** Each warning once, with its namespaces unless it concerns all of them. */
+function warningsIn(reports: readonly PrintedReport[]): readonly string[] {
+  const all = reports.flatMap(({ result: { namespace, findings } }) =>
+    shownFindings(findings).map((one) => ({ namespace, text: sentenceOf(one) })),
+  )
+  return [...groupBy(all, ({ text }) => text)].map(([text, same]) =>
+    same.length === reports.length
+      ? text
+      : `${joinWithLimit(
+          same.map(({ namespace }) => namespace),
+          3,
+        )}: ${text}`,
+  )
+}
+
+function progressOf(reports: readonly PrintedReport[]): string {
+  const enforced = reports.filter(({ result }) => result.enforced.length > 0).length
+  const trials = trialsIn(reports).length
+  const running = trials === 0 ? '' : `, and ${pluralize(trials, 'trial is', 'trials are')} running`
+  return `${enforced} of ${pluralize(reports.length, 'namespace')} ${enforced === 1 ? 'is' : 'are'} enforced${running}.`
+}
+
+const header = ['NAMESPACE', 'STATUS', 'DIRECTIONS', 'ITEMS', 'RECORDED', 'ENFORCED']
+
+function rowOf(report: PrintedReport): readonly string[] {
+  const { isStarted, affectsStatus, period } = report
+  const { namespace, status, directions, items, covered, sharedItems = [] } = report.result
+  return [
+    namespace,
+    affectsStatus ? status.replace('-', ' ').toUpperCase() : 'not started',
+    (isStarted && directions.join()) || '-',
+    String(items.filter(isBlocking).length + sharedItems.length),
+    period === undefined ? 'no flows' : printLength(coveredPart(period, covered)),
+    enforcementOf(report),
+  ]
+}
+
+function printMarkdownRows(reports: readonly PrintedReport[]): string {
+  return [header, header.map(() => '---'), ...reports.map((report) => rowOf(report).map(escapeMarkdown))]
+    .map((row) => `| ${row.join(' | ')} |\n`)
+    .join('')
 }

@@ -15,6 +15,7 @@ import type { Need } from '#policies/needs/need'
 import { withCilium } from '#policies/record/flow-engine'
 import { createLedger, type Ledger } from '#policies/standing/ledger'
 import { type Standing, standingOf } from '#policies/standing/standing'
+import { listTrials, type Trial, withoutTrials } from '#policies/trial/list-trials'
 import type { Evidence } from './collect-evidence'
 import { decisionsOfWorkspace, parseInput, rootOf, type Workspace } from './workspace'
 
@@ -24,6 +25,10 @@ export type ClusterAssessment = Evidence &
     readonly workspace: Workspace
     /** The namespaces that are reviewed together. Their files are taken to be all of their policies. */
     readonly judged: ReadonlySet<string>
+    /** The trials in the cluster and in the files. The ledger leaves their policies out. */
+    readonly trials: readonly Trial[]
+    /** The ledger with them. */
+    readonly onTrial: Ledger
     readonly clusterNeeds: ClusterNeeds
     readonly leftOut: DeployedState['leftOut']
     /** The ledger under the policies that the cluster has now. */
@@ -42,7 +47,7 @@ export function createAssessor(evidence: Evidence): Assessor {
   return (workspace, judged) => {
     if (last === undefined || !hasSamePolicies(last, workspace, judged))
       last = compile(evidence, workspace, judged, last)
-    last = { ...last, workspace }
+    last = { ...last, workspace, judged }
     return withStandings({ ...last, decisions: decisionsOfWorkspace(workspace) })
   }
 }
@@ -51,9 +56,13 @@ export function withStandings(sources: Omit<ClusterAssessment, 'standingOf'>): C
   return { ...sources, standingOf: memoize((need: Need) => standingOf(sources, need)) }
 }
 
+function isOfAppliedPolicies(workspace: Workspace): boolean {
+  return [...workspace.values()].every(({ isApplied }) => isApplied)
+}
+
 function hasSamePolicies(known: Compiled, workspace: Workspace, judged: ReadonlySet<string>): boolean {
   return (
-    [...known.judged].join() === [...judged].join() &&
+    (isOfAppliedPolicies(workspace) || [...known.judged].join() === [...judged].join()) &&
     [...known.workspace].every(([namespace, { files }]) => workspace.get(namespace)?.files === files)
   )
 }
@@ -66,12 +75,15 @@ function compile(
 ): Compiled {
   const parsed = new Map([...workspace].map(([namespace, input]) => [namespace, parseInput(namespace, input)]))
   const deployed = joinDeployed(new Map([...evidence.namespaces].map((name) => [name, parsed.get(name)?.deployed])))
-  const { cluster, leftOut, alternatives, before } = deployedState(evidence.context.cluster, {
-    parsed,
-    judged,
-    deployed,
-  })
-  const merged = createContext({ cluster }, evidence.context.options)
+  const isApplied = isOfAppliedPolicies(workspace)
+  const { cluster, leftOut, alternatives, before }: DeployedState = isApplied
+    ? { cluster: evidence.context.cluster, leftOut: [], alternatives: [], before: undefined }
+    : deployedState(evidence.context.cluster, {
+        parsed,
+        judged,
+        deployed,
+      })
+  const merged = createContext({ cluster: withoutTrials(cluster) }, evidence.context.options)
   const isShownByFlows = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
   const context = { ...(isShownByFlows ? withCilium(merged) : merged), hasObjects: evidence.context.hasObjects }
   const { base: policies, findings } = preparedPoliciesOf(context)
@@ -84,15 +96,26 @@ function compile(
   const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence)
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
   const policiesOf = (state: Cluster): PolicyIndex => preparedPoliciesOf({ ...context, cluster: state }).base
-  const rollout = { alternatives: alternatives.map(policiesOf), before: before && policiesOf(before), deployed }
+  const rollout = {
+    alternatives: alternatives.map(withoutTrials).map(policiesOf),
+    before: before && policiesOf(before),
+    deployed,
+  }
+  const ledger = createLedger(sources, clusterNeeds, policies, rollout)
+  const trials = listTrials(cluster, (evidence.clock ?? evidence.now) / 1000)
   return {
     ...evidence,
-    ...createLedger(sources, clusterNeeds, policies, rollout),
+    ...ledger,
+    trials,
+    onTrial: trials.length === 0 ? ledger : createLedger(sources, clusterNeeds, policiesOf(cluster)),
     context,
     workspace,
     judged,
     clusterNeeds,
     leftOut,
-    today: earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base),
+    today:
+      isApplied && trials.length === 0
+        ? ledger
+        : (earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base)),
   }
 }

@@ -46,6 +46,7 @@ type EvidenceScope = {
   readonly deployed?: Deployed | undefined
   readonly since?: Instant | undefined
   readonly now?: Instant | undefined
+  readonly clock?: Instant | undefined
 }
 
 /** Everything that policies are compared with. */
@@ -55,6 +56,8 @@ export type Evidence = NeedEvidence & {
   readonly ends: EndpointPool
   /** The present time, or else the end of the record. */
   readonly now: Instant
+  /** The present time, also if the record is older. */
+  readonly clock: Instant | undefined
   /** When each workload last recorded a flow of its own. */
   readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
   readonly recordOf: (namespace: string) => NamespaceRecord
@@ -147,6 +150,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         isSinceGiven: scope.since !== undefined,
         until,
         now,
+        clock: scope.now ?? scope.clock,
       }
     },
   }

@@ -3,24 +3,44 @@
 import { printRef } from '#base/finding'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
+import { decisionAt } from '#network/policy/evaluate/port-segments'
+import { portTableOf } from '#network/policy/evaluate/port-table'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { refOf } from '#objects/model/meta'
 import type { Need } from '#policies/needs/need'
 import { directions, hopOf } from '#policies/standing/judge-need'
+import { trialPoliciesOf } from '#policies/trial/list-trials'
 import type { ClusterAssessment } from './assess-cluster'
-import { type Assessed, viewOfPolicy } from './namespace-view'
+import { type Assessed, newcomerOf, viewOfPolicy } from './namespace-view'
 
 export function isDeniedToday({ today }: ClusterAssessment, need: Need): boolean {
   if (today.policyIndex.policies.length === 0) return false
   return today.usesOf(need).every(({ pair }) => evaluateEndpointPair(today.evaluator, pair)?.kind === 'denied')
 }
 
-/** The directions in which the applied policies isolate a new pod of the namespace. */
+/** The directions in which the applied policies, without their trials, isolate a new pod of the namespace. */
 export function closedToday({ today, newcomer }: Assessed): readonly Direction[] {
   const { of } = today.classify(newcomer)
-  return directions.filter((direction) =>
-    policiesSelecting(today.policyIndex, direction, of).policies.some(({ isolates }) => isolates),
+  const ofTrials = new Set(
+    [...trialPoliciesOf(today.policyIndex.cluster).values()].flat().map((meta) => printRef(refOf(meta))),
   )
+  return directions.filter((direction) =>
+    policiesSelecting(today.policyIndex, direction, of).policies.some(
+      ({ isolates, source }) => isolates && !ofTrials.has(printRef(source.object)),
+    ),
+  )
+}
+
+/** Those of them that no applied rule, such as that of a trial, opens to everyone on every port. */
+export function enforcedToday(assessed: Assessed): readonly Direction[] {
+  const { policyIndex, classify } = assessed.today
+  const subject = classify(assessed.newcomer).of
+  const ends = { subject, peer: newcomerOf(assessed.today, 'any namespace').of, locality: 'apart' } as const
+  return closedToday(assessed).filter((direction) => {
+    const { TCP } = portTableOf(policyIndex, direction, ends).protocols
+    return [1, 65_535].some((port) => decisionAt(TCP, port) !== 'allowed')
+  })
 }
 
 /** The applied policies that decide a need, and that the deployment may prune or change. */

@@ -14,6 +14,7 @@ import type { ParsedFiles } from '#policies/files/policy-files'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { type Need, subjectOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { blockedOf } from '#policies/standing/blocked'
 import { directions, type Obstacle } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import type { ClusterAssessment } from './assess-cluster'
@@ -115,7 +116,7 @@ export function hasDefaultDeny(assessed: Assessed, direction: Direction): boolea
   return policiesSelecting(policyIndex, direction, newcomer.of).policies.some(
     ({ isolates, source, subject }) =>
       isolates &&
-      parsed.manifests.has(printRef(source.object)) &&
+      (assessed.input.isApplied || parsed.manifests.has(printRef(source.object))) &&
       workloads.every(({ of }) => policyIndex.semantics.matchSubject(subject, of)),
   )
 }
@@ -140,7 +141,15 @@ export function ownDirections({ namespace }: Assessed, need: Need): readonly Dir
 /** The directions that a decision about a need edits: both, if the files have the policies of both ends. */
 export function editableDirections(assessed: Assessed, need: Need): readonly Direction[] {
   if (need.serverGroup !== undefined) return ownDirections(assessed, need)
-  return directions.filter((direction) => isHeld(assessed, subjectOf(need, direction).owner?.namespace ?? ''))
+  // A repair also adds to the policies of a reviewed namespace that has no files yet.
+  const isRepairable = (namespace: string): boolean =>
+    assessed.namespaces.has(namespace) &&
+    !assessed.workspace.get(namespace)?.isOutside &&
+    blockedOf(assessed.today, need) !== undefined
+  return directions.filter((direction) => {
+    const { namespace = '' } = subjectOf(need, direction).owner ?? {}
+    return namespace === assessed.namespace || isHeld(assessed, namespace) || isRepairable(namespace)
+  })
 }
 
 /** The obstacles that a rule in the files could remove. */

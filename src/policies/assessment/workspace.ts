@@ -2,7 +2,7 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-import { type Decisions, indexDecisions } from '#policies/decisions/decisions'
+import { type Decisions, decisionsFile, indexDecisions } from '#policies/decisions/decisions'
 import { parseDecisions } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
@@ -21,9 +21,15 @@ export type NamespaceInput = {
   readonly hasOthers?: boolean
   /** Set if only a review of this namespace may edit its files, because they are outside the directory. */
   readonly isOutside?: boolean
+  /** Set if there are no files, and the applied policies take their place. */
+  readonly isApplied?: boolean
 }
 
 export type Workspace = ReadonlyMap<string, NamespaceInput>
+
+export function appliedInput(): NamespaceInput {
+  return { files: new Map(), decisions: { path: decisionsFile, text: undefined }, isApplied: true }
+}
 
 /** The directory as the user named it, with a final slash. */
 export function rootOf({ directory }: Pick<NamespaceInput, 'directory'>): string {

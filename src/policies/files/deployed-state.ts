@@ -7,6 +7,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { emptyCluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
+import { trialLabel } from '#policies/trial/trial-marks'
 import type { ParsedFiles } from './policy-files'
 
 const kinds = [
@@ -60,6 +61,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     const { meta } = policy
     const isWide = meta.namespace === ''
     if (meta.ownerReferences.length > 0 || (kind === 'calicoObjects' && policy.kind !== 'set')) return 'stays'
+    if (trialLabel in meta.labels) return 'stays'
     const owner = ownerOf(meta)
     const rendering = renderingOf(meta)
     const chart = `Chart ${chartOf(meta)}`
@@ -85,7 +87,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
   const written = [
     ...kinds.flatMap((kind) => [...policiesOf(files, kind).values()]),
     ...neighbors.map(({ policy }) => policy),
-  ].map(({ meta }) => meta)
+  ].flatMap(({ meta }) => (onlyAddsAccess(meta) ? [] : meta))
   const served = new Set([...written, ...(deployed?.workloads ?? [])].map((one) => one.namespace))
   /** The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it. */
   const fateAnywhere: typeof fateOf = (policy, kind) => {
@@ -171,6 +173,14 @@ export function unappliedPolicies(
       .filter(([key, policy]) => contentOf(policy) !== contentOf(applied[kind].get(key)))
       .map(([, { meta }]) => printRef(refOf(meta))),
   )
+}
+
+/** Marks a policy that Portolan wrote in a namespace which it has not closed. */
+export const additionAnnotation = 'portolan.dev/adds-access'
+
+/** Such a policy shows nothing about who manages the namespace's other policies, or whether it is being closed. */
+export function onlyAddsAccess({ annotations, labels }: Meta): boolean {
+  return additionAnnotation in annotations || trialLabel in labels
 }
 
 /** When a hook of Helm or Argo CD is created, relative to the other objects. Argo CD ignores Helm's annotation if it has its own. */

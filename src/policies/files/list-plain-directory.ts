@@ -89,7 +89,8 @@ export function listPlainDirectory(
     /^.*\//.exec(ours[0] ?? [...files.keys()].find((path) => path.startsWith(`${namespace}/`)) ?? '') ?? []
   const isApart =
     kustomization === undefined && ours.every((path) => path.startsWith(folder)) && (isNamed(folder) || hasOthers)
-  const home = { directory: isApart ? folder : '', kustomization }
+  const isNew = given.isOnly === false && kustomization === undefined && ours.length === 0 && folder === ''
+  const home = { directory: isNew ? `${namespace}/` : isApart ? folder : '', kustomization }
   return {
     policies: policies.map((object) => ({ object })),
     templated: contents.templated,

@@ -14,8 +14,13 @@ export const reviewFindings = {
   },
   'review.denied-elsewhere': {
     severity: 'warning',
-    meaning: 'A policy of another namespace denies a connection, and the review edits only its own namespace.',
+    meaning: 'A policy of another namespace denies a connection, and the directory does not have that namespace.',
     fix: 'Review that namespace too.',
+  },
+  'review.still-blocked': {
+    severity: 'warning',
+    meaning: 'The files allow a connection that fails under the applied policies.',
+    fix: 'Apply the files.',
   },
   'review.left-out': {
     severity: 'warning',

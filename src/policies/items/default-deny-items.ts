@@ -11,9 +11,9 @@ import { anyAddress } from '#policies/needs/need'
 import type { Item } from './item'
 import { partsOf, strangerOf } from './rule-parts'
 
-/** Every decision writes the default deny, so this item only needs one. */
-export function missingDefaultDeny(namespace: string, missing: readonly Direction[]): Item {
-  return {
+/** Every decision but a repair writes the default deny. Unless it `isAssumed`, no item shows what it would cut off. */
+export function missingDefaultDeny(namespace: string, missing: readonly Direction[], isAssumed = true): Item {
+  const item: Item = {
     id: itemId('open', namespace, 'default deny'),
     kind: 'open',
     title: `${namespace} has no default deny for ${missing.join(' and ')}`,
@@ -25,6 +25,8 @@ export function missingDefaultDeny(namespace: string, missing: readonly Directio
     isRoutine: true,
     isUsual: true,
   }
+  const evidence = ['a review of its directory without a decision shows what that would cut off']
+  return isAssumed ? item : { ...item, evidence, verbs: [], isRoutine: false, isUsual: false }
 }
 
 /** A stranger that gets through without an allow rule has bypassed the default deny, as with Calico's `Pass`. */

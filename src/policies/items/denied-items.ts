@@ -25,8 +25,10 @@ import { isGone } from '#policies/needs/obsolete-needs'
 import { jobNameLabel } from '#policies/record/lasting-selectors'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, selectionOf } from '#policies/record/select-pods'
+import { blockedOf } from '#policies/standing/blocked'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { calicoAdvice } from './calico-advice'
+import { describeBlocked } from './describe-blocked'
 import { type Grouped, groupNeeds } from './group-needs'
 import type { Item } from './item'
 import { canBeAllowed } from './listing'
@@ -34,7 +36,10 @@ import { describeUse, describeVolume, mostlyFails, whyUnusual } from './usual'
 
 export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonly Item[] {
   const isPlain = memoize(
-    (need: Need) => cautionsOf(assessed, need).length === 0 && whyUnusual(assessed, need) === undefined,
+    (need: Need) =>
+      blockedOf(assessed.today, need) === undefined &&
+      cautionsOf(assessed, need).length === 0 &&
+      whyUnusual(assessed, need) === undefined,
   )
   return groupNeeds(assessed, needs, isPlain).map((group) => deniedItem(assessed, group))
 }
@@ -59,21 +64,24 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
   const canAllow =
     (!isScan || needs.every((need) => !hasPassed(need))) && needs.some((need) => canBeAllowed(assessed, need))
   const isWide = widening !== undefined && !group.isStandard
+  const blocked = needs.flatMap((need) => blockedOf(assessed.today, need) ?? [])
+  const isBlocked = blocked.length > 0
   const isRoutine =
     canAllow &&
+    (!isBlocked || group.isStandard === true) &&
     !isWide &&
     cautions.length === 0 &&
     (group.isStandard === true || !needs.some((need) => mostlyFails([need])))
   const isUsual = isRoutine && unusual.length === 0
-  const evidence = [
-    ...(group.evidence === undefined ? [] : [group.evidence]),
+  const traffic = [
     ...(isScan || isWide || mostlyFails(needs) ? [] : unusual.filter((why) => why !== 'only declared').slice(0, 1)),
     ...describeUse(needs),
     ...(isUsual ? [] : describeVolume(needs)),
+  ]
+  const evidence = [
+    ...(group.evidence === undefined ? [] : [group.evidence]),
+    ...(isBlocked ? [...describeBlocked(blocked), ...distinct(({ reasons }) => [...reasons]).slice(0, 3)] : traffic),
     ...cautions,
-    ...(needs.every((need) => !hasPassed(need) && isDeniedToday(assessed, need))
-      ? ['the applied policies block it: --allow restores it, and --deny keeps it blocked']
-      : []),
     ...distinct((need) =>
       assessed
         .verdictOf(need)
@@ -102,6 +110,9 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     verbs: [...(canAllow ? (['allow'] as const) : []), ...(isDnsOfEveryone(needs) ? [] : (['deny'] as const))],
     ...(group.crowd && { crowd: group.crowd }),
     isDecidedByNeed: true,
+    isScan: isScan === true,
+    isBlocked,
+    isExpected: isBlocked && canAllow && !isWide && cautions.length === 0 && blocked.every((one) => one.isExpected),
     isRoutine,
     isUsual,
   }
@@ -203,6 +214,7 @@ function cautionsOf(assessed: Assessed, need: Need): readonly string[] {
       need.facts.length > 0 &&
       hasPassed(need) &&
       isDeniedToday(assessed, need) &&
-      'the applied policies deny it too',
+      blockedOf(assessed.today, need) === undefined &&
+      'the applied policies deny it too, so its next attempt will fail',
   ].filter((text) => text !== false)
 }

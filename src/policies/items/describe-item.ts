@@ -23,6 +23,14 @@ export type ReviewItem = {
   readonly isRoutine: boolean
   /** Whether `--allow usual` takes it. */
   readonly isUsual: boolean
+  /** Whether its connections fail under the applied policies. */
+  readonly isBlocked: boolean
+  /** Set if they are blocked, and were usual or are declared. */
+  readonly isExpected?: true
+  /** Set if it concerns a workload on trial. */
+  readonly isOnTrial?: true
+  /** A command that is the way forward. */
+  readonly command?: string
   /** `source` and `destination` are `NAMESPACE/KIND/NAME` for a workload. */
   readonly connections: readonly {
     /** Decides this connection alone. */
@@ -63,6 +71,10 @@ export function describeItem(assessed: Assessed, item: Item): ReviewItem {
     decisions: verbsOf(item),
     isRoutine: item.isRoutine === true,
     isUsual: item.isUsual === true,
+    isBlocked: item.isBlocked === true,
+    ...(item.isExpected && { isExpected: true }),
+    ...(item.trial && { isOnTrial: true }),
+    ...(item.command !== undefined && { command: item.command }),
     connections: connections.slice(0, maxConnections).map((need) => ({
       id: idOfNeed(need),
       source: nameOf(need.source),

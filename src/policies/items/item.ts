@@ -5,6 +5,7 @@ import type { Decision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import type { Need, Widening } from '#policies/needs/need'
 import { namespacesOf } from '#policies/needs/need'
+import { type Trial } from '#policies/trial/list-trials'
 
 export const choiceVerbs = ['allow', 'deny', 'remove'] as const
 export type ChoiceVerb = (typeof choiceVerbs)[number]
@@ -45,6 +46,17 @@ export type Item = {
   readonly crowd?: string
   /** Set if an acceptance is stored for each of these, so that the item returns for any other. */
   readonly accepts?: readonly Acceptance[]
+  readonly isScan?: boolean
+  /** Its connections fail under the applied policies. */
+  readonly isBlocked?: boolean
+  /** They are blocked, and were usual or are declared. */
+  readonly isExpected?: boolean
+  /** The trial through which alone its connections work. */
+  readonly trial?: Trial
+  /** Set if a decision about it is one about each of these. */
+  readonly members?: readonly Item[]
+  /** A command that is the way forward. */
+  readonly command?: string
   /** Set if `--allow all` takes it. */
   readonly isRoutine?: boolean
   /** Set if `--allow usual` takes it. */

@@ -9,26 +9,34 @@ import { itemKinds } from '#policies/decisions/ids'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { admittedItems } from './admitted-items'
 import { bypassItems } from './default-deny-items'
-import { deniedItems } from './denied-items'
 import { fragileItems } from './fragile-items'
 import type { Item, ListedItem } from './item'
+import { withLeftOpenItems } from './left-open-items'
 import { awaitedWorkload, needsWith, unseenOf } from './listing'
 import { openItems, unusedItems } from './rule-items'
 import { keyOfPart } from './rule-parts'
+import { deniedItemsWithTrials, forgottenTrialItems } from './trial-items'
 import { unknownItems } from './unknown-items'
 import { unseenItems } from './unseen-items'
 import { workloadItem } from './workload-items'
 
-/** The directions that the review closes in each namespace. */
+/** The namespaces whose items are listed, with the directions that the review closes in each. */
 export type ClosedDirections = ReadonlyMap<string, readonly Direction[]>
 
 export function listItems(assessment: ClusterAssessment, closed: ClosedDirections): readonly ListedItem[] {
-  const views = [...assessment.judged].map((namespace) => viewOf(assessment, namespace))
-  const own = views.flatMap((view) =>
-    itemsOfNamespace(view, closed.get(view.namespace) ?? []).map((item) => ({ ...item, namespace: view.namespace })),
-  )
-  return [...own, ...unseenItems(views)].sort(
+  const views = [...closed.keys()].map((namespace) => viewOf(assessment, namespace))
+  const isJudged = ({ namespace }: Assessed): boolean => assessment.judged.has(namespace)
+  const own = views.flatMap((view) => {
+    const { namespace } = view
+    const items = isJudged(view)
+      ? itemsOfNamespace(view, closed.get(namespace) ?? [])
+      : deniedItemsWithTrials(view, needsWith(view, 'denied'))
+    return items.map((item) => ({ ...item, namespace }))
+  })
+  return [...own, ...forgottenTrialItems(views), ...unseenItems(views.filter(isJudged))].sort(
     (a, b) =>
+      Number(b.isBlocked === true) - Number(a.isBlocked === true) ||
+      Number(b.isExpected === true) - Number(a.isExpected === true) ||
       itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) ||
       Number(a.isUsual === true) - Number(b.isUsual === true) ||
       compareText(a.title, b.title),
@@ -44,11 +52,11 @@ function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): rea
   )
   const open = [...openItems(assessed, closed).filter(({ isAccepted }) => !isAccepted), ...admittedItems(assessed)]
   return [
-    ...deniedItems(assessed, byAwaited.get(undefined) ?? []),
+    ...deniedItemsWithTrials(assessed, byAwaited.get(undefined) ?? []),
     ...unknownItems(assessed),
-    ...open,
+    ...withLeftOpenItems(assessed, [...open, ...unusedBeside(assessed, open).filter(isUndecided)]),
     ...bypassItems(assessed, closed),
-    ...[...workloads, ...unusedBeside(assessed, open), ...fragileItems(assessed)].filter(isUndecided),
+    ...[...workloads, ...fragileItems(assessed)].filter(isUndecided),
   ]
 }
 

@@ -2,13 +2,19 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { type ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isDeniedToday } from '#policies/assessment/denied-today'
 import { type Assessed, removableObstacles, viewOf } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
-import { hasPassed, homeOf, isPing, type Need, namespacesOf, ownersOf } from '#policies/needs/need'
+import { hasPassed, homeOf, isPing, type Need, namespacesOf, ownersOf, subjectOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { ownerOfPod } from '#policies/record/pod-owners'
+import { blockedOf } from '#policies/standing/blocked'
 import type { Standing } from '#policies/standing/standing'
+import { type Trial } from '#policies/trial/list-trials'
 import { unseenWorkloads } from './unseen-workloads'
+import { whyUnusual } from './usual'
 
 /** This many workloads with the same peer are one item. */
 export const minSharing = 3
@@ -17,18 +23,43 @@ export function isListedHere(assessed: Assessed, need: Need): boolean {
   const [client, server] = namespacesOf(need)
   const { judged, namespace } = assessed
   if (client === undefined) return namespace === [...judged][0]
+  if (!judged.has(namespace)) return isListedWhileOpen(assessed, need)
   if (server === undefined || !judged.has(client) || !judged.has(server)) return true
   const denying = new Set(
     assessed.verdictOf(need).obstacles.map(({ direction }) => (direction === 'egress' ? client : server)),
   )
   if (need.serverGroup !== undefined && denying.size > 0) return denying.has(namespace)
-  const awaited = awaitedWorkload(assessed, need)
+  const awaited = awaitedWorkload(assessed, need) ?? ownersOf(need).find((owner) => trialOf(assessed, owner))
   if (awaited !== undefined) return namespace === awaited.namespace
   if (need.standIn !== undefined && need.group?.widening) return namespace === homeOf(need.standIn)
   if (!hasPassed(need)) return namespace === client
   if (denying.size === 1) return denying.has(namespace)
   const isFanOut = (fanOutsOf(assessed.clusterNeeds).get(fanOutKey(need))?.length ?? 0) >= minSharing
   return namespace === (isFanOut ? server : client)
+}
+
+/** A namespace that is not being closed lists only the recorded connections that its present policies break. */
+function isListedWhileOpen(assessed: Assessed, need: Need): boolean {
+  const { judged, namespaces, namespace, today } = assessed
+  if (need.facts.length === 0 || namespacesOf(need).some((name) => judged.has(name))) return false
+  const denying = assessed
+    .verdictOf(need)
+    .obstacles.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? [])
+  if ((denying.find((name) => namespaces.has(name)) ?? namespace) !== namespace) return false
+  if (blockedOf(today, need) !== undefined) return true
+  if (today.verdictOf(need).kind !== 'denied') return hasPassed(need)
+  return isDeniedToday(assessed, need) && whyUnusual(assessed, need) === undefined
+}
+
+export function trialOf({ trials, inventory }: ClusterAssessment, owner: PodOwner): Trial | undefined {
+  return trials.find(({ subject }) => {
+    const { namespace, workload } = subject ?? {}
+    if (workload === undefined || namespace !== owner.namespace) return false
+    return (
+      ownerOfPod(inventory, { namespace, name: workload.name, workload: workload.kind === 'Pod' ? null : workload }) ===
+      owner
+    )
+  })
 }
 
 function fanOutKey({ source, target, port }: Need): string {

@@ -1,12 +1,14 @@
 /** The item of a workload that has not been seen, with the connections that it declares. */
 
-import { pluralize } from '#base/text'
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { Workload } from '#objects/model/workload'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { type Need, needTitle } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { sideEffectsOf } from './denied-items'
 import type { Item } from './item'
-import { unseenIdOf } from './listing'
+import { trialOf, unseenIdOf } from './listing'
 
 const maxDeclared = 3
 
@@ -14,9 +16,13 @@ export function workloadItem(assessed: Assessed, owner: PodOwner, reason: string
   const schedule = assessed.context.cluster.workloads.get(printOwner(owner))?.schedule
   const more = declared.length - maxDeclared
   const hasCalls = assessed.needs.some(({ source, group }) => source.owner === owner && !group?.isStandard)
+  const trial = trialOf(assessed, owner)
+  const secrets = secretSettingsOf(assessed, owner)
   return {
     id: unseenIdOf(owner),
-    kind: 'unseen',
+    // Nothing of it is cut off during the trial, which is the way to learn what it calls.
+    kind: trial === undefined ? 'unseen' : 'fragile',
+    ...(trial === undefined ? { command: trialCommand(assessed, owner) } : { trial }),
     title: printOwner(owner),
     evidence: [
       reason,
@@ -27,9 +33,30 @@ export function workloadItem(assessed: Assessed, owner: PodOwner, reason: string
       hasCalls
         ? 'only its declared connections will work, and any other call fails'
         : 'it declares no call, so it will reach only DNS',
+      ...(secrets.length === 0 ? [] : [`Portolan cannot read the addresses in Secrets: ${joinWithLimit(secrets, 5)}`]),
+      trial === undefined ? 'a trial records what it really calls' : 'until its trial ends, every call works',
     ],
     connections: declared,
     parts: [],
     adds: 'current',
   }
+}
+
+/** A workload that is not deployed yet is only among the objects of the repository. */
+function workloadOf({ context, later = [] }: Assessed, owner: PodOwner): Workload | undefined {
+  return [...later, context.cluster]
+    .map(({ workloads }) => workloads.get(printOwner(owner)))
+    .find((one) => one !== undefined)
+}
+
+function secretSettingsOf(assessed: Assessed, owner: PodOwner): readonly string[] {
+  const uses = workloadOf(assessed, owner)?.settings?.configMaps ?? []
+  return [...new Set(uses.flatMap(({ isSecret, name, variable }) => (isSecret ? (variable ?? `all of ${name}`) : [])))]
+}
+
+function trialCommand(assessed: Assessed, owner: PodOwner): string {
+  const isDeployed = assessed.context.cluster.workloads.has(printOwner(owner))
+  const file = isDeployed ? undefined : workloadOf(assessed, owner)?.meta.origin.file
+  const subject = `${owner.namespace}/${owner.kind.toLowerCase()}/${owner.name}`
+  return `${shellCommand`portolan policy trial ${subject}`}${file === undefined ? '' : shellCommand` --from ${file}`} | kubectl apply -f -`
 }

@@ -11,7 +11,7 @@ export type UseCounts = Pick<Traffic, 'firstSeen' | 'lastSeen' | 'bytes' | 'days
 }
 
 /** Both ends can record a connection, so the larger count applies. */
-export function countUse(needs: readonly Need[]): UseCounts | undefined {
+export function countUse(needs: readonly Pick<Need, 'facts'>[]): UseCounts | undefined {
   const total = {
     count: 0,
     failed: 0,

@@ -28,14 +28,19 @@ export function addDeclaredNeeds(
   // The port of a URL says nothing about another setting with the same host, which can be for another protocol.
   const claimedPorts = new Set(
     declared.flatMap(({ source, target, port }) =>
-      target.kind === 'peer' && target.peer.kind === 'fqdn' ? JSON.stringify([source, target.peer.name, port?.port]) : [],
+      target.kind === 'peer' && target.peer.kind === 'fqdn'
+        ? JSON.stringify([source, target.peer.name, port?.port])
+        : [],
     ),
   )
   const bySetting = groupBy(declared, ({ comment }) => comment)
   for (const traffic of withSourceRanges(needs, sources, declared)) {
     const { target: server, comment, omitted, lookup, host } = traffic
     // A link in a file only repeats the URL of a setting.
-    if (omitted?.isLink && [80, 443].some((port) => claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))))
+    if (
+      omitted?.isLink &&
+      [80, 443].some((port) => claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port])))
+    )
       continue
     const declare = (need: Need): void => {
       need.reasons.add(comment)
@@ -60,8 +65,12 @@ export function addDeclaredNeeds(
               (bySetting.get(comment) ?? []).some((one) => one.port?.port === port)
             : port === at.port
         const isClaimed = ({ port }: Need): boolean =>
-          omitted !== undefined && !omitted.isLink && claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))
-        const offered = (recorded.get(`${client} ${target.key}`) ?? []).filter((one) => isOffered(one) && !isClaimed(one))
+          omitted !== undefined &&
+          !omitted.isLink &&
+          claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))
+        const offered = (recorded.get(`${client} ${target.key}`) ?? []).filter(
+          (one) => isOffered(one) && !isClaimed(one),
+        )
         const most = offered.reduce((days, need) => Math.max(days, daysOf(need)), 0)
         const same = offered.filter((need) => target.key === apiServer || daysOf(need) === most)
         for (const need of same) declare(need)

@@ -112,7 +112,11 @@ export function trafficOfDeclared(
     add(nodes, { code: 'generate.declared-without-rule', about: `${name} (${reason})`, at: 'source' }, '', false).map(
       (one) => ({
         ...one,
-        omitted: { why: `no rule follows from its setting (${reason})`, host: name.replace(/\.$/, ''), isLink: isLinkInText(connection) },
+        omitted: {
+          why: `no rule follows from its setting (${reason})`,
+          host: name.replace(/\.$/, ''),
+          isLink: isLinkInText(connection),
+        },
       }),
     )
   // The replicas of a StatefulSet find each other through its headless Service.
@@ -120,7 +124,7 @@ export function trafficOfDeclared(
   if (isLinkInText(connection)) return omit('only a URL in a file')
   if (port === undefined) return dependency.doubt === 'discovery' ? [] : omit('no port is declared')
   if (callee.kind === 'external') {
-    if (usesFqdns && parseIp(callee.host) !== undefined)
+    if (parseIp(callee.host) !== undefined)
       return add({ kind: 'peer', peer: { kind: 'address', address: callee.host } })
     if (usesFqdns)
       return add({ kind: 'peer', peer: { kind: 'fqdn', name: callee.host.replace(/\.$/, ''), address: '' } })

@@ -43,10 +43,12 @@ export function chooseItems(review: Review, choices: Choices): Chosen {
   // A decision about one connection takes it out of its group.
   const listed = new Set(review.items)
   const single = new Set(distinct.flatMap(({ item }) => (listed.has(item) ? [] : item.connections)))
-  const rest = (item: ListedItem): ListedItem =>
-    listed.has(item) && item.connections.some((need) => single.has(need))
-      ? { ...item, connections: item.connections.filter((need) => !single.has(need)) }
-      : item
+  const rest = (item: ListedItem): readonly ListedItem[] =>
+    (item.members ?? [item]).map((member) => ({
+      ...member,
+      namespace: item.namespace,
+      connections: listed.has(item) ? member.connections.filter((need) => !single.has(need)) : member.connections,
+    }))
   const itemsOf = (verb: ChoiceVerb): readonly ListedItem[] =>
     distinct.flatMap((one) => (one.verb === verb ? rest(one.item) : []))
   const isTaken = (item: ListedItem): boolean =>
@@ -56,7 +58,7 @@ export function chooseItems(review: Review, choices: Choices): Chosen {
     allow: itemsOf('allow'),
     deny: itemsOf('deny'),
     remove: itemsOf('remove'),
-    routine: review.items.filter(isTaken).map(rest),
+    routine: review.items.filter(isTaken).flatMap(rest),
   }
 }
 
@@ -101,7 +103,7 @@ function itemToDecide(review: Review, { verb, id }: Choice): ListedItem | undefi
   if ((verb === 'allow' && isDone) || (verb === 'deny' && isDeniedGroup(review, id))) return undefined
   throw badRequest(
     judged.size < namespaces.size
-      ? `--${verb} ${id}: no started namespace has this item; use -n to start a namespace`
+      ? `--${verb} ${id}: no started namespace has this item; start a namespace with --start or -n`
       : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,
   )
 }

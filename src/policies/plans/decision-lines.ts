@@ -14,7 +14,7 @@ import { directions } from '#policies/standing/judge-need'
 import type { Chosen, Review } from './choose-items'
 import type { DecisionLine } from './edit-workspace'
 
-/** A decision, and the namespaces in whose files it is stored. */
+/** A decision, and the namespaces in whose files it is stored. The first is that of its item. */
 type Placed = Decision & { readonly namespaces: readonly string[] }
 
 const maxAddresses = 16
@@ -38,7 +38,7 @@ export function decisionLines(
   ]
   return decisions.flatMap(({ namespaces, ...decision }) =>
     [...new Set(namespaces)]
-      .filter((namespace) => isHeld(after, namespace))
+      .filter((namespace, at) => at === 0 || isHeld(after, namespace))
       .map((namespace) => ({ namespace, line: printDecision({ ...decision, reason }) })),
   )
 }

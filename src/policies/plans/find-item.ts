@@ -32,18 +32,23 @@ export function needOfId({ clusterNeeds }: ClusterAssessment, id: string): Need 
 }
 
 /** Each namespace as `-n` shows it. */
-const viewsAlone = memoize((assessment: ClusterAssessment): readonly Assessed[] =>
-  [...assessment.judged].map((name) =>
-    viewOf(assessment.judged.size === 1 ? assessment : { ...assessment, judged: new Set([name]) }, name),
-  ),
+const viewsAlone = memoize(({ assessment, closed }: Listing): readonly Assessed[] =>
+  [...closed.keys()].map((name) => {
+    const isAlone = assessment.judged.size === 1 || !assessment.judged.has(name)
+    return viewOf(isAlone ? assessment : { ...assessment, judged: new Set([name]) }, name)
+  }),
 )
 
-function findInViews({ assessment }: Listing, find: (view: Assessed) => Item | undefined): ListedItem | undefined {
-  for (const view of viewsAlone(assessment)) {
+function findInViews(listing: Listing, find: (view: Assessed) => Item | undefined): ListedItem | undefined {
+  for (const view of viewsAlone(listing)) {
     const item = find(view)
     if (item !== undefined) return { ...item, namespace: view.namespace }
   }
   return undefined
+}
+
+export function only(closed: ClosedDirections, namespace: string): ClosedDirections {
+  return new Map([[namespace, closed.get(namespace) ?? []]])
 }
 
 function withId<Found extends Item>(items: readonly Found[], id: string): Found | undefined {
@@ -55,7 +60,9 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
   return (
     withId(listing.items, id) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??
-    (isCluster ? findInViews(listing, (view) => withId(listItems(view.assessment, listing.closed), id)) : undefined)
+    (isCluster
+      ? findInViews(listing, (view) => withId(listItems(view.assessment, only(listing.closed, view.namespace)), id))
+      : undefined)
   )
 }
 

@@ -11,8 +11,9 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import type { Meta } from '#objects/model/meta'
-import { type Assessed, defaultDenyName, isEditable } from '#policies/assessment/namespace-view'
+import { type Assessed, defaultDenyName, hasDefaultDeny, isEditable } from '#policies/assessment/namespace-view'
 import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
+import { additionAnnotation } from '#policies/files/deployed-state'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
 import { findPolicyPlace } from '#policies/files/policy-files'
@@ -167,6 +168,7 @@ export type Addition = {
 }
 
 export function writeAllowRules(assessed: Assessed, additions: readonly Addition[], edits: Edits): void {
+  const isClosed = directions.some((direction) => hasDefaultDeny(assessed, direction))
   for (const [, own] of groupBy(additions, ({ owner }) => owner.key)) {
     const [{ owner }] = own
     const needsCilium = own.some((addition) => addition.needsCilium)
@@ -182,7 +184,10 @@ export function writeAllowRules(assessed: Assessed, additions: readonly Addition
     if (addLookups(assessed.policyIndex, of, drafts, serviceNames)) addDns(assessed, drafts, kind, endpoint)
     else if (lacksDns(assessed, host, drafts)) addDns(assessed, drafts, kind)
     const closed = directions.filter((direction) => drafts[direction].size > 0)
-    const annotations = { 'portolan.dev/workload': `${owner.kind}/${owner.name}` }
+    const annotations = {
+      'portolan.dev/workload': `${owner.kind}/${owner.name}`,
+      ...(!isClosed && { [additionAnnotation]: 'true' }),
+    }
     if (
       assessed.parsed.templated.length > 0 ||
       host === undefined ||

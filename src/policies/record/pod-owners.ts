@@ -58,7 +58,11 @@ export type RecordedPod = OwnedPod & {
   readonly isPeer?: boolean
 }
 
-export function groupPodOwners(index: DirectoryIndex, recorded: readonly RecordedPod[], groupNames: PodOwners['groupNames'] = new Map()): PodOwners {
+export function groupPodOwners(
+  index: DirectoryIndex,
+  recorded: readonly RecordedPod[],
+  groupNames: PodOwners['groupNames'] = new Map(),
+): PodOwners {
   const owners: PodOwners = { index, groupNames, byKey: new Map(), byLabel: new Map() }
   const pods = [
     // The pods of a ReplicaSet or Job are attributed to its owner.

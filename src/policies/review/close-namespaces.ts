@@ -13,6 +13,7 @@ import { type Need, subjectOf } from '#policies/needs/need'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import type { Choices, Review } from '#policies/plans/choose-items'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
+import { findOpenItem, only } from '#policies/plans/find-item'
 import { writeDefaultDeny } from '#policies/plans/write-rules'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
 
@@ -22,8 +23,10 @@ export type ReviewOptions = Choices & {
   readonly since?: Instant | undefined
   /** Set if the record should reach the present, as that of a broker does. */
   readonly now?: Instant | undefined
+  /** The present time, against which the dates of trials are checked. */
+  readonly clock?: Instant | undefined
   /** With `unused`, a rule that nothing needs blocks READY. */
-  readonly failOn?: 'unused' | undefined
+  readonly failOn?: readonly ('unused' | 'unapplied')[] | undefined
   /** Fills `access` of the report. */
   readonly listsAccess?: boolean | undefined
 }
@@ -33,6 +36,8 @@ export type Outcome = Review &
     /** The directions whose default deny is still only assumed. */
     readonly assumed: ClosedDirections
     readonly edited: Edited
+    /** Set if the decisions concerned only blocked connections. */
+    readonly isRepair?: boolean
   }
 
 type Setting = ReviewOptions & { readonly assess: Assessor }
@@ -42,6 +47,7 @@ export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<st
   const closing = assumeDefaultDeny(given, [...judged], direction)
   const before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
+  if (isRepair(before, setting)) return repair(given, closing, judged, setting)
   const notes =
     direction === undefined
       ? []
@@ -53,6 +59,34 @@ export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<st
   const written = new Map([...closing.paths].filter(([namespace]) => isWritten(namespace)))
   const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
   return { ...after, taken, leftOut, edited: { workspace, paths: joinPaths(written, paths) } }
+}
+
+function isRepair(review: Review, choices: Choices): boolean {
+  return choiceVerbs
+    .flatMap((verb) => choices[verb] ?? [])
+    .every((id) => id !== 'all' && id !== 'usual' && findOpenItem(review, id)?.isBlocked)
+}
+
+/** Nobody wants to finish a rollout during an incident, so a repair writes no default deny. */
+function repair(given: ClusterAssessment, closing: Closing, started: ReadonlySet<string>, setting: Setting): Outcome {
+  const judged = new Set([...started].filter((namespace) => !closing.assumed.has(namespace)))
+  const before = undecided(setting.assess(given.workspace, judged), closing, given.workspace)
+  const { workspace, paths } = applyDecisions(before, setting, setting.assess, [])
+  return {
+    ...undecided(setting.assess(workspace, judged), closing, workspace),
+    edited: { workspace, paths },
+    isRepair: true,
+  }
+}
+
+/** Judges the applied policies as they are. Each of `required` must have a default deny. */
+export function judgeApplied(given: ClusterAssessment, required: readonly string[], { assess }: Setting): Outcome {
+  const closedIn = (name: string): readonly Direction[] =>
+    directions.filter((one) => hasDefaultDeny(viewOf(given, name), one))
+  const closed = new Map([...given.namespaces].map((name) => [name, closedIn(name)]))
+  const judged = new Set([...closed].flatMap(([name, own]) => (own.length > 0 ? name : [])))
+  const assumed = new Map(required.flatMap((name) => (judged.has(name) ? [] : [[name, directions] as const])))
+  return undecided(assess(given.workspace, judged), { closed, assumed }, given.workspace)
 }
 
 /** What the review of each namespace would list if it alone were started next. */
@@ -74,7 +108,11 @@ export function previewNamespaces(
         ? present
         : { ...verdict, obstacles: [...own, ...present.obstacles.filter((one) => !isOwn(one))] }
     })
-    return undecided(withStandings({ ...all, verdictOf, judged: new Set([namespace]) }), closing, main.workspace)
+    return undecided(
+      withStandings({ ...all, verdictOf, judged: new Set([namespace]) }),
+      { ...closing, closed: only(closing.closed, namespace) },
+      main.workspace,
+    )
   }
   return new Map(names.map((name) => [name, preview(name)]))
 }
@@ -82,7 +120,7 @@ export function previewNamespaces(
 type Closing = Edited & Pick<Outcome, 'closed' | 'assumed'>
 
 function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], wanted: Direction | undefined): Closing {
-  const closed = new Map<string, readonly Direction[]>()
+  const closed = new Map<string, readonly Direction[]>([...given.namespaces].map((name) => [name, []]))
   const assumed = new Map<string, readonly Direction[]>()
   const edited = editPolicies(given, names, (view, edits) => {
     const remembered = parseDecisionsOf(view.input.decisions).directions.get(view.namespace) ?? []
@@ -97,10 +135,14 @@ function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], w
 }
 
 /** `workspace` has the files without what is only assumed. */
-function undecided(assessment: ClusterAssessment, { closed, assumed }: Closing, workspace: Workspace): Outcome {
+function undecided(
+  assessment: ClusterAssessment,
+  { closed, assumed }: Pick<Closing, 'closed' | 'assumed'>,
+  workspace: Workspace,
+): Outcome {
   const missing = [...assumed]
-    .filter(([namespace]) => assessment.judged.has(namespace))
-    .map(([namespace, own]) => ({ ...missingDefaultDeny(namespace, own), namespace }))
+    .filter(([namespace]) => closed.has(namespace))
+    .map(([namespace, own]) => ({ ...missingDefaultDeny(namespace, own, assessment.judged.has(namespace)), namespace }))
   const items = [...listItems(assessment, closed), ...missing]
   return { assessment, closed, assumed, items, taken: [], leftOut: [], edited: { workspace, paths: new Map() } }
 }

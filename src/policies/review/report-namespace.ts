@@ -8,6 +8,7 @@ import { isCaptureGap } from '#flows/capture-gaps'
 import type { Period } from '#flows/directory'
 import { printInstant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { parseDecisionsOf } from '#policies/assessment/workspace'
 import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage/covered-time'
@@ -16,7 +17,8 @@ import type { ItemKind } from '#policies/decisions/ids'
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 import { type Access, describeAccess, describeItem, type ReviewItem } from '#policies/items/describe-item'
 import { type Item, type ListedItem, namespacesOfItem } from '#policies/items/item'
-import { awaitedWorkload } from '#policies/items/listing'
+import { awaitedWorkload, needsWith, trialOf } from '#policies/items/listing'
+import { describeTrial, type TrialReport, trialsOf } from '#policies/items/trial-items'
 import type { Need } from '#policies/needs/need'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
@@ -27,6 +29,9 @@ export type ReviewResult = {
   readonly status: 'ready' | 'not-ready' | 'unknown'
   readonly namespace: string
   readonly directions: readonly Direction[]
+  /** The directions in which the cluster enforces a default deny now. A namespace on trial has none. */
+  readonly enforced: readonly Direction[]
+  readonly trials: readonly TrialReport[]
   /** Both are null without flows. */
   readonly period: { readonly from: string | null; readonly until: string | null }
   /** For a Hubble export, how much of the period it covers on each node. */
@@ -46,6 +51,8 @@ type NeedCounts = Readonly<Record<Standing, number>>
 export type ReviewReport = Report<ReviewResult> & {
   /** Whether the files or the cluster have a default deny, or the user has made a decision. */
   readonly isStarted: boolean
+  /** A namespace that is not started affects the status only if its present policies break something. */
+  readonly affectsStatus: boolean
   readonly period: Period | undefined
   /** Counts each need once. */
   readonly standings: NeedCounts
@@ -65,7 +72,9 @@ export function reportNamespace(
 ): ReviewReport {
   const assessed = viewOf(outcome.assessment, namespace)
   const { period: whole, since, coverage, judged } = assessed
-  const items = itemsByNamespace(outcome).get(namespace) ?? []
+  const items = (itemsByNamespace(outcome).get(namespace) ?? []).filter(
+    (item) => judged.has(namespace) || item.namespace === namespace,
+  )
   const sharedItems = items.flatMap((item) => (item.namespace !== namespace && isBlocking(item) ? item.id : []))
   const period =
     whole && whole.until >= since ? { ...whole, from: Math.max(whole.from, setting.since ?? 0) } : undefined
@@ -80,6 +89,8 @@ export function reportNamespace(
       status,
       namespace,
       directions: outcome.closed.get(namespace) ?? [],
+      enforced: enforcedToday(assessed),
+      trials: trialsOf(assessed).map((trial) => describeTrial(assessed, trial)),
       period: { from: period ? printInstant(period.from) : null, until: period ? printInstant(period.until) : null },
       ...(covered && { covered }),
       needs: { ...verdicts, decided: standings.decided, obsolete: standings.obsolete },
@@ -94,6 +105,7 @@ export function reportNamespace(
       ...setting.findings.filter((one) => !isCaptureGap(one) && one.severity !== 'info'),
     ],
     isStarted: setting.isStarted,
+    affectsStatus: setting.isStarted || (!judged.has(namespace) && status === 'not-ready'),
     period,
     standings,
     access: setting.listsAccess ? describeAccess(assessed) : [],
@@ -117,12 +129,24 @@ function statusOf(
   { failOn }: ReviewOptions,
   isBlind: boolean,
 ): ReviewResult['status'] {
-  const has = (kind: ItemKind | undefined): boolean => items.some((item) => item.kind === kind)
-  const unsettled = assessed.needs.filter((need) => ['denied', 'unknown'].includes(assessed.standingOf(need)))
+  const has = (kind: ItemKind): boolean => items.some((item) => item.kind === kind)
+  const isOnFirstTrial = (need: Need): boolean => {
+    const awaited = assessed.standingOf(need) === 'denied' ? awaitedWorkload(assessed, need) : undefined
+    return (
+      awaited !== undefined &&
+      trialOf(assessed, awaited) !== undefined &&
+      assessed.onTrial.verdictOf(need).kind !== 'denied'
+    )
+  }
+  const unsettled = assessed.judged.has(assessed.namespace)
+    ? assessed.needs.filter(
+        (need) => ['denied', 'unknown'].includes(assessed.standingOf(need)) && !isOnFirstTrial(need),
+      )
+    : needsWith(assessed, 'denied')
   // A workload that has not run yet loses nothing that works today.
   const isCutOff = (need: Need): boolean =>
     assessed.standingOf(need) === 'denied' && awaitedWorkload(assessed, need) === undefined
-  if (unsettled.some(isCutOff) || has('open') || has(failOn)) return 'not-ready'
+  if (unsettled.some(isCutOff) || has('open') || (failOn?.includes('unused') && has('unused'))) return 'not-ready'
   return unsettled.length > 0 || has('unseen') || isBlind ? 'unknown' : 'ready'
 }
 

@@ -10,23 +10,28 @@ import { collectEvidence, type Evidence } from '#policies/assessment/collect-evi
 import { closedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import { type NamespaceInput, parseDecisionsOf, parseInput } from '#policies/assessment/workspace'
+import { onlyAddsAccess } from '#policies/files/deployed-state'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { joinDeployed } from '#policies/needs/deployed-objects'
 import { namespacesOf } from '#policies/needs/need'
 import type { Edited } from '#policies/plans/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { directions } from '#policies/standing/judge-need'
-import { closeNamespaces, previewNamespaces, type ReviewOptions } from './close-namespaces'
+import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
+import { namespacesToStart } from './namespaces-to-start'
 import { type ReportSetting, type ReviewReport, reportNamespace } from './report-namespace'
 
 export type ClusterRequest = ReviewOptions & {
   /** Reviews only this namespace, and starts it. */
   readonly namespace?: string | undefined
+  /** Without a namespace: closes these too. `all` leaves out those of the platform and of Portolan. */
+  readonly start?: readonly string[] | undefined
+  /** With `appliedInput`, the review judges the applied policies. */
   readonly inputOf: (namespace: string) => NamespaceInput
 }
 
 /** `workspace` has the files after the decisions, and `paths` those that changed. */
-export type ClusterReview = Edited & { readonly reports: readonly ReviewReport[] }
+export type ClusterReview = Edited & { readonly reports: readonly ReviewReport[]; readonly outcome: Outcome }
 
 /** Throws a `QueryError` for a broken file or a decision that it refuses. */
 export function queryClusterReview(
@@ -67,9 +72,11 @@ function reviewOne(evidence: Evidence, setting: Setting, namespace: string): Clu
     )
   }
   const workspace = new Map([[namespace, input], ...neighborsOf(alone, setting)])
-  const outcome = closeNamespaces(setting.assess(workspace, judged), judged, setting)
+  const given = setting.assess(workspace, judged)
+  const outcome = input.isApplied ? judgeApplied(given, [namespace], setting) : closeNamespaces(given, judged, setting)
   return {
     ...outcome.edited,
+    outcome,
     reports: [reportNamespace(outcome, namespace, { ...setting, isStarted: isStarted(alone) })],
   }
 }
@@ -100,17 +107,18 @@ function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
   // These are usually the started ones, and the policies are then compiled only once.
   const written = [...workspace].flatMap(([name, input]) => (hasOwnPolicies(name, input) ? name : []))
   const given = setting.assess(workspace, new Set(written))
-  const started = new Set(names.filter((name) => isStarted(viewOf(given, name))))
-  const outcome = closeNamespaces(given, started, setting)
-  const previews = previewNamespaces(
-    outcome.assessment,
-    names.filter((name) => !started.has(name)),
-    setting,
-  )
+  const isApplied = [...workspace.values()].some((input) => input.isApplied)
+  const wanted = namespacesToStart(given, setting.start ?? [])
+  const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
+  const outcome = isApplied ? judgeApplied(given, [], setting) : closeNamespaces(given, started, setting)
+  // What breaks today comes before what a default deny would break.
+  const troubled = new Set([...outcome.items.map((item) => item.namespace), ...outcome.edited.paths.keys()])
+  const waiting = isApplied ? [] : names.filter((name) => !started.has(name) && !troubled.has(name))
+  const previews = previewNamespaces(outcome.assessment, waiting, setting)
   const reports = names.map((name) =>
     reportNamespace(previews.get(name) ?? outcome, name, { ...setting, isStarted: started.has(name) }),
   )
-  return { ...outcome.edited, reports }
+  return { ...outcome.edited, outcome, reports }
 }
 
 /** Whether the files or the cluster have a default deny, or the files show an earlier decision. */
@@ -122,7 +130,10 @@ function isStarted(assessed: Assessed): boolean {
     closedToday(assessed).length > 0 ||
     parseDecisionsOf(input.decisions).directions.has(namespace) ||
     policies.some(
-      ({ meta }) => meta.namespace === namespace && meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+      ({ meta }) =>
+        meta.namespace === namespace &&
+        !onlyAddsAccess(meta) &&
+        meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
     )
   )
 }

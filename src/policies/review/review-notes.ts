@@ -20,6 +20,7 @@ import { openItems } from '#policies/items/rule-items'
 import { isTooShort } from '#policies/items/usual'
 import { needTitle } from '#policies/needs/need'
 import { flowGaps } from '#policies/record/flow-query'
+import { blockedOf } from '#policies/standing/blocked'
 import type { Outcome } from './close-namespaces'
 
 /** The reasons why a namespace without items is not known to be ready. */
@@ -39,6 +40,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
   const { namespace } = assessed
   const assumed = outcome.assumed.get(namespace)
   return [
+    ...stillBlocked(assessed),
     ...deniedElsewhere(assessed),
     ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
       own === namespace ? reviewFinding('review.left-out', { message }) : [],
@@ -55,6 +57,15 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
 }
 
 const unenforcedOf = memoize((context: Context) => warnIfDraftUnenforced(context))
+
+function stillBlocked(assessed: Assessed): readonly Finding[] {
+  const repaired = assessed.needs.filter(
+    (need) => assessed.standingOf(need) === 'allowed' && blockedOf(assessed.today, need),
+  )
+  if (repaired.length === 0) return []
+  const message = `the files allow ${joinWithLimit(repaired.map(needTitle), 3)}, which the cluster blocks until they are applied`
+  return [reviewFinding('review.still-blocked', { message })]
+}
 
 function deniedElsewhere(assessed: Assessed): readonly Finding[] {
   return needsWith(assessed, 'denied')

@@ -84,7 +84,9 @@ function renderPeer(peer: Exclude<RulePeer, { kind: 'world' | 'anywhere' }>, nam
   if (peer.kind === 'ranges') return peer.blocks.map(renderKeptPeer)
   if (peer.kind !== 'pods') return { ipBlock: { cidr: hostCidr(peer.address) } }
   const namespaceSelector =
-    peer.namespace === anyNamespace ? renderSelector({ matchLabels: peer.namespaceLabels ?? {}, matchExpressions: [] }) : { matchLabels: { 'kubernetes.io/metadata.name': peer.namespace } }
+    peer.namespace === anyNamespace
+      ? renderSelector({ matchLabels: peer.namespaceLabels ?? {}, matchExpressions: [] })
+      : { matchLabels: { 'kubernetes.io/metadata.name': peer.namespace } }
   if (Object.keys(peer.labels).length + peer.expressions.length === 0)
     return peer.namespace === namespace ? { podSelector: {} } : { namespaceSelector }
   const podSelector = renderSelector({ matchLabels: peer.labels, matchExpressions: peer.expressions })

@@ -60,7 +60,7 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
       key,
       value.includes('${') ? (end.of.labels[key] ?? '') : value,
     ])
-    const endpoint = withPorts({ kind: 'pod', pod }, old ? ports : null)
+    const endpoint = withPorts({ ...end.endpoint, pod }, old ? ports : null)
     const successor = podAuditEndpoint(
       evaluator.policyIndex,
       { ...end, endpoint, isOnHost },

@@ -9,7 +9,7 @@ import { groupPodOwners } from '#policies/record/pod-owners'
 import { probePorts } from '#policies/record/probe-ports'
 import { createRevisions } from '#policies/record/revisions'
 import { isFromOwnNode } from '#policies/record/traffic-record'
-import { type UseJudging, judgeUse } from './judge-need'
+import { judgeUse, type UseJudging } from './judge-need'
 
 const ownersOf = memoize((index: DirectoryIndex) => groupPodOwners(index, []))
 

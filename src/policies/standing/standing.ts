@@ -21,8 +21,3 @@ export function standingOf(sources: StandingSources, need: Need): Standing {
   // No policy can break what never worked, and no rule would make it work.
   return hasPassed(need) || need.reasons.size > 0 || obstacles.length > 0 ? kind : 'exempt'
 }
-
-/** Whether the policies must allow a need, whatever they do now. */
-export function isRequired(deciding: Deciding, need: Need): boolean {
-  return need.obsolete === undefined && !isDecided(deciding, need)
-}

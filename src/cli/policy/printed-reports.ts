@@ -1,0 +1,87 @@
+/** Adds to each report what only the command line knows: the paths of its files, and how to deploy them. */
+
+import { type Context } from '#diagnosis/context/context'
+import { parseInput } from '#policies/assessment/workspace'
+import { decisionsFile } from '#policies/decisions/decisions'
+import { unappliedPolicies } from '#policies/files/deployed-state'
+import { type ReviewOptions } from '#policies/review/close-namespaces'
+import { type ReviewReport, type ReviewResult } from '#policies/review/report-namespace'
+import { type ClusterReview } from '#policies/review/review-cluster'
+import { type NamespaceFiles, type PolicyStore } from '#sources/policies/open-policies'
+import { type ApplyFlags, type Deployment, describeDeployment, printDeployment } from './describe-deployment'
+
+export type PrintedReport = Omit<ReviewReport, 'result'> & {
+  /** `deployment` is absent without a directory. */
+  readonly result: ReviewResult & { readonly deployment?: Deployment }
+  /** How the cluster differs from the files, and the commands that are safe to run now. */
+  readonly sentences: readonly string[]
+  readonly commands: readonly string[]
+  readonly failsAsUnapplied?: boolean
+}
+
+export type DeploySetting = {
+  readonly context: Context
+  /** Undefined if the review judges the applied policies. */
+  readonly store: PolicyStore | undefined
+  readonly flags: ApplyFlags & Pick<ReviewOptions, 'failOn'>
+  readonly isCluster: boolean
+}
+
+export function printedReports(
+  review: ClusterReview,
+  { context, store, flags, isCluster }: DeploySetting,
+): readonly PrintedReport[] {
+  if (store === undefined) return review.reports.map((report) => ({ ...report, sentences: [], commands: [] }))
+  const pathsOf = (namespace: string): readonly string[] => [...(review.paths.get(namespace) ?? [])]
+  const editedView = (namespace: string): NamespaceFiles => {
+    const view = store.filesOf(namespace)
+    return { ...view, files: review.workspace.get(namespace)?.files ?? view.files }
+  }
+  /** An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks. */
+  const deployEdit = (namespace: string): ReturnType<typeof printDeployment> => {
+    if (pathsOf(namespace).every((path) => path === decisionsFile)) return { sentences: [], commands: [] }
+    const earlier = unappliedPolicies(context.cluster, parseInput(namespace, store.filesOf(namespace)), namespace)
+    if (earlier.length > 0)
+      return {
+        sentences: [`The files of ${namespace} have other changes too. Apply them once its review is READY.`],
+        commands: [],
+      }
+    return printDeployment(describeDeployment(context, namespace, editedView(namespace), flags, []), true)
+  }
+  return review.reports.map((report) => {
+    const { namespace } = report.result
+    // A decision can also edit the other end of a connection.
+    const others = isCluster ? [] : [...review.paths.keys()].filter((name) => name !== namespace)
+    const written = new Set([namespace, ...others].flatMap((name) => pathsOf(name).map(store.filesOf(name).pathOf)))
+    const deployment = describeDeployment(context, namespace, editedView(namespace), flags, report.leftOut)
+    const isReady = report.status === 'ok' && report.result.directions.length > 0
+    const isAddition = review.outcome.isRepair === true || report.result.directions.length === 0
+    const steps = [
+      ...others.map(deployEdit),
+      !isReady && isAddition ? deployEdit(namespace) : printDeployment(deployment, isReady),
+    ]
+    const printed = {
+      ...report,
+      result: { ...report.result, written: [...written].sort(), deployment },
+      sentences: steps.flatMap(({ sentences }) => sentences),
+      commands: steps.flatMap(({ commands }) => commands),
+    }
+    return flags.failOn?.includes('unapplied') ? failIfUnapplied(printed, deployment) : printed
+  })
+}
+
+function failIfUnapplied(report: PrintedReport, { unapplied }: Deployment): PrintedReport {
+  if (unapplied?.length === 0) return report
+  if (unapplied !== null)
+    return {
+      ...report,
+      status: 'failed',
+      result: { ...report.result, status: 'not-ready' },
+      affectsStatus: true,
+      failsAsUnapplied: true,
+    }
+  const sentences = [...report.sentences, 'The input does not show the applied policies; add --context.']
+  return report.status === 'ok'
+    ? { ...report, sentences, status: 'unknown', result: { ...report.result, status: 'unknown' } }
+    : report
+}

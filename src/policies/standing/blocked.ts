@@ -1,0 +1,63 @@
+/** A need is blocked if the applied policies deny it, and its latest attempts have failed. */
+
+import { groupBy } from '#base/group-by'
+import { type Instant, microsPerSecond } from '#flows/instant'
+import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
+import { countUse } from '#policies/needs/count-use'
+import { periodOf } from '#policies/needs/keeps-changing'
+import { hasPassed, type Need, namespacesOf } from '#policies/needs/need'
+import { type Obstacle } from './judge-need'
+import { type Ledger } from './ledger'
+
+export type Blocked = {
+  readonly since: Instant
+  readonly lastAttempt: Instant
+  readonly attempts: number
+  /** The number of days on which it worked. */
+  readonly workedDays: number
+  /** It worked regularly, or a setting declares it. Any other blocked connection can be an intruder's. */
+  readonly isExpected: boolean
+  readonly denials: readonly Pick<Obstacle, 'direction' | 'policies'>[]
+}
+
+/** A connection that was open before the policy keeps working beside the new ones that fail. */
+const overlapMicros = 600 * microsPerSecond
+const minRegularDays = 3
+
+/** `applied` is the ledger under the applied policies. A client on the internet that never got through is only a scanner. */
+export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
+  if (need.obsolete !== undefined || need.facts.every(({ isAllowed }) => isAllowed)) return undefined
+  if (need.source.kind === 'public' && !hasPassed(need)) return undefined
+  const { kind, obstacles } = applied.verdictOf(need)
+  // The next pod or node can be denied while the recorded ones get through.
+  const recorded = obstacles.filter(
+    ({ use, lookups }) =>
+      use.fact !== undefined &&
+      (lookups !== undefined || evaluateEndpointPair(applied.evaluator, use.pair)?.kind === 'denied'),
+  )
+  const facts = recorded.flatMap(({ use }) => use.fact ?? [])
+  const failures = countUse([{ facts: facts.filter(({ isAllowed }) => !isAllowed) }])
+  if (kind !== 'denied' || failures === undefined) return undefined
+  const lastSuccess = periodOf(facts.filter(({ isAllowed }) => isAllowed)).until
+  if (failures.lastSeen < lastSuccess - overlapMicros) return undefined
+  const isStillOpen = lastSuccess >= failures.lastSeen - overlapMicros
+  const workedDays = countUse([{ facts: need.facts.filter(({ isAllowed }) => isAllowed) }])?.days.size ?? 0
+  // A client in another namespace can have declared the connection itself.
+  const isDeclared =
+    need.reasons.size > 0 &&
+    (workedDays > 0 || namespacesOf(need).length < 2 || recorded.every(({ direction }) => direction === 'egress'))
+  return {
+    since:
+      isStillOpen && failures.days.size === 1
+        ? failures.firstSeen
+        : Math.max(failures.firstSeen, Math.min(lastSuccess, failures.lastSeen)),
+    lastAttempt: failures.lastSeen,
+    attempts: failures.count,
+    workedDays,
+    isExpected: workedDays >= minRegularDays || isDeclared || need.group?.isStandard === true,
+    denials: [...groupBy(recorded, ({ direction }) => direction)].map(([direction, [{ policies }]]) => ({
+      direction,
+      policies,
+    })),
+  }
+}
