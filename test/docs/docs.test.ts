@@ -17,7 +17,7 @@ type Meaning = { readonly severity: string; readonly meaning: string; readonly f
 
 async function allFindings(): Promise<ReadonlyMap<string, Meaning>> {
   const files = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' }).filter((name) =>
-    /(^|[\\/])findings\.ts$/.test(name),
+    /(^|[\\/]|(generate|review)-)findings\.ts$/.test(name),
   )
   const codes = new Map<string, Meaning>()
   for (const file of files) {
@@ -49,7 +49,10 @@ test('help prints every finding code, and no other', async () => {
 test('every defined finding code is used somewhere in the source', async () => {
   const codes = await allFindings()
   const sources = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.ts') && !name.endsWith('.test.ts') && !/(^|[\\/])findings\.ts$/.test(name))
+    .filter(
+      (name) =>
+        name.endsWith('.ts') && !name.endsWith('.test.ts') && !/(^|[\\/]|(generate|review)-)findings\.ts$/.test(name),
+    )
     .map((name) => read(join('src', name)))
     .join('\n')
   expect([...codes.keys()].filter((code) => !sources.includes(`'${code}'`))).toEqual([])

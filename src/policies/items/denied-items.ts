@@ -215,6 +215,6 @@ function cautionsOf(assessed: Assessed, need: Need): readonly string[] {
       hasPassed(need) &&
       isDeniedToday(assessed, need) &&
       blockedOf(assessed.today, need) === undefined &&
-      'the applied policies deny it too, so its next attempt will fail',
+      'the applied policies deny it too',
   ].filter((text) => text !== false)
 }

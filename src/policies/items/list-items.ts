@@ -8,6 +8,7 @@ import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemKinds } from '#policies/decisions/ids'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { admittedItems } from './admitted-items'
+import { contradictionItems, stayingOpenItems } from './cluster-items'
 import { bypassItems } from './default-deny-items'
 import { fragileItems } from './fragile-items'
 import type { Item, ListedItem } from './item'
@@ -33,7 +34,12 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
       : deniedItemsWithTrials(view, needsWith(view, 'denied'))
     return items.map((item) => ({ ...item, namespace }))
   })
-  return [...own, ...forgottenTrialItems(views), ...unseenItems(views.filter(isJudged))].sort(
+  return [
+    ...own,
+    ...forgottenTrialItems(views),
+    ...contradictionItems(views.filter(isJudged)),
+    ...unseenItems(views.filter(isJudged)),
+  ].sort(
     (a, b) =>
       Number(b.isBlocked === true) - Number(a.isBlocked === true) ||
       Number(b.isExpected === true) - Number(a.isExpected === true) ||
@@ -55,6 +61,7 @@ function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): rea
     ...deniedItemsWithTrials(assessed, byAwaited.get(undefined) ?? []),
     ...unknownItems(assessed),
     ...withLeftOpenItems(assessed, [...open, ...unusedBeside(assessed, open).filter(isUndecided)]),
+    ...stayingOpenItems(assessed, closed),
     ...bypassItems(assessed, closed),
     ...[...workloads, ...fragileItems(assessed)].filter(isUndecided),
   ]

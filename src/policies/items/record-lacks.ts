@@ -19,6 +19,7 @@ import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { withoutNumbers } from '#policies/record/successions'
 import { dayMicros } from '#policies/record/traffic'
 import { unseenOf } from './listing'
+import { unreachedServices } from './unreached-services'
 
 /** Part of the ids, so they must never change. */
 export const lackKinds = [
@@ -31,6 +32,7 @@ export const lackKinds = [
   'renewal',
   'deployed',
   'search',
+  'service',
 ] as const
 export type LackKind = (typeof lackKinds)[number]
 
@@ -85,6 +87,12 @@ function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
       return unrecorded(assessed)
     case 'search':
       return refusedSearches(assessed)
+    case 'service':
+      return unreachedServices(assessed).map((name) => ({
+        subject: `${assessed.namespace}/${name}`,
+        name,
+        details: [],
+      }))
     default:
       return kind satisfies never
   }

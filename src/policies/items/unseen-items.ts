@@ -53,6 +53,11 @@ const wordings: Readonly<Record<LackKind, Wording>> = {
     title: (names) => `no recorded pod of ${names} as the repository deploys it`,
     advice: () => 'it is new, renamed or leaves the host network, so the files can cut it off; write its rules by hand',
   },
+  service: {
+    title: (names) => `no client of Service ${names}`,
+    advice: () =>
+      'no other workload will reach it, so a rare call fails, such as that of Prometheus to Alertmanager; make that call while recording, write its rule, or accept this',
+  },
   search: {
     title: (names) => `the C library of ${names} is unknown`,
     advice: () =>

@@ -11,6 +11,8 @@ export type Traffic = {
   lastSeen: number
   hits: number
   bytes: number
+  /** When the network plugin last reported that a policy denied it, or zero. */
+  lastDenied: number
   /** The UTC days with traffic, counted from 1970. */
   readonly days: Set<number>
 }
@@ -18,7 +20,16 @@ export type Traffic = {
 export function trafficOf(flow: ObservedFlow): Traffic {
   const { firstSeen, lastSeen, direction } = flow
   const [isEgress, isAllowed] = [direction === 'EGRESS', wasAllowed(flow)]
-  const traffic = { isEgress, isAllowed, firstSeen, lastSeen, hits: 0, bytes: 0, days: new Set<number>() }
+  const traffic = {
+    isEgress,
+    isAllowed,
+    firstSeen,
+    lastSeen,
+    hits: 0,
+    bytes: 0,
+    lastDenied: 0,
+    days: new Set<number>(),
+  }
   addTraffic(traffic, flow)
   return traffic
 }
@@ -26,7 +37,11 @@ export function trafficOf(flow: ObservedFlow): Traffic {
 /** The longest memory of a broker is shorter. */
 const maxDays = 1000
 
-export function addTraffic(traffic: Traffic, { firstSeen, lastSeen, hits, bytes = 0, days }: ObservedFlow): void {
+export function addTraffic(
+  traffic: Traffic,
+  { firstSeen, lastSeen, hits, bytes = 0, days, detail }: ObservedFlow,
+): void {
+  if (detail?.failure === 'denied') traffic.lastDenied = Math.max(traffic.lastDenied, lastSeen)
   traffic.firstSeen = Math.min(traffic.firstSeen, firstSeen)
   traffic.lastSeen = Math.max(traffic.lastSeen, lastSeen)
   traffic.hits += hits

@@ -1,0 +1,66 @@
+/** A Service exists to be called. If closing its namespace leaves it without any client, the record probably lacks one. */
+
+import { groupBy } from '#base/group-by'
+import { type KnownServicePort } from '#flows/directory'
+import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { type PeerMatch, type PortMatch } from '#network/policy/rules/policy-rule'
+import { keyOf } from '#objects/model/meta'
+import { resolvePort } from '#objects/model/pod'
+import { isHeadless } from '#objects/model/service'
+import { closedToday } from '#policies/assessment/denied-today'
+import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
+import { type Need } from '#policies/needs/need'
+import { liveServicesOf } from '#policies/needs/service-needs'
+import { type PodOwner } from '#policies/record/pod-owners'
+import { ownersMatching } from '#policies/record/select-pods'
+import { unseenOf } from './listing'
+
+/** Returns their names. Once the cluster has closed the namespace, such a call is reported as blocked instead. */
+export function unreachedServices(assessed: Assessed): readonly string[] {
+  const { inventory, namespace } = assessed
+  if (!hasDefaultDeny(assessed, 'ingress') || closedToday(assessed).includes('ingress')) return []
+  const byServer = groupBy(assessed.needs, ({ target }) => target.owner)
+  return liveServicesOf(inventory.index, namespace).flatMap((service) => {
+    const selector = { matchLabels: service.selector ?? {}, matchExpressions: [] }
+    const backends = ownersMatching(inventory, namespace, selector).filter(({ running }) => running.size > 0)
+    // A headless Service can exist only to name the replicas.
+    const object = assessed.context.cluster.services.get(keyOf(service))
+    if (
+      backends.length === 0 ||
+      (object && isHeadless(object)) ||
+      backends.some((owner) => unseenOf(assessed).has(owner))
+    )
+      return []
+    const isReached = backends.some((owner) =>
+      service.ports.some((port) => hasClient(assessed, owner, port, byServer.get(owner) ?? [])),
+    )
+    return isReached ? [] : service.name
+  })
+}
+
+function hasClient(
+  assessed: Assessed,
+  server: PodOwner,
+  { protocol, targetPort }: KnownServicePort,
+  needs: readonly Need[],
+): boolean {
+  const { policyIndex } = assessed
+  const { endpoint, of } = assessed.endpointOf(server)
+  const port = endpoint.kind === 'pod' ? resolvePort(endpoint.pod, targetPort) : undefined
+  if (port === undefined) return true
+  const isCall = (need: Need): boolean =>
+    need.port === port &&
+    (need.source.owner !== server || need.facts.length > 0) &&
+    assessed.verdictOf(need).kind !== 'exempt'
+  if (needs.some(isCall)) return true
+  const hasPort = (match: PortMatch): boolean =>
+    (match.protocol ?? protocol) === protocol &&
+    (match.kind === 'named' ? match.name === targetPort : match.range.from <= port && port <= match.range.to)
+  const isOther = (peer: PeerMatch): boolean =>
+    peer.kind !== 'nobody' &&
+    (matchPeer(policyIndex, peer, of) === 'no' || matchPeer(policyIndex, peer, assessed.newcomer.of) !== 'no')
+  return policiesSelecting(policyIndex, 'ingress', of).rules.some(
+    ({ rule: { action, ports, peers } }) =>
+      action === 'allow' && (ports === 'any' || ports.some(hasPort)) && (peers === 'any' || peers.some(isOther)),
+  )
+}
