@@ -541,14 +541,15 @@ describe('every namespace', () => {
       statuses: { desk: 'not-ready', edge: 'not-started', finance: 'not-ready' },
     })
     expect((await command(path('p'), '-A')).out).toMatch(
-      /^NAMESPACE +STATUS +DIRECTIONS +ITEMS +RECORDED\ndesk +NOT READY +ingress +1 +\d+ days/,
+      /^NAMESPACE +STATUS +DIRECTIONS +ITEMS +RECORDED +ENFORCED\ndesk +NOT READY +ingress +1 +\d+ days/m,
     )
     rmSync(path('p'), { recursive: true })
+    write('p/.keep', '')
     expect((await all()).code).toBe(0)
   })
 
   test('is listed if it is ready, but the cluster lacks its policies', async () => {
-    expect((await run('p', '-A')).out).toMatch(/READY +desk.*Not applied as in the files/s)
+    expect((await run('p', '-A')).out).toMatch(/desk +READY.*Not applied as in the files/s)
   })
 
   test('has its table of who may reach whom in Markdown, also if nothing is left to do', async () => {

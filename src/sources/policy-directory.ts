@@ -2,16 +2,18 @@
 import { chmodSync, existsSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
-import { badArgument, errorMessageOf, Failure } from '#base/failure'
+import { badArgument, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { makeDirectories } from './make-directories'
+import { whyExcessive } from './repository/excessive-file'
 
-/** By path in the directory. A directory that does not exist yet is empty. */
+/** By path in the directory. A directory that does not exist yet is empty, and so is a skipped file. */
 export async function readPolicyFiles(
   directory: string,
   mayRead: (path: string) => boolean,
+  isSkipped: (path: string) => boolean,
 ): Promise<ReadonlyMap<string, string>> {
   if (!existsSync(directory)) return new Map()
   const { files, ignored } = await listDirectory(directory, (link) => {
@@ -23,6 +25,10 @@ export async function readPolicyFiles(
   )
   const texts = new Map<string, string>()
   for (const path of [...files.filter((one) => !one.endsWith('.gz')), ...others]) {
+    if (isSkipped(path)) {
+      texts.set(relative(directory, path).replaceAll(sep, '/'), '')
+      continue
+    }
     const bytes = await readFile(path).catch(async (error: unknown) => {
       throw await explainFileError(path, error)
     })
@@ -38,6 +44,17 @@ export async function readPolicyFiles(
   return texts
 }
 
+/** Runs before anything parses or renders the files. */
+export async function rejectExcessiveFiles(directory: string, isRead: (path: string) => boolean): Promise<void> {
+  if (!existsSync(directory)) return
+  const { files } = await listDirectory(directory, isRead)
+  for (const path of files.filter((one) => !one.endsWith('.gz') && isRead(one))) {
+    const reason = undefinedOnError(() => whyExcessive(path))
+    if (reason !== undefined)
+      throw new Failure('input.too-large', `${path} ${reason}; change it, or list it under exclude in .portolan.yaml`)
+  }
+}
+
 /** Throws if a file is no longer as it was read, because a review of the old text would overwrite the change. */
 export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: readonly string[]): void {
   for (const path of new Set([...read.keys(), ...written])) {
@@ -51,13 +68,19 @@ export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: r
   }
 }
 
+/** The process can be killed between two renames. A default deny without its allow rules would then cut everything off. */
+function inSafeOrder(files: ReadonlyMap<string, string>): readonly (readonly [string, string])[] {
+  const closes = (name: string): number => Number(/^zz-|default-deny/.test(basename(name)))
+  return [...files].sort(([first], [second]) => closes(first) - closes(second))
+}
+
 /** Keeps the mode of a file, and writes through a symbolic link. */
 export function writeFiles(directory: string, files: ReadonlyMap<string, string>): void {
   if (files.size === 0) return
   const plans: { readonly path: string; readonly temporary: string; readonly old: Buffer | undefined }[] = []
   let renamed = 0
   try {
-    for (const [name, text] of files) {
+    for (const [name, text] of inSafeOrder(files)) {
       const exists = existsSync(join(directory, name))
       const path = exists ? realpathSync(join(directory, name)) : join(directory, name)
       const temporary = join(dirname(path), `.${basename(path).slice(0, 200)}.${process.pid}.part`)

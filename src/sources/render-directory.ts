@@ -5,11 +5,11 @@ import { mkdirSync, writeFileSync } from 'node:fs'
 import { basename, dirname, join, resolve, sep } from 'node:path'
 import { errorCodeOf, errorMessageOf, Failure } from '#base/failure'
 import type { Finding, ObjectRef, Origin } from '#base/finding'
-import { redactUrls } from '#base/redact-urls'
 import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { type ParsedText, parseManifestText } from '#objects/manifests/parse-text'
 import { sourceFinding } from './findings'
+import { maskRenderError } from './mask-render-error'
 import { tryReadFile } from './optional-files'
 import { digestFiles, digestOf, withRenderCache } from './render-cache'
 import { renderTimeoutSeconds, runRenderTool, withScratchDirectory } from './run-render-tool'
@@ -124,7 +124,7 @@ export async function renderDirectory(root: string, options: RenderOptions = {})
     const reason =
       error.killed === true
         ? `no result after ${renderTimeoutSeconds} s`
-        : redactUrls(error.stderr?.trim() || errorMessageOf(error), ['ref'])
+        : maskRenderError(error.stderr?.trim() || errorMessageOf(error))
     const message =
       errorCodeOf(error) === 'ENOENT'
         ? `${directory} must be rendered, but ${tool} is not on the PATH; run ${command} and pass its output to --from`

@@ -5,6 +5,7 @@ import {
   allowAll,
   applied,
   change,
+  justCreated,
   newClient,
   path,
   read,
@@ -80,7 +81,7 @@ describeLab('an installed chart', () => {
 
   const install = (name: string, namespace: string, from: string): void => {
     const marks = `namespace: ${namespace}, labels: {helm.sh/chart: ${from}-1.0.0}, annotations: {meta.helm.sh/release-name: ${name}}`
-    const closed = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: ${name}, ${marks}}, spec: {podSelector: {matchLabels: {app: none}}}}`
+    const closed = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: ${name}, ${justCreated}, ${marks}}, spec: {podSelector: {matchLabels: {app: none}}}}`
     change('applied.yaml', /$/, `---\n${closed}\n`)
   }
 

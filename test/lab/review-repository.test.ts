@@ -10,6 +10,7 @@ import {
   change,
   copyOf,
   copyRepositories,
+  justCreated,
   kustomize,
   newClient,
   path,
@@ -248,7 +249,7 @@ describeLab('an Argo CD repository', () => {
   test('gets a decision at both ends with -A, and names what deploys it', async () => {
     const all = async (...words: string[]) =>
       JSON.parse((await run('argo', '-A', ...newClient, ...words, '-o', 'json')).out).namespaces
-    const { id } = (await all())[0].items.find(({ title }) => title.includes('export'))
+    const { id } = (await all()).flatMap(({ items }) => items).find(({ title }) => title.includes('export → desk'))
     const [desk] = await all('--allow', id)
     expect(desk).toMatchObject({ status: 'ready', deployment: { by: ['Application desk'], apply: [] } })
     expect(read('argo/desk/policy.yaml')).toContain('app: export')
@@ -256,8 +257,8 @@ describeLab('an Argo CD repository', () => {
   })
 
   test('is not ready if the other end of a need loses its policy', async () => {
-    const { id } = (await review('argo', ...newClient)).items.find(({ title }) => title.includes('export'))
-    await review('argo', ...newClient, '--allow', id)
+    const { id } = (await review('argo/desk', ...newClient)).items.find(({ title }) => title.includes('export → desk'))
+    await review('argo/desk', ...newClient, '--allow', id)
     const owned = 'namespace: finance, labels: {argocd.argoproj.io/instance: finance}'
     const out = `apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: out, ${owned}}\nspec: {podSelector: {}, policyTypes: [Egress], egress: [{}]}\n`
     write('applied.yaml', out)
@@ -359,7 +360,7 @@ describeLab('a deployment that the repository does not define', () => {
   useRenderTools()
   const argo = "argocd.argoproj.io/tracking-id: 'desk:apps/Deployment:desk/web'"
   const mark = (name: string, annotation: string): void =>
-    change(name, /^ {2}namespace: desk$/gm, `$&\n  annotations: {${annotation}}`)
+    change(name, /^ {2}namespace: desk$/gm, `$&\n  ${justCreated}\n  annotations: {${annotation}}`)
   const list = (directory: string, text: string): void => {
     write(`${directory}/kustomization.yaml`, 'namespace: desk\nresources: [all.yaml]\n')
     write(`${directory}/all.yaml`, text)
@@ -393,7 +394,7 @@ describeLab('a deployment that the repository does not define', () => {
   test('gets no file in a chart that another namespace has installed too', async () => {
     const labels = 'labels: {helm.sh/chart: desk-1.0.0}'
     const release = (name: string, namespace: string): string =>
-      `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db, namespace: ${namespace}, ${labels}, annotations: {meta.helm.sh/release-name: ${name}}}, spec: {podSelector: {matchLabels: {app: db}}}}`
+      `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db, namespace: ${namespace}, ${justCreated}, ${labels}, annotations: {meta.helm.sh/release-name: ${name}}}, spec: {podSelector: {matchLabels: {app: db}}}}`
     const input = [...applied, ...allowAll, '--values', 'chart/values.yaml']
     write('applied.yaml', `${release('prod', 'desk')}\n---\n${release('staging', 'desk-staging')}\n`)
     expect((await review('chart', ...input)).status).toMatch(/no kustomization or chart .* only to desk/)

@@ -31,6 +31,8 @@ export function copyRepositories(): void {
 
 export const applied = ['--from', 'applied.yaml']
 export const newClient = ['--flows', 'new-client.jsonl']
+/** A policy that is newer than the record can deny what succeeded in it. */
+export const justCreated = "creationTimestamp: '2026-12-20T12:00:00Z'"
 export const allowAll = ['--allow', 'all']
 
 export function run(directory: string, ...words: string[]) {

@@ -56,6 +56,7 @@ test('a new directory is created by the first decision, and the status follows t
 
 test('an edited file keeps its mode, and a link stays a link', async () => {
   mkdirSync(join(root, 'p'))
+  mkdirSync(join(root, '.git'))
   const target = join(root, 'db.yaml')
   writeFileSync(target, readFileSync('test/policy/pay/current.yaml', 'utf8').replace('app: web', 'app: other'))
   chmodSync(target, 0o600)

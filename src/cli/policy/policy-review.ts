@@ -1,5 +1,6 @@
 /** `portolan policy review`: takes a namespace to default deny by editing the policy files in a directory. */
 
+import { existsSync } from 'node:fs'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
@@ -143,6 +144,8 @@ function asFailure(text: string): string {
 function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
   const { namespace, allNamespaces, allow, deny, remove, reason, start, direction, failOn } = flags
   if (namespace === undefined && !allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
+  if (allNamespaces && directory !== undefined && directory !== '-' && start === undefined && !existsSync(directory))
+    throw badArgument(`${directory} does not exist; correct the path, or add --start NAMESPACE to create it`)
   if (reason !== undefined && !allow && !deny && !remove)
     throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
   const [flag] =

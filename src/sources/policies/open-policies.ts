@@ -15,10 +15,12 @@ import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
-import { readPolicyFiles, rejectChangedFiles, writeFiles } from '../policy-directory'
+import { readPolicyFiles, rejectChangedFiles, rejectExcessiveFiles, writeFiles } from '../policy-directory'
 import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
 import { createBoundary, isWithin, realPathOf } from '../repository/boundary'
+import { isAtOrBelow } from '../repository/glob'
+import { readSettings } from '../repository/settings'
 import { withScratchDirectory } from '../run-render-tool'
 import type { Marks } from './applied-marks'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
@@ -56,6 +58,7 @@ export async function openPolicies(
   }: ReadOptions & { readonly meantFor?: string; readonly marks?: Marks },
   only: string | undefined,
 ): Promise<PolicyStore> {
+  if (given === '-') throw badArgument('DIR cannot be standard input; save the manifests in a directory, and name that')
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const top = await findRoot(given)
   const parse = createPolicyParser()
@@ -65,15 +68,16 @@ export async function openPolicies(
   const boundary = createBoundary(root)
   const mayRead = (path: string): boolean => !isUntrusted() || boundary.contains(path)
   if (!mayRead(directory)) throw new Failure('usage.bad-argument', boundary.describe(directory))
+  const { exclude } = await readSettings(root)
+  const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
+  const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)
+  await rejectExcessiveFiles(directory, (path) => mayRead(path) && !isSkipped(path))
   const repository = await readRepository({ root, directory, marks }, options)
   // Only a plain directory needs these, and a repository can have files that would fail here.
-  const plain = await readPolicyFiles(given, mayRead).catch((error: unknown) =>
+  const plain = await readPolicyFiles(given, mayRead, isSkipped).catch((error: unknown) =>
     error instanceof Failure ? error : Promise.reject(error),
   )
-  const { isExcluded } = repository
-  const isKept = ([key]: readonly [string, string]): boolean =>
-    isExcluded(directory) || !isExcluded(join(directory, key))
-  const kept = plain instanceof Failure ? [] : [...plain].filter(isKept)
+  const kept = plain instanceof Failure ? [] : [...plain].filter(([key]) => !isSkipped(join(directory, key)))
   const plainFiles: PolicyFiles = new Map(kept.filter(([key]) => key !== decisionsFile))
   const scopeOf = (namespace: string): Scope => ({ namespace, isOnly: namespace === only })
   const decisionFiles = new Map<string, NamespaceInput['decisions']>()
@@ -138,7 +142,7 @@ export async function openPolicies(
         rejectUndeployable(view, changed, given, namespace)
         for (const [key, text] of changed) {
           const path = view.pathOf(key)
-          if (!mayRead(path)) throw new Failure('usage.bad-argument', boundary.describe(path))
+          if (!boundary.contains(path)) throw refusal(`${path} leads outside the repository`, [])
           if ((edits.get(resolve(path)) ?? text) !== text)
             throw refusal(`two namespaces would write ${path} differently; decide them one at a time`, [])
           edits.set(resolve(path), text)

@@ -4,12 +4,13 @@
  */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { errorMessageOf } from '#base/failure'
+import { errorMessageOf, undefinedOnError } from '#base/failure'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import type { RenderCopy } from '../render-directory'
 import { type Boundary, findGitRoot, isWithin, realPathOf } from './boundary'
+import { whyExcessive } from './excessive-file'
 import { printRemote } from './print-remote'
 import { isInline, isRemote, isValidYaml, type Kustomizations, parseDocuments, pathFrom } from './read-kustomizations'
 
@@ -243,7 +244,10 @@ function locate(entry: string, { draft: { boundary }, file }: Place): string {
 }
 
 function copyFile(path: string, place: Place, noun = 'file'): string {
-  return addFile(readApproved(path, place, noun), place.draft.boundary.nameOf(path), place)
+  const name = place.draft.boundary.nameOf(path)
+  const excess = undefinedOnError(() => whyExcessive(path))
+  if (excess !== undefined) throw new CopyRefusal(`its ${noun} ${name} ${excess}`)
+  return addFile(readApproved(path, place, noun), name, place)
 }
 
 /** Reading a pipe or a device could block. */

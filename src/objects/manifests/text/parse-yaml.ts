@@ -69,6 +69,18 @@ export function parseYaml(document: YamlDocument): YamlValue | YamlProblem {
   return { line: document.contentLine, reason, text: document.text, hint: 'use fewer nested aliases' }
 }
 
+/** For a document that another program will read, and that may have any number of aliases. */
+export function expandsTooFar({ text }: YamlDocument): boolean {
+  if (!/&\S/.test(text) || !/\*\S/.test(text)) return false
+  try {
+    return (
+      expandedSize(load(text, { schema, ...limits, maxAliases: text.length, json: true }), new Map()) > maxCharacters
+    )
+  } catch {
+    return false
+  }
+}
+
 /** A reader that copies or prints a value expands its aliases, and ten short lines can stand for gigabytes. */
 function expandedSize(value: unknown, sizes: Map<unknown, number>): number {
   if (typeof value !== 'object' || value === null) return String(value).length
