@@ -9,6 +9,7 @@ import { benchAgent } from './bench-agent'
 import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
 import { benchCheck } from './bench-check'
+import { benchDailyJob } from './bench-daily'
 import { benchDatapath } from './bench-datapath'
 import { benchDependencies } from './bench-dependencies'
 import { benchEnforcement } from './bench-enforcement'
@@ -17,6 +18,7 @@ import { benchFlows } from './bench-flows'
 import { benchGenerate } from './bench-generate'
 import { benchAnalysisLatency, benchGrowth } from './bench-growth'
 import { benchHubble } from './bench-hubble'
+import { benchLedger } from './bench-ledger'
 import { benchMaps } from './bench-maps'
 import { benchMetrics } from './bench-metrics'
 import { benchNodes } from './bench-nodes'
@@ -243,6 +245,8 @@ const benches = {
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
   hubble: () => benchHubble(isQuick ? 100_000 : 1_000_000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
+  daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
+  ledger: () => benchLedger(isQuick ? 2 : 10, directory, say),
   review: () => benchReview(isQuick ? 100 : 500, rounds, directory, say),
 }
 /** Runs every benchmark unless some are named, as in `npm run bench -- --only policies`. */

@@ -1,7 +1,14 @@
 /** NetworkPolicy as the Kubernetes documentation defines it. It imports nothing from the product, so it can judge it. */
 import { loadAll } from 'js-yaml'
 
-export type Pod = { namespace: string; kind: string; name: string; labels: Record<string, string>; port: number }
+export type Pod = {
+  namespace: string
+  kind: string
+  name: string
+  labels: Record<string, string>
+  port: number
+  namespaceLabels?: Record<string, string>
+}
 /** A string is an IPv4 address outside the cluster. */
 export type End = Pod | string
 
@@ -32,7 +39,7 @@ function isPeer({ ipBlock, namespaceSelector, podSelector = {} }, end: End, name
       !(ipBlock.except ?? []).some((cidr) => isInside(end, cidr))
     )
   const isInNamespace = namespaceSelector
-    ? selects(namespaceSelector, { 'kubernetes.io/metadata.name': end.namespace })
+    ? selects(namespaceSelector, { ...end.namespaceLabels, 'kubernetes.io/metadata.name': end.namespace })
     : end.namespace === namespace
   return ipBlock === undefined && isInNamespace && selects(podSelector, end.labels)
 }
