@@ -1,7 +1,8 @@
 /** Evaluates the policies for a name outside the cluster, whose address the objects do not show. */
 
 import { printRef } from '#base/finding'
-import { canonicalIp, parseIp } from '#base/ip'
+import { canonicalIp, parseIp, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerObjects } from '#diagnosis/context/context'
 import { contextWithMesh } from '#diagnosis/context/mesh'
@@ -9,6 +10,8 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { internetAddresses } from '#diagnosis/context/targets/target-syntax'
 import { resolveEndpoints } from '#diagnosis/dependencies/stages/endpoints'
 import { resolvePolicy } from '#diagnosis/dependencies/stages/policy'
+import { indexDirectory } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { evaluateMesh } from '#network/istio/evaluate-mesh'
 import type { MeshVerdict } from '#network/istio/mesh-verdict'
 import { classOf } from '#network/policy/evaluate/classify'
@@ -18,6 +21,7 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { candidatesForHost } from '#network/routes/entry-point'
 import { entryPointsOf } from '#network/routes/entry-points'
 import { proxyServiceOf } from '#network/routes/listeners'
+import { type Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
 import type { Dependency, Resolution } from './dependency'
@@ -91,7 +95,10 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
   const { policyIndex } = preparedPoliciesOf(context)
   const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
   const { policies } = policiesSelecting(policyIndex, 'egress', subject)
+  // Cilium also has a range for each address of the API server, which no name outside the cluster has.
+  const apiServers = apiServersOf(context.cluster)
   const mayAllow = policyIndex.semantics.rangesOf(policies).some(({ ip }) => {
+    if (apiServers.has(printIp(ip))) return false
     const peer = classOf(policyIndex, { kind: 'address', ip, ...(dnsName && { dnsName }) })
     const at = { protocol: results[0]?.protocol ?? 'TCP', port: port ?? 0 }
     return decideHop(policyIndex, 'egress', { ends: { subject, peer, locality: 'apart' }, at }) !== 'denied'
@@ -151,3 +158,5 @@ export function meshVerdictByName(
     client.kind === 'workload' && outcome.kind === 'external' && name === undefined ? client.workload.pods : []
   return pod && typeof target === 'string' ? evaluateMesh(cluster, { client: pod, server: target, port }) : undefined
 }
+
+const apiServersOf = memoize((cluster: Cluster) => indexDirectory(directoryOfCluster(cluster)).apiServers)

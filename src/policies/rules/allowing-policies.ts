@@ -5,6 +5,7 @@ import type { Context } from '#diagnosis/context/context'
 import { meshVerdictOf } from '#diagnosis/context/mesh'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { evaluateConnection, preparedPoliciesOf } from '#diagnosis/context/policies'
+import { internetAddresses } from '#diagnosis/context/targets/target-syntax'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { addressOf, isOnHost, nodeNameOf } from '#network/policy/evaluate/endpoint-facts'
@@ -37,6 +38,7 @@ export function allowingPolicies(
   connections: readonly EndpointConnection[],
   asker?: Endpoint,
   refusedName?: string,
+  isFromApiServer = false,
 ): readonly AllowingPolicy[] {
   const { view, ciliumLabels, tunnelAddresses } = clusterOptionsOf(context)
   const collector = createFlowCollector(directoryOfCluster(context.cluster))
@@ -62,11 +64,11 @@ export function allowingPolicies(
     for (const direction of ['egress', 'ingress'] as const) {
       const { source, target, service, port } = connection
       const [subject, peer] = direction === 'egress' ? [source, target] : [target, source]
-      const host = peer.kind === 'address' ? (peer.dnsName ?? printIp(peer.ip)) : 'node'
+      const host = isFromApiServer ? 'api-server' : nameOfHost(peer)
       const named = (peer === target && service?.meta.name) || (ownerOf(inventory, peer)?.name ?? host)
       const name = `${named.replaceAll(/[^a-z\d]+/g, '-')}-${port}`
       const draft = answer[direction].decision === 'denied' ? draftOf(subject, direction, name) : undefined
-      for (const rule of draft ? rulesFor(context, inventory, connection, direction) : [])
+      for (const rule of draft ? rulesFor(context, inventory, connection, direction, isFromApiServer) : [])
         if (draft) addRule(draft.rules[direction], { peer: rule.peer, ports: rule.ports, time: 0, isOwn: true })
     }
   }
@@ -95,6 +97,16 @@ export function allowingPolicies(
   })
 }
 
+/** The target `internet` is an example address that stands for every external client. */
+function isAnyClient(endpoint: Endpoint): boolean {
+  return endpoint.kind === 'address' && internetAddresses.client.some((address) => address === printIp(endpoint.ip))
+}
+
+function nameOfHost(endpoint: Endpoint): string {
+  if (endpoint.kind !== 'address') return 'node'
+  return isAnyClient(endpoint) ? 'internet' : (endpoint.dnsName ?? printIp(endpoint.ip))
+}
+
 function ownerOf(inventory: PodInventory, endpoint: Endpoint): PodOwner | undefined {
   if (endpoint.kind !== 'pod' || isOnHost(endpoint)) return undefined
   const { namespace, name } = endpoint.pod.meta
@@ -107,6 +119,7 @@ function rulesFor(
   inventory: PodInventory,
   connection: EndpointConnection,
   direction: Direction,
+  isFromApiServer: boolean,
 ): readonly PeerRule[] {
   const { protocol, family } = connection
   const wirePort = meshVerdictOf(context, connection)?.wirePort
@@ -115,6 +128,12 @@ function rulesFor(
   const called = via && rulesOfCalledService(inventory, via, protocol as Protocol)
   if (called !== undefined) return called
   const peer = direction === 'egress' ? connection.target : connection.source
+  // A webhook's client can be a node, a tunnel's pod or an address of the provider, so the review admits any client too.
+  if (isFromApiServer && direction === 'ingress') return [{ peer: { kind: 'anywhere', entities: ['all'] }, ports }]
+  if (direction === 'ingress' && isAnyClient(peer))
+    return [{ peer: { kind: 'world', isPublicOnly: true, except: [] }, ports }]
+  if (peer.kind === 'entity' && peer.name === 'kube-apiserver')
+    return [{ peer: { kind: 'api-server', address: '' }, ports }]
   const owner = ownerOf(inventory, peer)
   if (owner !== undefined) return [rulePeerOfOwner(inventory, owner) ?? []].flat().map((rule) => ({ ...rule, ports }))
   const ip = addressOf(context.cluster, peer, family)

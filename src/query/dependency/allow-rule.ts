@@ -84,8 +84,14 @@ function fixOf(
   const isPortOpen =
     asker !== undefined && dependency.port === undefined && new Set(denied.map(({ port }) => port)).size > 1
   const connections = isUnwritable || isPortOpen ? [] : denied
-  if (client.kind === 'api-server' || (connections.length === 0 && asker === undefined)) return undefined
-  const policies = allowingPolicies(context, connections, asker, blockedQuery?.refusedName)
+  if (connections.length === 0 && asker === undefined) return undefined
+  const policies = allowingPolicies(
+    context,
+    connections,
+    asker,
+    blockedQuery?.refusedName,
+    client.kind === 'api-server',
+  )
   const { yaml, after } = withPolicies(context, policies)
   const isFixed =
     connections.every((one) => evaluateConnection(after, one).answer.allowed === true) &&
