@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { runWords } from './run-words'
 import { open } from './support/review-cases'
 
 const usual = ['--allow', 'usual']
@@ -97,4 +98,39 @@ test('an accepted rule is reviewed again when it loses an exception', async () =
   expect(/digest=(\w+)/.exec(text())[1]).toMatchInlineSnapshot(`"bd973f6bd003"`)
   writeFileSync(path, wide)
   expect((await review()).status).toBe('not-ready')
+})
+
+describe('the other commands', () => {
+  const sample = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
+
+  test('pass the recorded connections that the user denied, and only those', async () => {
+    const { root } = open('code/applied')
+    const codes = async () => [
+      (await runWords(['check', '--apply', root, ...sample])).code,
+      (await runWords(['policy', 'audit', '--policies', root, ...sample])).code,
+    ]
+    await runWords(['policy', 'review', root, '-n', 'shop', ...sample, ...usual, '--deny', '548c4bc7'])
+    expect(await codes()).toEqual([1, 1])
+    await runWords(['policy', 'review', root, '-n', 'shop', ...sample, '--deny', 'febf6d34'])
+    expect(await codes()).toEqual([0, 0])
+  })
+
+  test('pass a declared connection that the user denied', async () => {
+    const { review, root, from } = open('code/decided')
+    await review(...usual)
+    expect((await runWords(['check', '--apply', root, ...from])).code).toBe(1)
+    await review('--deny', '76cb89eb')
+    expect((await runWords(['check', '--apply', root, ...from])).code).toBe(0)
+  })
+
+  test('do not pass a rule for the address of a pod', async () => {
+    const { run, root, from, flows } = open('code/pod-address')
+    const audit = await runWords(['policy', 'audit', '--policies', root, '--flows', flows, ...from])
+    expect([(await run()).code, audit.code]).toEqual([3, 3])
+  })
+
+  test('name the unusual connections that a draft allows', async () => {
+    const { err } = await runWords(['generate', 'networkpolicy', '-n', 'shop', ...sample])
+    expect(err).toMatch(/2 unusual connections.*files\.example\.net:443.*shop\/db:5432/)
+  })
 })

@@ -35,6 +35,8 @@ export function open(name: string) {
     from,
     flows,
     run,
+    print: (...words: string[]) =>
+      runWords(['policy', 'review', root, '-n', namespace, '--flows', flows, ...from, ...words]),
     review,
     text: () =>
       readdirSync(root)

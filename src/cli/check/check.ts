@@ -6,10 +6,12 @@ import { badArgument, Failure } from '#base/failure'
 import { runWithProgress } from '#base/progress-generator'
 import type { CheckRequest, CheckResult } from '#diagnosis/checks/check-cluster'
 import { type FlowReplayResult, type ProposedChange, prepareChange } from '#diagnosis/verdict/change/check-change'
+import { type Decisions } from '#policies/decisions/decisions'
 import { type CheckInput, queryCheck } from '#query/check'
-import { replayFlows } from '#query/policy/replay-change'
+import { replayFlows, withDecisions } from '#query/policy/replay-change'
 import { addLogs } from '#sources/add-logs'
 import { sourceFindings } from '#sources/findings'
+import { readDecisions } from '#sources/read-decisions'
 import { readSources, sourceWithoutTemplates } from '#sources/read-from'
 import { progressFromOptions } from '#sources/read-text'
 import { isRepository } from '#sources/repository/detect-repository'
@@ -166,18 +168,24 @@ async function readCheckInput(io: Io, flags: CheckFlags): Promise<CheckInput> {
     })
     return { context: await addEvidence(io, { ...flags, broker }, withLogs) }
   }
-  const change = prepareChange(context, manifests)
-  return { change, replay: await replay(io, change, flags) }
+  const decisions = await readDecisions(flags.apply ?? [])
+  const change = withDecisions(prepareChange(context, manifests), decisions)
+  return { change, replay: await replay(io, change, flags, decisions) }
 }
 
 function manifestPaths({ from = [], apply = [] }: CheckFlags): readonly string[] {
   return [...from, ...apply]
 }
 
-async function replay(io: Io, change: ProposedChange, flags: CheckFlags): Promise<FlowReplayResult | undefined> {
+async function replay(
+  io: Io,
+  change: ProposedChange,
+  flags: CheckFlags,
+  decisions: Decisions,
+): Promise<FlowReplayResult | undefined> {
   if ([flags.flows, flags.broker, flags.since, flags.until].every((flag) => flag === undefined)) return undefined
   const source = await openFlowSource(io, flags, { objects: manifestPaths(flags) })
-  const query = replayFlows(change, source.directory)
+  const query = replayFlows(change, source.directory, decisions)
   return query.finish(await source.read(query.add))
 }
 

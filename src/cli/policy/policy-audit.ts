@@ -8,6 +8,7 @@ import type { Context } from '#diagnosis/context/context'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { queryAudit } from '#query/policy/audit'
+import { readDecisions } from '#sources/read-decisions'
 import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { type ContextFlags, readContext } from '../input/read-context'
@@ -77,15 +78,26 @@ async function runAudit(io: Io, flags: AuditFlags): Promise<ExitCode> {
   const proposed = preparedPoliciesOf(context).base.policies.flatMap(({ source: { object, origin } }) =>
     policies.some((path) => isWithin(origin.file, path)) ? printRef(object) : [],
   )
-  const query = queryAudit(context, source.directory, (policy) => proposed.includes(printRef(policy)))
+  const query = queryAudit(
+    context,
+    source.directory,
+    (policy) => proposed.includes(printRef(policy)),
+    await readDecisions(policies),
+  )
   const report = query.finish(await source.read(query.add))
   return printReport(io, report, flags.output, () =>
     insertCoverageNote(
-      wrapProse(io, printAudit(report.audit, report.result, terminalStyle(io))),
+      wrapProse(
+        io,
+        printAudit(report.audit, report.result, terminalStyle(io)) + (report.result.isSettled ? settledNote : ''),
+      ),
       printCoverage(terminalStyle(io), report.result.coverage),
     ),
   )
 }
+
+const settledNote =
+  '\nThe audit passes, because you have denied each of these connections, or nothing needs it any more.\n'
 
 function isWithin(file: string, path: string): boolean {
   return !relative(path, file).startsWith('..')

@@ -72,7 +72,7 @@ function printCluster(reports: readonly PrintedReport[], worst: PrintedReport | 
   const closing = {
     items,
     trials: trialsIn(reports),
-    warnings: [...warningsIn(shown), ...stillBlocked.map(sentenceOf)],
+    warnings: [...warningsIn(shown, layout), ...stillBlocked.map(sentenceOf)],
     sentences: [...new Set(due.flatMap(({ sentences }) => sentences))],
     commands: [...new Set(due.flatMap(({ commands }) => commands))],
   }
@@ -100,9 +100,11 @@ function trialsIn(reports: readonly PrintedReport[]): readonly TrialReport[] {
 }
 
 /** Each warning once, with its namespaces unless it concerns all of them. */
-function warningsIn(reports: readonly PrintedReport[]): readonly string[] {
+function warningsIn(reports: readonly PrintedReport[], { isWide }: Layout): readonly string[] {
   const all = reports.flatMap(({ result: { namespace, findings } }) =>
-    shownFindings(findings).map((one) => ({ namespace, text: sentenceOf(one) })),
+    shownFindings(findings)
+      .filter(({ code }) => isWide || code !== 'review.open-accepted')
+      .map((one) => ({ namespace, text: sentenceOf(one) })),
   )
   return [...groupBy(all, ({ text }) => text)].map(([text, same]) =>
     same.length === reports.length

@@ -71,3 +71,5 @@ export function titleOfDecision({ subject }: Decision): string {
   const { source, target, port, protocol } = subject
   return `${source} → ${target}:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`
 }
+
+export const noDecisions = indexDecisions([])

@@ -150,6 +150,11 @@ export const generateFindings = {
     meaning: 'The draft replaces an applied policy, and no connection needs one of its rules.',
     fix: 'Keep the rule unless you know that nothing needs it.',
   },
+  'generate.unusual-connection': {
+    severity: 'warning',
+    meaning: 'The drafts allow connections that are new or rare, which an intruder can have made.',
+    fix: 'Delete the rule of each unwanted one, or decide them with portolan policy review.',
+  },
   'generate.one-direction': {
     severity: 'warning',
     meaning: 'All flows have the same direction, so the rules for the other direction are probably incomplete.',

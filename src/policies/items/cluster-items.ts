@@ -76,15 +76,24 @@ export function stayingOpenItems(assessed: Assessed, closed: readonly Direction[
   )
   if (staying.size === 0) return []
   for (const { source } of policies) staying.delete(printRef(source.object))
-  return openItems(viewOf(underAppliedPolicies(assessed.assessment), namespace), closed)
-    .filter(
-      ({ isAccepted, parts }) => !isAccepted && parts.some(({ policy }) => staying.has(printRef(policy.source.object))),
-    )
-    .map((item) => ({
-      ...item,
-      evidence: [
-        'the files lack this policy, and nothing shows that a deployment deletes it; delete it from the cluster',
-      ],
-      verbs: ['allow'],
-    }))
+  const policyOf = ({ parts: [part] }: Item): string => (part === undefined ? '' : printRef(part.policy.source.object))
+  const open = openItems(viewOf(underAppliedPolicies(assessed.assessment), namespace), closed).filter(
+    (item) => !item.isAccepted && staying.has(policyOf(item)),
+  )
+  return [...groupBy(open, policyOf)].map(([policy, rules]) => ({
+    id: itemId('open', namespace, `applied ${policy}`),
+    kind: 'open',
+    title: `the applied ${policy} bypasses the default deny`,
+    evidence: [
+      `it admits ${joinWithLimit(
+        rules.map(({ title }) => title),
+        3,
+      )}`,
+      'the files lack it, and nothing shows that a deployment deletes it, so delete it from the cluster',
+    ],
+    connections: [],
+    parts: [],
+    verbs: ['allow'],
+    accepts: rules.flatMap(({ accepts = [] }) => accepts),
+  }))
 }

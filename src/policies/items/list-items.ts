@@ -14,6 +14,7 @@ import { fragileItems } from './fragile-items'
 import type { Item, ListedItem } from './item'
 import { withLeftOpenItems } from './left-open-items'
 import { awaitedWorkload, needsWith, unseenOf } from './listing'
+import { lacksOf } from './record-lacks'
 import { openItems, unusedItems } from './rule-items'
 import { keyOfPart } from './rule-parts'
 import { deniedItemsWithTrials, forgottenTrialItems } from './trial-items'
@@ -70,7 +71,8 @@ function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): rea
 /** A rule that is both open and unused is listed as open. */
 function unusedBeside(assessed: Assessed, open: readonly Item[]): readonly Item[] {
   const { period, since, namespace } = assessed
-  if (period === undefined || period.until < since) return []
+  // A short record lacks too much to show that nothing needs a rule.
+  if (period === undefined || period.until < since || lacksOf(assessed, 'length').length > 0) return []
   const isSilent = (owner: PodOwner): boolean =>
     unseenOf(assessed).has(owner) ||
     (owner.isScheduled && owner.running.size > 0 && !owner.isRecorded && !owner.isPeer && owner.namespace !== namespace)

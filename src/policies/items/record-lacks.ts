@@ -5,7 +5,6 @@ import { clusterDomainOf } from '#diagnosis/dependencies/look-up'
 import type { Period } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant, printDay } from '#flows/instant'
-import { printLength } from '#flows/recorded-period'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { platformObjectsOf } from '#objects/model/platform-object'
 import type { Assessed } from '#policies/assessment/namespace-view'
@@ -106,7 +105,7 @@ function shortRecord({ period, namespace, decisions }: Assessed): readonly Lack[
   if (period === undefined || lengthOf(period) >= weekMicros) return []
   const accepted = decisions.acceptances.get(idOfLack(namespace, 'length', { subject: namespace })) ?? []
   if (accepted.some((one) => one.period === undefined || lengthOf(period) >= 0.9 * lengthOf(one.period))) return []
-  const details = [`it covers ${printLength(period)}, and has a week on ${printDay(period.from + weekMicros)}`]
+  const details = [`a week is complete on ${printDay(period.from + weekMicros)}`]
   return [{ subject: namespace, details, scopes: [{ period }] }]
 }
 

@@ -22,7 +22,7 @@ const wordings: Readonly<Record<LackKind, Wording>> = {
   gap: {
     title: (names) => `a gap in the record of ${names}`,
     advice: (lacks) =>
-      `any connection of that time can be missing; ${lacks[0].view.coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''}fix the capture, and record a new start${restartCommand(lacks)}`,
+      `any connection of that time can be missing; ${lacks[0].view.coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''}fix the capture, and record as long again with a new start${restartCommand(lacks)}`,
   },
   traffic: {
     title: (names) => `no successful connection of ${names} besides DNS`,

@@ -38,13 +38,8 @@ export type NeedEvidence = Omit<NeedSources, 'evaluator' | 'revisions'> &
 
 /** `context` supplies the objects and the network plugin. Its policies are ignored. */
 export function buildNeeds(context: Context, evidence: NeedEvidence): ClusterNeeds {
-  const { inventory, record, namespaces } = evidence
-  const { base } = preparedPoliciesOf(withoutPolicies(context))
-  const sources: NeedSources = {
-    ...evidence,
-    evaluator: createFlowEvaluator(base, inventory.index, record.collector.ends),
-    revisions: createRevisions(inventory, base),
-  }
+  const { namespaces } = evidence
+  const sources = needSourcesOf(context, evidence)
   const found = new Map<string, Need>()
   addRecordedNeeds(found, sources)
   for (const need of found.values()) dropReplacedUses(need, evidence)
@@ -67,6 +62,16 @@ export function buildNeeds(context: Context, evidence: NeedEvidence): ClusterNee
   const byNamespace = new Map<string, Need[]>()
   for (const need of needs) for (const namespace of namespacesOf(need)) addToGroup(byNamespace, namespace, need)
   return { all: new Map(needs.map((need) => [need.key, need])), byNamespace, homeless: needs.filter(isHomeless) }
+}
+
+export function needSourcesOf(context: Context, evidence: NeedEvidence): NeedSources {
+  const { inventory, record } = evidence
+  const { base } = preparedPoliciesOf(withoutPolicies(context))
+  return {
+    ...evidence,
+    evaluator: createFlowEvaluator(base, inventory.index, record.collector.ends),
+    revisions: createRevisions(inventory, base),
+  }
 }
 
 function isHomeless(need: Need): boolean {

@@ -1,6 +1,7 @@
 /** The objects that are about to be deployed. They declare needs, and change the pods of recorded ones. */
 
 import { recordOf } from '#base/json'
+import { memoize } from '#base/memoize'
 import { type Directory, joinWorkloads, type KnownWorkload } from '#flows/directory'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
@@ -36,15 +37,19 @@ export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefin
     const versions = [...byNamespace].flatMap(([namespace, all]) =>
       all ? { namespace, ...(versionsOf(all)[at] ?? all) } : [],
     )
-    const join = <Entry>(
+    const join = <Entry extends object>(
       pick: (version: DeployedObjects) => readonly Entry[],
       nameOf: (entry: Entry) => Named,
     ): Entry[] => {
       const found = new Map<string, Entry>()
+      // Most namespaces have the very same objects.
+      const keyOf = memoize((entry: Entry) => {
+        const { kind, namespace, name } = nameOf(entry)
+        return { namespace, key: `${kind} ${namespace}/${name}` }
+      })
       for (const version of versions)
         for (const entry of pick(version)) {
-          const { kind, namespace, name } = nameOf(entry)
-          const key = `${kind} ${namespace}/${name}`
+          const { namespace, key } = keyOf(entry)
           if (namespace === version.namespace || !found.has(key)) found.set(key, entry)
         }
       return [...found.values()]

@@ -8,6 +8,7 @@ import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import { minPublicClients } from '#policies/rules/public-clients'
 import { cover, everyPublicClient, theInternet } from './address-ranges'
+import { countUse } from './count-use'
 import { keepsChanging } from './keeps-changing'
 import {
   addNeed,
@@ -32,8 +33,10 @@ const minChanging = { addresses: 3, ports: 5, names: 10 }
 
 /** `needs` have one home, so that the result is the same whichever other namespaces were read. */
 export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources): void {
-  const all = [...needs.values()].filter((need) => need.uses.length > 0 && hasPassed(need) && !isPing(need))
-  const outer = all.filter(({ source, target }) => (source.owner === undefined) !== (target.owner === undefined))
+  const evaluable = [...needs.values()].filter((need) => need.uses.length > 0 && !isPing(need))
+  const all = evaluable.filter(hasPassed)
+  // The repair of a blocked connection must last too. Only what has worked shows that addresses or ports keep changing.
+  const outer = evaluable.filter(({ source, target }) => (source.owner === undefined) !== (target.owner === undefined))
   addNodeUses(sources, outer)
   for (const need of outer) noteInterception(sources, need)
   if (sources.evaluator.policyIndex.semantics.view?.lacksEntityRules)
@@ -143,8 +146,14 @@ function addAddressesOfName(
   recent: readonly Need[],
 ): void {
   const addresses = byAddress(needs)
-  const range = keepsChanging(addresses, minChanging.addresses) ? cover([...addresses.keys()]) : undefined
+  // If one of several addresses came on only one day, a rule from the other days would have denied it.
+  const daysOf = (facts: ObservedConnection[]): number => countUse([{ facts }])?.days.size ?? 0
+  const days = [...addresses.values()].map((facts) => daysOf([...facts]))
+  const hasRareAddress = days.length > minChanging.addresses && days.includes(1) && days.some((count) => count > 1)
+  const range =
+    hasRareAddress || keepsChanging(addresses, minChanging.addresses) ? cover([...addresses.keys()]) : undefined
   for (const need of needs) {
+    if (addresses.size === 0 && !hasPassed(need)) continue
     if (addresses.size === 0) {
       const guesses = privateAddresses.flatMap((address) =>
         usesAt(sources, need, { kind: 'address', address, dnsName }),

@@ -17,11 +17,11 @@ export function addServiceNeeds(needs: Map<string, Need>, sources: NeedSources):
   for (const need of [...needs.values()]) {
     const { source, target, protocol, facts } = need
     const use = need.uses.find(({ isProbe }) => !isProbe)
-    if (use === undefined || !target.owner || !source.owner || !hasPassed(need) || isPing(need)) continue
+    if (use === undefined || !target.owner || source.kind === 'public' || !hasPassed(need) || isPing(need)) continue
     if (need.uses.some(({ pair }) => pair.target.via !== undefined)) continue
     const front = narrowestService(inventory, need, target.owner)
     // Replicas call each other directly.
-    if (front === undefined || front.backends.includes(source.owner)) continue
+    if (front === undefined || front.backends.some((owner) => owner === source.owner)) continue
     const { namespace, name } = front.service
     const service: DeclaredEnd = { kind: 'service', service: `${namespace}/${name}`, port: front.port }
     if (front.isLasting) need.service = service
@@ -33,7 +33,8 @@ export function addServiceNeeds(needs: Map<string, Need>, sources: NeedSources):
       other.group ??= group
       if (other.uses.length > 0) continue
       const { via: _, ...backend } = sources.revisions.current(endpoint)
-      other.uses.push({ pair: { ...use.pair, target: backend, port }, lastSeen: need.lastSeen })
+      for (const own of need.uses)
+        if (!own.isProbe) other.uses.push({ ...own, pair: { ...own.pair, target: backend, port } })
       other.facts.push(...facts)
       other.lastSeen = need.lastSeen
       other.service = service

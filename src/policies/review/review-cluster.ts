@@ -13,9 +13,10 @@ import { type NamespaceInput, parseDecisionsOf, parseInput } from '#policies/ass
 import { onlyAddsAccess } from '#policies/files/deployed-state'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { joinDeployed } from '#policies/needs/deployed-objects'
-import { namespacesOf } from '#policies/needs/need'
+import { homeOf, namespacesOf } from '#policies/needs/need'
 import type { Edited } from '#policies/plans/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
+import { blockedOf } from '#policies/standing/blocked'
 import { directions } from '#policies/standing/judge-need'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { namespacesToStart } from './namespaces-to-start'
@@ -112,7 +113,15 @@ function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
   const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
   const outcome = isApplied ? judgeApplied(given, [], setting) : closeNamespaces(given, started, setting)
   // What breaks today comes before what a default deny would break.
-  const troubled = new Set([...outcome.items.map((item) => item.namespace), ...outcome.edited.paths.keys()])
+  const { clusterNeeds, today, standingOf } = outcome.assessment
+  const repaired = [...clusterNeeds.all.values()].filter(
+    (need) => blockedOf(today, need) && standingOf(need) === 'allowed',
+  )
+  const troubled = new Set([
+    ...repaired.map(homeOf),
+    ...outcome.items.map((item) => item.namespace),
+    ...outcome.edited.paths.keys(),
+  ])
   const waiting = isApplied ? [] : names.filter((name) => !started.has(name) && !troubled.has(name))
   const previews = previewNamespaces(outcome.assessment, waiting, setting)
   const reports = names.map((name) =>

@@ -27,6 +27,8 @@ const maxPooledPerHour = 100
 /** `applied` is the ledger under the applied policies, with their trials. */
 export function contradictionOf(applied: Ledger, need: Need, now: Instant): Contradiction | undefined {
   if (applied.policyIndex.policies.length === 0 || need.lastSeen < now - dayMicros) return undefined
+  // Its flows are those of another backend of the Service.
+  if (need.standIn !== undefined && need.service !== undefined) return undefined
   const { kind } = applied.verdictOf(need)
   if (kind === 'allowed') return droppedOf(applied, need)
   // A sender of datagrams records no failure.

@@ -6,7 +6,7 @@ import { policyRefsOf } from '#network/policy/audit/default-deny'
 import type { ClassPairDenial, EndpointPair } from '#network/policy/audit/denials'
 import { evaluateEndpointPair, evaluateFlowEndpoints, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
-import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
+import { decideHop, evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import type { Hop } from '#network/policy/evaluate/hops'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Direction } from '#network/policy/rules/policy-rule'
@@ -99,6 +99,7 @@ export function judgeUse(sources: UseJudging, need: Port, use: ClassifiedUse): F
   for (const direction of directions) {
     if (certain.some((one) => one.direction === direction)) continue
     const hop = hopOf(evaluator.policyIndex, need, pair, direction)
+    if (!isPing(need) && decideHop(evaluator.policyIndex, direction, hop) === 'allowed') continue
     const { directionRules, rules, explained } = evaluateDirection(evaluator.policyIndex, direction, hop)
     if (explained.decision === 'allowed') continue
     isDenied ||= isPing(need) && explained.decision === 'denied'

@@ -19,6 +19,8 @@ import {
 } from '#network/policy/audit/audit'
 import type { AuditExample } from '#network/policy/audit/examples'
 import type { Gap } from '#objects/model/gap'
+import { createSettledFlows, type SettledFlows } from '#policies/assessment/settled-traffic'
+import { type Decisions, noDecisions } from '#policies/decisions/decisions'
 import { withEngineOfFlows } from '#policies/record/flow-engine'
 import { type FlowQuery, flowGaps } from '#policies/record/flow-query'
 import { createFlowJudge } from '#policies/standing/judge-flows'
@@ -35,6 +37,8 @@ export type AuditResult = Omit<AuditReport, 'groups' | 'unknowns'> & {
   /** The times of the first and the last flow. */
   readonly period?: { readonly from: string; readonly until: string }
   readonly coverage: Coverage
+  /** Set if flows are denied, and each is decided or obsolete, so that they do not fail the audit. */
+  readonly isSettled?: true
 }
 
 /** `directory` adds the pods and Services that a broker knows. The audit does not pass unless flows test each `isProposed` policy. */
@@ -42,16 +46,25 @@ export function queryAudit(
   given: Context,
   directory: Directory = emptyDirectory,
   isProposed: (policy: ObjectRef) => boolean = () => false,
+  decisions: Decisions = noDecisions,
 ): FlowQuery<Report<AuditResult> & { readonly audit: AuditReport }> {
   const known = joinDirectories(directoryOfCluster(given.cluster), directory)
   const recorded = createRecordedPeriod()
   const gaps = new Set<Gap>()
   let context = given
+  let settled: SettledFlows | undefined
   let state: RunningAudit | undefined
   const start = (): RunningAudit =>
-    (state ??= startAudit(preparedPoliciesOf(context).policyIndex, known, (evaluator) =>
-      createFlowJudge(evaluator, context),
-    ))
+    (state ??= startAudit(preparedPoliciesOf(context).policyIndex, known, (evaluator) => {
+      const judge = createFlowJudge(evaluator, context)
+      settled = createSettledFlows(context, known, evaluator.ends, decisions)
+      return (flow) => {
+        const verdict = judge(flow)
+        const isInDoubt = verdict.kind === 'denied' || (verdict.kind === 'unknown' && verdict.reason === 'next-pod')
+        settled?.note(flow, isInDoubt)
+        return verdict
+      }
+    }))
   return {
     add: (flows) => {
       if (flows.length === 0) return
@@ -70,7 +83,14 @@ export function queryAudit(
       const { all, denied, unknown, groups, unknowns } = audit
       const coverage = coverageOf(context, [...(unknown.flows > 0 ? gaps : []), ...flowGaps(context, parseFindings)])
       const isBlind = parseFindings.some(({ code }) => code === 'flows.not-captured')
-      const isUnknown = isBlind || lacksEvidence || !coverage.complete || (all.flows > 0 && unknown.flows === all.flows)
+      const unsettled = settled?.settle().unsettled ?? []
+      const isDenied = unsettled.some((flow) => start().judge(flow).kind === 'denied')
+      const isUnknown =
+        unsettled.length > 0 ||
+        isBlind ||
+        lacksEvidence ||
+        !coverage.complete ||
+        (all.flows > 0 && unknown.flows === all.flows)
       return {
         result: {
           ...audit,
@@ -79,8 +99,9 @@ export function queryAudit(
           untested,
           ...(period && { period: { from: printInstant(period.from), until: printInstant(period.until) } }),
           coverage,
+          ...(denied.flows > 0 && !isDenied && { isSettled: true }),
         },
-        status: denied.flows > 0 ? 'failed' : isUnknown ? 'unknown' : 'ok',
+        status: isDenied ? 'failed' : isUnknown ? 'unknown' : 'ok',
         findings: [...findings, ...parseFindings],
         audit,
       }

@@ -28,6 +28,7 @@ import { isSilent } from '#policies/coverage/silent-workloads'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { WorkloadFilter } from '#policies/generate/choose-targets'
 import { type GeneratedPolicy, type GenerationResult, generatePolicies } from '#policies/generate/generate-policies'
+import { unusualFindings } from '#policies/generate/unusual-connections'
 import type { PolicyVerification } from '#policies/generate/verify-policies'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import { withCilium, withEngineOfFlows, withOnlyPolicies } from '#policies/record/flow-engine'
@@ -125,6 +126,7 @@ export function queryGenerate(
         ...parseFindings.filter((finding) => !isCaptureGap(finding) || finding.object === undefined),
         ...(oneDirection === undefined ? [] : [generateFinding('generate.one-direction', { message: oneDirection })]),
         ...generated.findings,
+        ...unusualFindings(context, collector, generated, period),
         ...reportDropped(context, generated),
         ...reportUnmatched(generated),
       ]

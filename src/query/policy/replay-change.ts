@@ -5,9 +5,12 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { FlowReplayResult, ProposedChange } from '#diagnosis/verdict/change/check-change'
 import { type Directory, emptyDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { type ObservedFlow } from '#flows/observed-flow'
 import { type RunningAudit, startAudit } from '#network/policy/audit/audit'
 import { endpointPairsOfFlow } from '#network/policy/audit/evaluate-flow'
+import { createSettledFlows, deniedSettingsOf } from '#policies/assessment/settled-traffic'
 import { describeCutOff, isSilent } from '#policies/coverage/silent-workloads'
+import { type Decisions, noDecisions } from '#policies/decisions/decisions'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { createFlowCollector } from '#policies/record/gather-flows'
 import { ownerOfPod } from '#policies/record/pod-owners'
@@ -15,10 +18,11 @@ import { buildPodInventory } from '#policies/record/select-pods'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 import { queryAudit } from './audit'
 
-/** Audits the flows that the current policies do not already deny. */
+/** Audits the flows that the current policies do not already deny, except those that the user has denied and the obsolete ones. */
 export function replayFlows(
   { before, after }: ProposedChange,
   directory: Directory = emptyDirectory,
+  decisions: Decisions = noDecisions,
 ): FlowQuery<FlowReplayResult> {
   const auditOf = (context: Context): RunningAudit =>
     startAudit(
@@ -28,6 +32,8 @@ export function replayFlows(
     )
   const [{ evaluator: old, judge: today }, { evaluator: next, judge: later }] = [auditOf(before), auditOf(after)]
   const audit = queryAudit(after, directory)
+  const settled = createSettledFlows(after, next.index, next.ends, decisions)
+  const denied: ObservedFlow[] = []
   let undecided = 0
   const recorded = { ingress: new Set<string>(), egress: new Set<string>() }
   return {
@@ -44,11 +50,16 @@ export function replayFlows(
           recorded.ingress.add(name)
           recorded.egress.add(name)
         }
-        return kind !== 'denied'
+        const isCutOff = kind !== 'denied' && flow.decision !== 'DROP' && later(flow).kind === 'denied'
+        settled.note(flow, isCutOff)
+        if (isCutOff) denied.push(flow)
+        return kind !== 'denied' && !isCutOff
       })
       audit.add(open)
     },
     finish: (findings) => {
+      const { isSettled } = settled.settle()
+      audit.add(denied.filter((flow) => !isSettled(flow)))
       const inventory = buildPodInventory(createFlowCollector(next.index), 'networkpolicy')
       const owners = [...inventory.byKey.values()]
       // The flows of a server say nothing about a client that did not run.
@@ -69,4 +80,8 @@ export function replayFlows(
       return { audit: audit.finish(findings).result, undecided, recorded, cutOff }
     },
   }
+}
+
+export function withDecisions(change: ProposedChange, decisions: Decisions): ProposedChange {
+  return { ...change, deniedSettings: deniedSettingsOf(change.after, decisions) }
 }

@@ -37,6 +37,8 @@ export type ProposedChange = {
   readonly moved?: ReadonlySet<string>
   readonly isDeployed?: Scope['isDeployed']
   readonly unreached?: Scope['unreached']
+  /** The settings, as `OBJECT PATH`, whose connections the user wants to be denied. */
+  readonly deniedSettings?: ReadonlySet<string>
 }
 
 export function prepareChange(context: Context, manifests: ParsedText, namespace = context.namespace): ProposedChange {
@@ -130,7 +132,9 @@ export function* checkChange(
         : fault,
     ),
   ]
-  const found = [...added, ...[...effects.map(faultOf), ...open].map((one) => grade(scope, one))]
+  const found = [...added, ...[...effects.map(faultOf), ...open].map((one) => grade(scope, one))].filter(
+    (one) => !isDecidedDenial(change, one),
+  )
   const result = summarizeCheck(scope, found, { ...request, namespace: undefined })
   const notChecked = [...uncompared, ...(unevaluated?.notChecked ?? []), ...(result.notChecked ?? [])]
   // A problem is not known to be fixed if the change leaves its object in doubt.
@@ -190,6 +194,13 @@ function isAbsentFrom(others: readonly Problem[], other: Context, context: Conte
     members(finding).some(
       (one) => one.severity === finding.severity && !keysOf(one, other).some((key) => known.has(key)),
     )
+}
+
+function isDecidedDenial({ deniedSettings }: ProposedChange, { finding }: Problem): boolean {
+  return [finding, ...finding.related].every(
+    ({ code, isDenial, object, path }) =>
+      (isDenial || code === 'check.dependency-blocked') && object && deniedSettings?.has(`${printRef(object)} ${path}`),
+  )
 }
 
 /** A regenerated draft forgets the rules of clients that were not recorded again. The edit of any other policy is deliberate. */
