@@ -2,6 +2,7 @@
 import type { Finding } from '#base/finding'
 import { pluralize } from '#base/text'
 import type { Period } from './directory'
+import { burstPatternOf, type MinuteSlots, markSlot } from './export-bursts'
 import { flowFinding } from './findings'
 import { type Instant, microsPerSecond } from './instant'
 
@@ -13,13 +14,17 @@ export type ExportCoverage = {
   /** The time that any node covers. */
   readonly periods: readonly Period[]
   readonly gaps: readonly ExportGap[]
+  /** The nodes of which the export has only samples, with the length of these in microseconds. */
+  readonly samples: ReadonlyMap<string, number>
+  /** The silences in a node's steady traffic that `nodes` bridge. */
+  readonly holes: readonly (Period & { readonly node: string })[]
   /** Whether a node, or else any, has an event in a minute that the period touches. `nodes` bridge far longer silences. */
   readonly hasEvent: (node: string | null | undefined, period: Period) => boolean
 }
 
 type Span = { from: Instant; until: Instant }
 /** For each node, the first and last time of each hour, and its minutes with an event, so that neither the number nor the order of the lines matters. */
-type Hours = Map<string, Map<number, Span & { readonly minutes: boolean[] }>>
+type Hours = Map<string, Map<number, Span & { readonly minutes: MinuteSlots }>>
 
 export type CoverageMeter = Readonly<Record<'events' | 'connected' | ExportGap['reason'], Hours>>
 
@@ -38,11 +43,11 @@ export function noteTime(hours: Hours, node: string, time: Instant): void {
   const hour = Math.floor(time / hourMicros)
   let span = hours.get(node)?.get(hour)
   if (span === undefined) {
-    span = { from: time, until: time, minutes: Array(60).fill(false) }
+    span = { from: time, until: time, minutes: Array(60).fill(0) }
     hours.get(node)?.set(hour, span)
   } else if (time > span.until) span.until = time
   else if (time < span.from) span.from = time
-  span.minutes[Math.floor(time / minuteMicros) % 60] = true
+  markSlot(span.minutes, time)
 }
 
 /** Carries the measurement to the query, beside the other results of reading. */
@@ -80,9 +85,20 @@ export function coverageFinding({ events, connected, lost, unavailable }: Covera
   const message = `the export has events of ${pluralize(nodes.size, 'node')}`
   const finding: CoverageFinding = {
     ...flowFinding('flows.covered', { message }),
-    coverage: { nodes, periods, gaps: dated, hasEvent },
+    coverage: { nodes, periods, gaps: dated, hasEvent, ...measureBursts(events) },
   }
   return finding
+}
+
+function measureBursts(events: Hours): Pick<ExportCoverage, 'samples' | 'holes'> {
+  const samples = new Map<string, number>()
+  const holes: ExportCoverage['holes'][number][] = []
+  for (const [node, hours] of events) {
+    const pattern = burstPatternOf(hours)
+    if (pattern.kind === 'sample') samples.set(node, pattern.coveredMicros)
+    else holes.push(...pattern.holes.map((hole) => ({ ...hole, node })))
+  }
+  return { samples, holes: holes.filter(({ from, until }) => until - from <= maxSilenceMicros) }
 }
 
 type CoverageFinding = Finding & { readonly coverage: ExportCoverage }

@@ -4,6 +4,7 @@ import type { Period } from '#flows/directory'
 import { silencesIn } from '#flows/export-coverage'
 import { microsPerSecond } from '#flows/instant'
 import { printLength, printPeriod, printTimes } from '#flows/recorded-period'
+import { microsWithin } from './coverage-gap'
 import type { Coverage } from './measure-coverage'
 
 /** The node is empty if the export does not name it. */
@@ -13,8 +14,10 @@ export type CoveredTime = { readonly node: string; readonly seconds: number }
 export function coveredTimeOf({ exported }: Coverage, period: Period | undefined): readonly CoveredTime[] | undefined {
   if (exported === undefined || period === undefined) return undefined
   const times = [...exported.nodes].map(([node, periods]) => {
-    const silence = silencesIn(period, periods).reduce((sum, { from, until }) => sum + until - from, 0)
-    return { node, seconds: Math.floor((period.until - period.from - silence) / microsPerSecond) }
+    const holes = exported.holes.filter((hole) => hole.node === node)
+    const silence = microsWithin(period, [...silencesIn(period, periods), ...holes])
+    const covered = Math.min(period.until - period.from - silence, exported.samples.get(node) ?? Infinity)
+    return { node, seconds: Math.floor(covered / microsPerSecond) }
   })
   return times.sort((a, b) => a.seconds - b.seconds || compareText(a.node, b.node))
 }

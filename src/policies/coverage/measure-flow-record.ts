@@ -8,7 +8,14 @@ import { type Instant, microsPerSecond, parseInstant, printWithoutZone } from '#
 import { printPeriod } from '#flows/recorded-period'
 import { isFromManifest, type Pod } from '#objects/model/pod'
 import { printOwner } from '#policies/record/pod-owners'
-import { type CoverageGap, gapsThatCount, type MeasuredGap, microsWithin, minLossMicros } from './coverage-gap'
+import {
+  type CoverageGap,
+  gapsThatCount,
+  type MeasuredGap,
+  microsWithin,
+  minLossMicros,
+  standingGap,
+} from './coverage-gap'
 import { type CoverageSources, creationOfNode, type MeasuredWorkload, type Measurement } from './measured-workload'
 
 /** The first and the last flow of a pod. */
@@ -116,9 +123,21 @@ function gapsOfExport(context: Context, { pods }: MeasuredWorkload, exported: Ex
   const placed = pods.filter((pod) => !isFromManifest(pod) && pod.nodeName !== undefined)
   const nodes = new Set(placed.map(({ nodeName }) => nodeName))
   const isElsewhere = (node = ''): boolean => nodes.size > 0 && context.cluster.nodes.has(node) && !nodes.has(node)
+  const sampled = [...exported.samples.keys()].filter((node) => !isElsewhere(node))
+  const holes = exported.holes.map(({ node, ...hole }) => ({
+    reason: `the export has no event${node && ` of node ${node}`} from ${printPeriod(hole)}`,
+    ...hole,
+    ...(node && { node }),
+  }))
+  // The silences between samples need no gaps of their own.
+  const isContinuous = (pod: Pod | undefined): boolean =>
+    !sampled.some((node) => pod === undefined || node === '' || node === pod.nodeName)
   return [
-    ...reportedGapsOf(exported).filter(({ node }) => !isElsewhere(node)),
-    ...(placed.length > 0 ? placed : [undefined]).flatMap((pod) => silencesOfPod(context, pod, exported)),
+    ...(sampled.length > 0 ? [standingGap('the export is only a sample: it is busy, with regular silences')] : []),
+    ...[...reportedGapsOf(exported), ...holes].filter(({ node }) => !isElsewhere(node)),
+    ...(placed.length > 0 ? placed : [undefined])
+      .filter(isContinuous)
+      .flatMap((pod) => silencesOfPod(context, pod, exported)),
   ]
 }
 
