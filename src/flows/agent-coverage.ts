@@ -13,6 +13,9 @@ export const uncapturedReasonTexts: Readonly<Record<UncapturedReason, string>> =
 /** An agent that has not reported for longer than this has the health `silent`. */
 export const silentAfterSeconds = 30
 
+export const bypassText =
+  'some packets bypass the capture hook, so DNS names, inbound one-way UDP and inbound drops can be missing'
+
 /** The part of an agent's status that describes its coverage. */
 export type AgentCoverage = {
   readonly node: string
@@ -21,5 +24,6 @@ export type AgentCoverage = {
   readonly lost: Readonly<Record<string, number>>
   readonly uncaptured?: readonly { namespace: string; name: string; reason: UncapturedReason }[]
   readonly repliesBypassHook?: boolean
+  readonly interruptedSince?: Instant
   readonly lastOutage?: { readonly from: Instant; readonly until: Instant }
 }

@@ -2,7 +2,7 @@
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import { type AgentCoverage, uncapturedReasonTexts } from './agent-coverage'
+import { type AgentCoverage, bypassText, uncapturedReasonTexts } from './agent-coverage'
 import type { KnownPod } from './directory'
 import { flowFinding } from './findings'
 import { type Instant, printInstant } from './instant'
@@ -62,6 +62,13 @@ function gapsOf({ namespace, name, nodeName }: KnownPod, agent: AgentCoverage | 
   if (agent === undefined) return [{ isBlind: true, reason: `node ${nodeName} has no agent` }]
   const subject = `the agent on ${nodeName}`
   if (agent.health === 'silent') return [{ isBlind: true, reason: `${subject} is not reporting` }]
+  if (agent.interruptedSince !== undefined)
+    return [
+      {
+        isBlind: true,
+        reason: `Hubble has delivered no events of node ${nodeName} since ${printInstant(agent.interruptedSince)}`,
+      },
+    ]
   if (agent.source === 'none') return [{ isBlind: true, reason: `${subject} cannot capture flows` }]
   const gaps: Gap[] = []
   const why = agent.uncaptured?.find((pod) => pod.namespace === namespace && pod.name === name)?.reason
@@ -72,8 +79,7 @@ function gapsOf({ namespace, name, nodeName }: KnownPod, agent: AgentCoverage | 
       reason: `pod ${name} is ${isBlind ? 'not' : 'partly'} captured (${uncapturedReasonTexts[why]})`,
     })
   }
-  if (agent.repliesBypassHook === true)
-    gaps.push({ isBlind: false, reason: `some packets bypass the capture hook on ${nodeName}` })
+  if (agent.repliesBypassHook === true) gaps.push({ isBlind: false, reason: bypassText })
   const lost = Object.entries(agent.lost).filter(
     ([reason, count]) => count > 0 && !lossReasonsWithoutLostFlows.includes(reason),
   )

@@ -16,6 +16,7 @@ import { hubbleDropName } from './hubble-drop-names'
 import type { Instant } from './instant'
 import type { Workload } from './ip-owner'
 
+/** In the order of their numbers, from 1. */
 export const hubbleVerdicts = ['FORWARDED', 'DROPPED', 'ERROR', 'AUDIT', 'REDIRECTED', 'TRACED', 'TRANSLATED'] as const
 export type HubbleVerdict = (typeof hubbleVerdicts)[number]
 
@@ -71,11 +72,19 @@ export type HubbleEvent = {
 
 export type HubbleEntry =
   | { readonly kind: 'event'; readonly event: HubbleEvent }
-  | { readonly kind: 'lost'; readonly count: number; readonly node: string | null; readonly time: Instant | undefined }
+  | {
+      readonly kind: 'lost'
+      readonly count: number
+      readonly node: string | null
+      readonly time: Instant | undefined
+      /** From Cilium 1.19 on, one report can add up the losses since this time. */
+      readonly since: Instant | undefined
+    }
   /** Hubble Relay reports which nodes it can read. */
   | {
       readonly kind: 'connected' | 'unavailable'
       readonly nodes: readonly string[]
+      readonly message: string | null
       readonly time: Instant | undefined
     }
   /** A Hubble status or debug message, or a flow without a verdict. */
@@ -99,13 +108,25 @@ export function isHubbleRow(row: JsonRow): boolean {
 
 /** Decodes one Hubble entry. An invalid entry is reported to `reading`, and the result is undefined. */
 export function decodeHubbleEntry(entry: JsonRow, reading: RowReporter): HubbleEntry | undefined {
-  const count = Number(objectField(entry, 'lost_events')?.num_events_lost)
-  if (Number.isInteger(count) && count > 0)
-    return { kind: 'lost', count: Math.min(count, 1e9), node: nodeOf(entry), time: instantField(entry, 'time') }
+  const lost = objectField(entry, 'lost_events')
+  const count = Number(lost?.num_events_lost)
+  if (lost !== undefined && Number.isInteger(count) && count > 0)
+    return {
+      kind: 'lost',
+      count: Math.min(count, 1e9),
+      node: nodeOf(entry),
+      time: instantField(entry, 'time'),
+      since: instantField(lost, 'first'),
+    }
   const status = objectField(entry, 'node_status')
   const change = nodeStates.get(status?.state_change)
   if (change !== undefined)
-    return { kind: change, nodes: textsIn(status, 'node_names').map(withoutCluster), time: instantField(entry, 'time') }
+    return {
+      kind: change,
+      nodes: textsIn(status, 'node_names').map(withoutCluster),
+      message: stringField(status, 'message'),
+      time: instantField(entry, 'time'),
+    }
   const flow = objectField(entry, 'flow') ?? entry
   // VERDICT_UNKNOWN is the protobuf default.
   if (flow.verdict === undefined || flow.verdict === 'VERDICT_UNKNOWN') return { kind: 'other' }
@@ -141,7 +162,7 @@ export function decodeHubbleEntry(entry: JsonRow, reading: RowReporter): HubbleE
     sourceNames: textsIn(flow, 'source_names'),
     isSourceTranslated: stringField(objectField(flow, 'IP'), 'source_xlated') !== null,
     deniedBy: policy && { ...namedOf(policy), kind: stringField(policy, 'kind') },
-    socketCookie: flow.socket_cookie === undefined ? undefined : JSON.stringify(flow.socket_cookie),
+    socketCookie: stringField(flow, 'socket_cookie') ?? numberIn(flow, 'socket_cookie')?.toString(),
   }
   return { kind: 'event', event }
 }
@@ -178,11 +199,14 @@ function dropReasonOf(flow: JsonRow): string | undefined {
 }
 
 function endpointOf(flow: JsonRow, side: 'source' | 'destination', port: number | null): HubbleEndpoint {
-  const row = objectField(flow, side)
+  return decodeEndpoint(objectField(flow, side), stringField(objectField(flow, 'IP'), side), port)
+}
+
+export function decodeEndpoint(row: JsonRow | undefined, address: string | null, port: number | null): HubbleEndpoint {
   const workload = listIn(row, 'workloads').find(isRecord)
   const [identity, labels] = [numberIn(row, 'identity'), textsIn(row, 'labels')]
   return {
-    address: stringField(objectField(flow, 'IP'), side),
+    address,
     port,
     isLocal: Number(row?.ID) > 0,
     identity,

@@ -31,8 +31,8 @@ export type HubbleEventJoiner = {
   readonly meter: CoverageMeter
 }
 
-/** `isRepeat` marks further traffic on a connection whose flow was already taken. */
-export type SettledFlow = { readonly joined: JoinedFlow; readonly isRepeat: boolean }
+/** `takenAt` is set for further traffic: it is the flow's `lastSeen` when it was last taken. */
+export type SettledFlow = { readonly joined: JoinedFlow; readonly takenAt: Instant | undefined }
 
 /** Covers clock skew between nodes and the backoff of SYN retransmissions. A later event is another connection. */
 const maxGapMicros = 120 * microsPerSecond
@@ -189,6 +189,6 @@ function takeNew(connection: Connection, flows: readonly JoinedFlow[]): readonly
     const takenAt = taken.get(key)
     if (takenAt !== undefined && lastSeen - takenAt < repeatMicros) return []
     taken.set(key, lastSeen)
-    return { joined, isRepeat: takenAt !== undefined }
+    return { joined, takenAt }
   })
 }

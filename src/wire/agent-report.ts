@@ -80,6 +80,13 @@ const AgentState = Type.Object({
       { maxItems: 1000, description: 'Running pods whose traffic is not recorded, or only in part' },
     ),
   ),
+  interruptedSince: Type.Optional(time("While Hubble's stream is down: the time of the node's last event")),
+  namespacesWithoutNames: Type.Optional(
+    Type.Array(name('Namespace'), {
+      maxItems: 100,
+      description: 'Namespaces whose connections to the internet Hubble recorded without DNS names in the last day',
+    }),
+  ),
   signals: Type.Optional(Type.Boolean({ description: 'The agent records how connections go after the handshake' })),
   exchanges: Type.Optional(Type.Boolean({ description: 'The agent also follows later requests and zero windows' })),
   nodeState: Type.Optional(Type.Boolean({ description: 'The agent answers requests for node state' })),
@@ -104,6 +111,12 @@ const NodeReport = Type.Object({
   pods: Type.Array(ReportedPod),
   hasAllPods: Type.Boolean({ description: 'If true, pods of this node that are not listed have terminated' }),
   flows: Type.Array(ReportedFlow, { maxItems: 5000 }),
+  gaps: Type.Optional(
+    Type.Array(Type.Object({ from: time('Start'), until: time('End') }), {
+      maxItems: 100,
+      description: "Periods in which the node's flows are incomplete",
+    }),
+  ),
 })
 
 export const AgentReport = Type.Object({
@@ -141,8 +154,18 @@ export const AgentRecord = Type.Object({
   ),
 })
 
+const RecordingAdvice = Type.Object(
+  {
+    hubble: Type.Optional(Type.String({ description: 'How to record from Hubble, if the cluster runs Cilium' })),
+    names: Type.String({ description: 'How to make Hubble record DNS names' }),
+    dnsPolicy: Type.Optional(Type.Array(Type.String(), { description: 'The lines of the policy for that, in YAML' })),
+  },
+  { description: "What is possible on the cluster's platform. Only for clusters with Cilium" },
+)
+
 export const AgentList = Type.Object({
   items: Type.Array(AgentRecord),
+  advice: Type.Optional(RecordingAdvice),
   nodesWithoutAgent: Type.Optional(
     Type.Array(Type.String(), { description: "Nodes that run pods, if the broker has the cluster's objects" }),
   ),
@@ -154,4 +177,5 @@ export type AgentState = Static<typeof AgentState>
 export type NodeReport = Static<typeof NodeReport>
 export type AgentReport = Static<typeof AgentReport>
 export type ReportReceipt = Static<typeof ReportReceipt>
+export type RecordingAdvice = Static<typeof RecordingAdvice>
 export type AgentRecord = Static<typeof AgentRecord>

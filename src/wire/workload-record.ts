@@ -72,6 +72,7 @@ export const MemoryRecord = Type.Object({
               'lost',
               'uncaptured',
               'repliesBypassHook',
+              'interruptedSince',
               'lastOutage',
             ]),
           ),

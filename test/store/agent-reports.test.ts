@@ -113,3 +113,23 @@ describeStores('agent outages', (opened) => {
     expect(seen).toEqual([undefined, undefined, outage, outage])
   })
 })
+
+describeStores('gaps that an agent reports', (opened) => {
+  test('keep their own times, also if they arrive late and in an otherwise empty report', async () => {
+    const { store } = opened()
+    const at = (minutes: number) => now + minutes * 60e6
+    const send = (sequence: number, minutes: number, more: object) => {
+      const sent = post(sequence, { through: at(minutes), flows: [], ...more })
+      return store.agents.report({ ...sent, now: at(minutes), state: { ...sent.state, startedAt: now } })
+    }
+    const { address, ...pod } = podOf(0)
+    await send(2, 0, { pods: [{ ...pod, addresses: [address], hostNetwork: false, labels: {}, startedAt: now }] })
+    const gaps = [
+      { from: at(10), until: at(20) },
+      { from: at(40), until: at(50) },
+    ]
+    await send(4, 60, { gaps: gaps.slice(1) })
+    await send(6, 60, { gaps: gaps.slice(0, 1) })
+    expect((await store.memory.history())?.workloads).toMatchObject([{ gaps }])
+  })
+})

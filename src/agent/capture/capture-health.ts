@@ -16,11 +16,12 @@ export const lossReasons = [
   'rejected',
   'unverified_pod',
   'hubble_lost',
+  'hubble_gap',
   'hubble_unreadable',
 ] as const
 export type LossReason = (typeof lossReasons)[number]
 
-type Component = 'source' | 'attach' | 'conntrack' | 'bypass' | 'uncaptured' | 'spool' | 'broker' | 'api' | 'node'
+type Component = 'source' | 'attach' | 'conntrack' | 'message' | 'uncaptured' | 'spool' | 'broker' | 'api' | 'node'
 
 export type CaptureHealth = {
   readonly lost: Record<LossReason, number>

@@ -9,7 +9,9 @@ type Family = readonly [
   samples: Readonly<Record<string, number>>,
 ]
 
-export function printCaptureMetrics(state: AgentState, sentFlows: number): string {
+type Counts = Pick<AgentState, 'lost' | 'queuedReports' | 'interfaces' | 'uncaptured' | 'pods' | 'problems'>
+
+export function printCaptureMetrics(state: Counts, sentFlows: number): string {
   const lost = Object.fromEntries(Object.entries(state.lost).map(([reason, count]) => [`{reason="${reason}"}`, count]))
   const families: readonly Family[] = [
     ['lost_total', 'counter', 'Packets, connections or flows that capture lost, by reason.', lost],

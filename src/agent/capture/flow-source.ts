@@ -1,8 +1,13 @@
 /** The interface of a flow source, and the batch in which equal flows are added up until the next report. */
 import { getOrAdd } from '#base/get-or-add'
+import type { Period } from '#flows/directory'
 import { addSignals, type FlowSignals } from '#flows/flow-signals'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { AgentState, ReportedFlow } from '#wire/agent-report'
+import type { CaptureClock } from './capture-clock'
+import type { CaptureHealth } from './capture-health'
+
+export type SourceContext = { readonly batch: FlowBatch; readonly clock: CaptureClock; readonly health: CaptureHealth }
 
 export type FlowSource = {
   /** Adds the traffic since the last call to the batch. The final call also adds connections whose outcome is still pending. */
@@ -11,7 +16,11 @@ export type FlowSource = {
   readonly refresh?: () => void
   /** Called once the collected flows are in the spool. */
   readonly commit?: () => void
-  readonly coverage?: () => Pick<AgentState, 'hook' | 'uncaptured' | 'repliesBypassHook' | 'signals' | 'exchanges'>
+  /** The periods since the last commit in which flows are missing. */
+  readonly gaps?: () => readonly Period[]
+  /** The node's own addresses that its traffic has shown. */
+  readonly nodeAddresses?: () => readonly string[]
+  readonly coverage?: () => Partial<AgentState>
   readonly interfaceCount: () => number
   readonly close: () => void
 }

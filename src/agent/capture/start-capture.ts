@@ -14,14 +14,13 @@ import { printCaptureMetrics, printDnsMetrics } from './capture-metrics'
 import { startReportSender } from './delivery/send-reports'
 import { serveNodeStateRequests } from './delivery/serve-node-state-requests'
 import { openSpool, type SpoolOptions } from './delivery/spool'
-import { createFlowBatch, type FlowSource } from './flow-source'
-import { openHubbleSource } from './hubble/hubble-source'
+import { createFlowBatch, type FlowSource, type SourceContext } from './flow-source'
 import { createDnsCounter } from './packets/dns-counter'
 import { type DenialSource, openPacketSource } from './packets/packet-source'
 import { createPodTable } from './pods/pod-table'
 import { type ReportedNode, readNode, withGatewayAddresses } from './pods/read-node'
 import { createSocketReader } from './pods/socket-reader'
-import { mayShapeTraffic, watchPods } from './pods/watch-pods'
+import { mayShapeTraffic, podWatchOfNode, type StartPodWatch, watchPods } from './pods/watch-pods'
 
 export type CaptureOptions = {
   readonly node: string
@@ -29,23 +28,27 @@ export type CaptureOptions = {
   readonly client: ClusterClient
   readonly post: PostJson
   readonly spool: SpoolOptions
-  readonly hubbleFile: string | undefined
+  /** Without it, the agent captures packets. */
+  readonly openHubble: ((context: SourceContext) => FlowSource) | undefined
+  /** Set if the agent does not run on the node. */
+  readonly remote?: { readonly watchPods: StartPodWatch; readonly readAddresses: () => Promise<readonly string[]> }
   readonly mapEntries: number
   readonly native: () => Native
   /** Undefined if the agent does not enforce TrafficPolicy. */
-  readonly enforcement: (DenialSource & { readonly mode: () => string }) | undefined
+  readonly enforcement?: (DenialSource & { readonly mode: () => string }) | undefined
   readonly log: CaptureHealth['log']
   /** Reads the state of this node. Without it, the agent answers no requests. */
   readonly collect?: ((request: SnapshotRequest) => Promise<NodeSnapshot>) | undefined
 }
 
 export type RunningCapture = {
-  readonly state: () => AgentState
   readonly metrics: () => string
   /** Describes a problem that stops recording until an operator fixes it. A broker outage is not such a problem. */
   readonly problem: () => string | undefined
   readonly stop: () => Promise<void>
 }
+
+export type NodeCapture = RunningCapture & { readonly state: () => AgentState; readonly sentFlows: () => number }
 
 const collectIntervalMs = 500
 const resyncMicros = 60 * microsPerSecond
@@ -54,8 +57,8 @@ const maxFlowsPerReport = 1000
 /** An overloaded broker gets fewer and larger reports, within these limits. */
 const maxMerge = { micros: 20 * microsPerSecond, observations: 5000 }
 
-export function startCapture(options: CaptureOptions): RunningCapture {
-  const { node, client, hubbleFile, enforcement } = options
+export function startCapture(options: CaptureOptions): NodeCapture {
+  const { node, client, openHubble, remote, enforcement } = options
   const [clock, health, pods, batch] = [
     startCaptureClock(),
     createCaptureHealth(options.log),
@@ -87,15 +90,17 @@ export function startCapture(options: CaptureOptions): RunningCapture {
       },
     })
   const sender = startReportSender({ node, stream, post, spool, clock, health, state, take: answerer?.take })
-  const informer = watchPods({ node, client, pods, clock, beforeNewAddress: () => source?.refresh?.() })
+  const startWatch = remote?.watchPods ?? podWatchOfNode(client, node)
+  const informer = watchPods({ startWatch, client, pods, clock, beforeNewAddress: () => source?.refresh?.() })
   const due = { source: 0, node: 0, allPods: 0, report: 0 }
   let source: FlowSource | undefined
   let nodeFacts: ReportedNode | undefined
+  let reportedAddressCount = 0
   let sequence = 0
   let isStopping = false
 
   function state(): AgentState {
-    const kind = hubbleFile === undefined ? 'bpf' : 'hubble'
+    const kind = openHubble === undefined ? 'bpf' : 'hubble'
     return {
       version: options.version,
       source: source === undefined ? 'none' : kind,
@@ -112,8 +117,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   }
 
   function openSource(): FlowSource {
-    if (hubbleFile !== undefined)
-      return openHubbleSource({ path: hubbleFile, spool: options.spool.directory, clock, health })
+    if (openHubble !== undefined) return openHubble({ batch, clock, health })
     const nodeAddresses = (): readonly string[] => nodeFacts?.addresses ?? []
     return openPacketSource({
       native: options.native(),
@@ -135,7 +139,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
     try {
       source ??= openSource()
       await source.collect(batch, isStopping)
-      if (hubbleFile === undefined) health.setProblem('source', undefined)
+      if (openHubble === undefined) health.setProblem('source', undefined)
     } catch (error) {
       if (!(error instanceof Failure)) throw error
       health.setProblem('source', `cannot capture flows: ${error.message}`)
@@ -150,22 +154,37 @@ export function startCapture(options: CaptureOptions): RunningCapture {
     health.setProblem('node', isRead ? undefined : (read ?? `the cluster has no Node ${node}; check --node`))
     due.node = clock.now() + (isRead ? resyncMicros : retryMicros)
     if (!isRead) return
+    const routers = (await remote?.readAddresses()) ?? []
     if (nodeFacts === undefined) due.allPods = 0
-    nodeFacts = read
+    nodeFacts = { ...read, addresses: [...read.addresses, ...routers] }
+  }
+
+  function withAllAddresses(facts: ReportedNode): ReportedNode {
+    const { addresses } = remote === undefined ? withGatewayAddresses(facts) : facts
+    return { ...facts, addresses: [...new Set([...addresses, ...(source?.nodeAddresses?.() ?? [])])] }
   }
 
   function report(through: Instant): void {
     const isSynced = informer.hasSynced()
+    const addressCount = source?.nodeAddresses?.().length ?? 0
+    if (addressCount > reportedAddressCount) due.allPods = 0
+    reportedAddressCount = addressCount
+    const gaps = source?.gaps?.() ?? []
     const { commit, ...changes } = pods.changes(through, isSynced && through >= due.allPods)
     const hasPodChanges = changes.pods.length > 0 || changes.hasAllPods
     const canMerge = !isStopping && through < due.report && batch.size() < maxMerge.observations
-    if (!hasPodChanges && (batch.size() === 0 ? spool.length() > 0 : canMerge && sender.isBehind())) return
+    const canWait = batch.size() === 0 ? spool.length() > 0 : canMerge && sender.isBehind()
+    if (canWait && !hasPodChanges && gaps.length === 0) return
     due.report = through + maxMerge.micros
     const flows = batch.take()
     const common = { stream, through: isSynced ? through : 0, pendingAddresses: changes.pendingAddresses }
     const enqueue = (part: ReportedFlow[], podChanges: object): boolean =>
       sender.enqueue({ ...common, sequence: ++sequence, pods: [], hasAllPods: false, flows: part, ...podChanges })
-    const podChanges = { ...changes, ...(hasPodChanges && nodeFacts && { node: withGatewayAddresses(nodeFacts) }) }
+    const podChanges = {
+      ...changes,
+      ...(hasPodChanges && nodeFacts && { node: withAllAddresses(nodeFacts) }),
+      ...(gaps.length > 0 && { gaps }),
+    }
     // If the spool is full, the pod changes stay uncommitted and go into a later report.
     for (let first = 0; first === 0 || first < flows.length; first += maxFlowsPerReport) {
       if (!enqueue(flows.slice(first, first + maxFlowsPerReport), first === 0 ? podChanges : {})) {
@@ -194,6 +213,7 @@ export function startCapture(options: CaptureOptions): RunningCapture {
   const running = run()
   return {
     state,
+    sentFlows: sender.sentFlows,
     metrics: () => printCaptureMetrics(state(), sender.sentFlows()) + printDnsMetrics(dns.totals()),
     problem: () => sender.rejection() ?? health.problemOf('source'),
     async stop() {

@@ -12,6 +12,8 @@ declare module 'fastify' {
     access?: 'open' | Scope
     /** Lets an agent call the route without a scope if the URL names the agent's own node. */
     allowsOwnNode?: boolean
+    /** Lets the agent that reads Hubble Relay call the route for any node. */
+    allowsRelayAgent?: boolean
     /** The route accepts a YAML body. */
     takesYaml?: boolean
   }
@@ -72,8 +74,12 @@ async function callerOf({ tokens, identify }: AccessGuard, request: FastifyReque
   return scopes === undefined ? identify?.(token) : { scopes }
 }
 
-function rejectionOf({ scopes, node, namespaces }: Caller, request: FastifyRequest): string | undefined {
-  const { access, allowsOwnNode } = request.routeOptions.config
+function rejectionOf(
+  { scopes, node, namespaces, reportsAllNodes }: Caller,
+  request: FastifyRequest,
+): string | undefined {
+  const { access, allowsOwnNode, allowsRelayAgent } = request.routeOptions.config
+  if (reportsAllNodes) return allowsRelayAgent ? undefined : 'this token may only report pods and flows'
   if (node === null)
     return 'this agent token has no node name; use the projected service account token of a scheduled pod on Kubernetes 1.30 or later, or a static ingest token'
   if (node !== undefined) {

@@ -7,6 +7,8 @@ export type Caller = {
   readonly scopes: readonly Scope[]
   /** Set if the caller is an agent: the node that it may report for, or null if its token names no node. */
   readonly node?: string | null
+  /** Set for an agent that reads Hubble Relay. It may report for any node, and do nothing else. */
+  readonly reportsAllNodes?: true
   /** Set if the caller may read only these namespaces. */
   readonly namespaces?: readonly string[]
 }

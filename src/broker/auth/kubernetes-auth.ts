@@ -92,6 +92,7 @@ async function authorize(
     if (await mayUseBroker(scope)) return { scopes: scopesByTokenFlag[scope] }
   // An agent may list all pods, but must not read the flows of other nodes.
   if (await mayUseBroker('report')) {
+    if (await mayUseBroker('report-all-nodes')) return { scopes: [], node: null, reportsAllNodes: true }
     const node = user.extra?.['authentication.kubernetes.io/node-name']?.[0]
     return { scopes: [], node: node ?? null }
   }

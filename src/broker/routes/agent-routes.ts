@@ -1,17 +1,21 @@
 /** Routes for agents: one receives their reports, one lists their status. */
 
+import { dump } from 'js-yaml'
 import type { SentReport, StoredAgent } from '#broker/store/agents/agent-store'
 import { createWriteQueue } from '#broker/store/write-queue'
+import { hubbleAdviceOf, nameAdviceOf } from '#diagnosis/context/platform/recording-advice'
 import { silentAfterSeconds } from '#flows/agent-coverage'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import { lateAfterSeconds } from '#flows/traffic-coverage'
+import { emptyCluster } from '#objects/model/cluster'
 import {
   AgentList,
   AgentParams,
   type AgentRecord,
   AgentReport,
   type NodeReport,
+  type RecordingAdvice,
   ReportReceipt,
 } from '#wire/agent-report'
 import type { App } from '../app'
@@ -46,7 +50,7 @@ export function addAgentRoutes(app: App, broker: Broker): void {
     '/api/v1/agents/:node/reports',
     {
       // Not rate limited: each agent sends one request at a time, and all agents of a cluster can share one token.
-      config: { access: 'ingest', rateLimit: false, allowsOwnNode: true },
+      config: { access: 'ingest', rateLimit: false, allowsOwnNode: true, allowsRelayAgent: true },
       schema: {
         tags: ['v1'],
         summary: "Store a node's pods, flows and agent status; without a report, only return the time",
@@ -86,7 +90,8 @@ export function addAgentRoutes(app: App, broker: Broker): void {
     },
     async () => {
       const items = await listAgents(broker)
-      return { items, nodesWithoutAgent: nodesWithoutAgent(broker, items) }
+      const advice = recordingAdvice(broker, items)
+      return { items, nodesWithoutAgent: nodesWithoutAgent(broker, items), ...(advice && { advice }) }
     },
   )
 }
@@ -104,6 +109,18 @@ function nodesWithoutAgent({ cluster }: Broker, agents: readonly AgentRecord[]):
   const nodes = new Set(pods.flatMap(({ nodeName }) => nodeName ?? []))
   for (const { node } of agents) nodes.delete(node)
   return [...nodes].sort()
+}
+
+function recordingAdvice(broker: Broker, agents: readonly AgentRecord[]): RecordingAdvice | undefined {
+  const cluster = broker.cluster?.() ?? emptyCluster
+  const hubble = hubbleAdviceOf(cluster)
+  if (hubble === undefined && agents.every(({ source }) => source !== 'hubble')) return undefined
+  const { text, dnsPolicy } = nameAdviceOf(cluster)
+  return {
+    names: text,
+    ...(hubble && { hubble }),
+    ...(dnsPolicy && { dnsPolicy: dump(dnsPolicy, { flowLevel: 5 }).trimEnd().split('\n') }),
+  }
 }
 
 function printAgent(agent: StoredAgent, now: Instant): AgentRecord {

@@ -29,7 +29,6 @@ export type AgentFlags = BpffsOption &
   ClusterOptions &
   CaptureFlags &
   CniFlags & {
-    readonly node?: string
     readonly from?: readonly string[]
     readonly status?: string
     readonly mode?: DatapathMode
@@ -42,7 +41,7 @@ export type AgentFlags = BpffsOption &
   }
 
 export function addAgentRun(agent: Command, { io, end }: CommandContext): void {
-  addObjectOptions(agent.option('--node <name>', 'This node’s name (required to run the agent)', asNode))
+  addObjectOptions(agent.option('--node <name>', 'This node’s name (required, except with Hubble Relay)', asNode))
   addCaptureOptions(agent)
     .option('--status <dir>', 'With --from: write binding status files to this directory')
     .addOption(
@@ -96,8 +95,8 @@ function asMask(text: string): PathMark {
 }
 
 async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
-  const { node, role, trafficPolicy = role === 'node' } = flags
-  if (node === undefined) {
+  const { node, role, trafficPolicy = role === 'node' && node !== undefined } = flags
+  if (node === undefined && (flags.hubble === undefined || trafficPolicy)) {
     throw badArgument('--node is required; see portolan agent --help')
   }
   if (role === 'route-reflector' && trafficPolicy) {
@@ -119,19 +118,20 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
   const { openLog } = await import('#broker/log')
   const log = openLog(io.err, flags.logLevel)
   const interrupted = waitForInterrupt()
-  const agent = trafficPolicy ? await startPolicy(io, { ...flags, node }, log, client) : idleAgent(node)
+  const agent = trafficPolicy && node ? await startPolicy(io, { ...flags, node }, log, client) : idleAgent(node ?? '')
   let capture: RunningCapture | undefined
   try {
     if (broker !== undefined && client !== undefined) {
       capture = await startAgentCapture(
         { ...flags, broker },
-        { node, client, log, enforcement: trafficPolicy ? agent : undefined },
+        { client, log, enforcement: trafficPolicy ? agent : undefined },
       )
     }
     const metrics = await serveMetrics(flags.metricsListen, agent, capture)
     const work = trafficPolicy ? `traffic policy in mode ${agent.view().mode}` : 'traffic policy is off'
     const place = metrics === undefined ? '' : `; metrics on ${metrics.url}/metrics`
-    io.out(`portolan agent ${version} on ${node}: ${capture ? 'reporting pods and flows; ' : ''}${work}${place}\n`)
+    const scope = node === undefined ? 'for all nodes' : `on ${node}`
+    io.out(`portolan agent ${version} ${scope}: ${capture ? 'reporting pods and flows; ' : ''}${work}${place}\n`)
     const signal = await interrupted
     log.info({ signal }, trafficPolicy ? 'shutting down; installed policies remain in effect' : 'shutting down')
     await metrics?.stop()

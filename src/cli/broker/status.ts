@@ -1,8 +1,9 @@
 /** `portolan status`: the last report of every agent, and the broker's storage. */
 
 import type { Command } from 'commander'
+import { addToGroup } from '#base/group-by'
 import { fitToTerminal, printTable, type TerminalStyle } from '#base/terminal'
-import { escapeControlCharacters, pluralize } from '#base/text'
+import { escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
 import { uncapturedReasonTexts } from '#flows/agent-coverage'
 import { printStorage, storageFix } from '#query/storage/storage-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
@@ -11,6 +12,7 @@ import type { CommandContext } from '../command'
 import { terminalStyle, wrapProse } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
 import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-client'
+import { printHubbleFix, printRecordWarnings } from './status-warnings'
 
 type StatusFlags = BrokerFlags & { readonly output: 'text' | 'wide' | 'json' | 'yaml' }
 
@@ -19,16 +21,17 @@ export function addStatus(program: Command, { io, end }: CommandContext): void {
     .addOption(outputOption(['wide']))
     .action(async (flags: StatusFlags) => {
       const client = openBrokerClient(flags)
-      const { items, nodesWithoutAgent = [] } = await client.getJson('/api/v1/agents', AgentList)
+      const { items, nodesWithoutAgent = [], advice } = await client.getJson('/api/v1/agents', AgentList)
       // Brokers up to 0.2.0 lack this route.
       const storage = await client.getJson('/api/v1/storage', StorageRecord).catch(() => undefined)
       const noAgents = `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`
       const agents =
         items.length > 0
-          ? printStatus(items, nodesWithoutAgent, flags.output === 'wide', terminalStyle(io))
-          : wrapProse(io, noAgents)
+          ? printStatus(items, nodesWithoutAgent, flags.output === 'wide', terminalStyle(io)) +
+            printRecordWarnings(items, advice, (prose) => wrapProse(io, prose))
+          : wrapProse(io, noAgents + printHubbleFix(advice))
       const space = wrapProse(io, printStorageStatus(storage))
-      if (isDataFormat(flags.output)) io.out(printData({ items, nodesWithoutAgent, storage }, flags.output))
+      if (isDataFormat(flags.output)) io.out(printData({ items, nodesWithoutAgent, storage, advice }, flags.output))
       // A full volume is the reason why agents are silent, so it comes first.
       else io.out(storage?.state === 'full' ? `${space}\n${agents}` : `${agents}\n${space}`)
       const isComplete = items.length > 0 && nodesWithoutAgent.length === 0
@@ -75,9 +78,18 @@ function printStatus(
     ...bare.map(
       (node) => `${node}: no agent, so its pods are not captured; check the DaemonSet's tolerations and node selector`,
     ),
-    ...agents.flatMap((agent) => notesOf(agent).map((note) => `${agent.node}: ${note}`)),
+    ...sharedNotes(agents),
   ].map((note) => `${escapeControlCharacters(note)}\n`)
   return [verdict, table, ...(notes.length > 0 ? [fitToTerminal(style, notes.join(''))] : [])].join('\n')
+}
+
+/** A failure of Hubble Relay or of the broker is the same note for every node. */
+function sharedNotes(agents: readonly AgentRecord[]): readonly string[] {
+  const nodesByNote = new Map<string, string[]>()
+  for (const agent of agents) {
+    for (const note of notesOf(agent)) addToGroup(nodesByNote, note, agent.node)
+  }
+  return [...nodesByNote].map(([note, nodes]) => `${joinWithLimit(nodes, 10)}: ${note}`)
 }
 
 function notesOf({ health, problems, lost, clockOffsetSeconds, uncaptured = [] }: AgentRecord): readonly string[] {

@@ -15,6 +15,9 @@ export type JoinedFlow = Pick<HubbleEvent, 'node' | 'service' | 'deniedBy'> & {
   readonly isInferred: boolean
 }
 
+/** All that decides the flows of an event. Comparing the parts is cheaper than joining them. */
+type EventKind = readonly (string | number | undefined)[]
+
 export type Connection = {
   readonly client: string
   readonly server: string
@@ -29,7 +32,7 @@ export type Connection = {
   /** Until a request is seen, the flows come from replies, which show less. */
   hasRequest: boolean
   /** The flows of each kind of event, so that only the first event of a kind is converted. */
-  kinds: { readonly key: string; readonly flows: readonly JoinedFlow[] }[]
+  kinds: { readonly key: EventKind; readonly flows: readonly JoinedFlow[] }[]
   /** For a live reader: the flows that it has taken, each with its `lastSeen` at that moment. */
   taken: Map<string, Instant> | undefined
 }
@@ -60,7 +63,7 @@ export function addRequest(
   reading: RowReporter,
 ): readonly JoinedFlow[] {
   const key = kindOf(request)
-  const known = connection.kinds.find((kind) => kind.key === key)?.flows
+  const known = connection.kinds.find((kind) => kind.key.every((part, place) => part === key[place]))?.flows
   const flows = known ?? convert(request, time, reading)
   if (known === undefined && flows.length > 0) connection.kinds.push({ key, flows })
   for (const { flow, isInferred } of flows) {
@@ -73,10 +76,11 @@ export function addRequest(
   return known === undefined ? flows : noFlows
 }
 
-function kindOf(request: HubbleEvent): string {
+function kindOf(request: HubbleEvent): EventKind {
   const { source, destination, verdict, dnsNames } = request
-  const ends = `${source.pod ?? source.labels[0]} ${destination.pod ?? destination.labels[0]}`
-  return `${observedSidesOf(request).length} ${directionOf(request)} ${verdict} ${ends} ${dnsNames}`
+  const client = source.pod ?? source.labels[0]
+  const server = destination.pod ?? destination.labels[0]
+  return [directionOf(request), observedSidesOf(request).length, verdict, client, server, dnsNames.join()]
 }
 
 function convert(request: HubbleEvent, time: Instant, reading: RowReporter): readonly JoinedFlow[] {

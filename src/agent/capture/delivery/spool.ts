@@ -21,6 +21,8 @@ export type SpoolOptions = {
   readonly directory: string | undefined
   readonly maxBytes: number
   readonly maxMemoryBytes?: number
+  /** Spools with the same counters share the limits. */
+  readonly used?: { disk: number; memory: number }
 }
 
 /** The content is a file's path, or the compressed report itself. */
@@ -31,12 +33,12 @@ const fileName = /^(\d{16})-(\d+)\.v1\.json\.gz$/
 const blockBytes = 4096
 
 export function openSpool(
-  { directory, maxBytes, maxMemoryBytes = 16 << 20 }: SpoolOptions,
+  { directory, maxBytes, maxMemoryBytes = 16 << 20, used = { disk: 0, memory: 0 } }: SpoolOptions,
   health: CaptureHealth,
 ): Spool {
   const found = directory === undefined ? [] : listFiles(directory)
   const entries: Entry[] = [...found]
-  const used = { disk: found.reduce((sum, { bytes }) => sum + bytes, 0), memory: 0 }
+  used.disk += found.reduce((sum, { bytes }) => sum + bytes, 0)
   let position = found.at(-1)?.position ?? 0
 
   function writeToDisk(compressed: Buffer, flows: number): boolean {

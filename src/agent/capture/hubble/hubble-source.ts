@@ -11,6 +11,7 @@ import type { CaptureClock } from '../capture-clock'
 import type { CaptureHealth } from '../capture-health'
 import type { FlowBatch, FlowSource } from '../flow-source'
 import { type FilePosition, followFile } from './follow-file'
+import { createNameCheck } from './name-check'
 import { observeFlow } from './observe-flow'
 import { createServiceNamer } from './socket-services'
 
@@ -28,6 +29,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
   const reading: RowReporter = { report: (code) => code === 'flows.not-a-flow' && lost.hubble_unreadable++ }
   const joiner = createHubbleJoin()
   const withService = createServiceNamer()
+  const names = createNameCheck()
   let latest = 0
   let committed: string | undefined
 
@@ -52,6 +54,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
       const observation = observeFlow(settled, clock)
       if (observation === undefined) lost.hubble_unreadable += 1
       else batch.add(observation)
+      names.note(settled.joined.flow)
     }
   }
 
@@ -81,6 +84,7 @@ export function openHubbleSource({ path, spool, clock, health }: Options): FlowS
         // Ignore the error: the spool reports the same disk problem, and the next commit retries.
       }
     },
+    coverage: names.state,
     interfaceCount: () => 0,
     close: follower.close,
   }

@@ -4,6 +4,7 @@ import { escapeControlCharacters } from '#base/text'
 import { worldAddress } from '#flows/address'
 import { isHostName } from '#flows/flow-detail'
 import type { JoinedFlow } from '#flows/hubble/connection'
+import { type Instant, microsPerSecond } from '#flows/instant'
 import type { SettledFlow } from '#flows/join-hubble-events'
 import type { ObservedFlow } from '#flows/observed-flow'
 import type { CaptureClock } from '../capture-clock'
@@ -13,12 +14,13 @@ import type { FlowObservation } from '../flow-source'
  * Returns undefined if a field would make the broker reject the whole report, or if the observed end is unknown: a report
  * may contain only the pods of its node.
  */
-export function observeFlow({ joined, isRepeat }: SettledFlow, clock: CaptureClock): FlowObservation | undefined {
+export function observeFlow({ joined, takenAt }: SettledFlow, clock: CaptureClock): FlowObservation | undefined {
   const { flow } = joined
   const { direction, protocol } = flow
   const pod = namespacedName(flow.pod)
   const address = canonicalIp(flow.pod.address ?? '')
   const peer = peerOf(flow)
+  const isRepeat = takenAt !== undefined
   const openedAt = clock.fromWall(flow.firstSeen)
   const time = isRepeat ? clock.fromWall(flow.lastSeen) : openedAt
   if (joined.isInferred || pod === undefined || address === undefined || peer === undefined) return undefined
@@ -38,11 +40,16 @@ export function observeFlow({ joined, isRepeat }: SettledFlow, clock: CaptureClo
     service: namespacedName(joined.service),
     backend: undefined,
     dnsName: flow.detail?.dnsName,
-    connections: isRepeat ? 0 : 1,
+    // As with packet capture, a long connection counts again in each hour.
+    connections: isRepeat && hourOf(takenAt) === hourOf(flow.lastSeen) ? 0 : 1,
     openedAt: isRepeat ? openedAt : undefined,
     packets: undefined,
     bytes: undefined,
   }
+}
+
+function hourOf(time: Instant): number {
+  return Math.floor(time / (3600 * microsPerSecond))
 }
 
 function peerOf({ direction, peer, peerAddress }: ObservedFlow): string | undefined {

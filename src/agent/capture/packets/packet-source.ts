@@ -11,6 +11,7 @@ import type { FlowSource } from '../flow-source'
 import type { SocketReader } from '../pods/socket-reader'
 import { type Connection, connectionOutcomes, directionOf, isEcho } from './connection'
 import { createConnectionTable } from './connection-table'
+import { createBypassDetector } from './detect-bypass'
 import type { DnsCounter } from './dns-counter'
 import { createDnsNames } from './dns-names'
 import { type PodInterfaceOptions, watchPodInterfaces } from './pod-interfaces'
@@ -35,9 +36,11 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
   const tap = openPacketTap(native, options.mapEntries)
   const interfaces = watchPodInterfaces({ ...options, tap })
   const table = createConnectionTable(health)
+  const bypass = createBypassDetector()
+  const isBypassed = (): boolean => interfaces.isBypassed() || bypass.isBypassed()
   const names = createDnsNames()
   const report = createConnectionReporter(options.pods, names, health, {
-    isBypassed: interfaces.isBypassed,
+    isBypassed,
     addresses: options.nodeAddresses,
     sockets: options.sockets,
   })
@@ -112,6 +115,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       const pass = { batch, now, isFinal }
       const active = [...table.active].sort(reportOrder)
       table.active.clear()
+      for (const connection of active) bypass.note(connection)
       for (const connection of active) {
         if (report(connection, pass)) dns?.addReported(connection)
         else table.active.add(connection)
@@ -127,9 +131,9 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
     coverage: () => ({
       hook: tap.attachment,
       uncaptured: interfaces.uncaptured(),
-      repliesBypassHook: interfaces.isBypassed(),
-      signals: !interfaces.isBypassed(),
-      exchanges: !interfaces.isBypassed(),
+      repliesBypassHook: isBypassed(),
+      signals: !isBypassed(),
+      exchanges: !isBypassed(),
     }),
     interfaceCount: interfaces.count,
     close() {

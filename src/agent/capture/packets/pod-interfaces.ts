@@ -4,7 +4,7 @@ import { networkInterfaces } from 'node:os'
 import { isFilterFirst } from '#agent/kernel/capture/attach-filter'
 import type { PacketTap } from '#agent/kernel/capture/packet-tap'
 import type { Native } from '#agent/kernel/native'
-import { type PodNetwork, readPodNetwork, redirectingPlugins } from '#agent/kernel/netlink/pod-interface'
+import { type PodNetwork, readPodNetwork } from '#agent/kernel/netlink/pod-interface'
 import { listInterfaces, type NetworkInterface, watchLinks } from '#agent/kernel/netlink/rtnetlink'
 import { errorMessageOf } from '#base/failure'
 import { groupBy } from '#base/group-by'
@@ -51,7 +51,7 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
   /** Interfaces whose filters may have been removed or displaced. */
   const changed = new Set<number>()
   let uncaptured: Uncaptured = []
-  let plugin: string | undefined
+  let isCalicoBpf = false
   const entries = new Map<number, Entry>()
   let dueAt = 0
   let scheduled: NodeJS.Immediate | undefined
@@ -103,9 +103,8 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
     }
     changed.clear()
     health.setProblem('attach', problem)
-    plugin = all.map(({ name }) => redirectingPlugins.get(name)).find(Boolean)
-    const remedy = all.some(({ name }) => name === 'cilium_host') ? '; use --hubble-file' : ''
-    health.setProblem('bypass', plugin && `${plugin} bypasses the capture hooks for some traffic${remedy}`)
+    // Calico has this device only in its eBPF mode. Cilium's devices are the same in every mode.
+    isCalicoBpf = all.some(({ name }) => name === 'bpfin.cali')
     const partly = assignSecondaryLinks(all, links, now)
     uncaptured = [...listUncaptured(links, now), ...partly].slice(0, 1000)
     const count = pluralize(uncaptured.length, 'running pod')
@@ -208,7 +207,7 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
       if (scheduled !== undefined || clock.now() >= dueAt) refresh()
     },
     uncaptured: () => uncaptured,
-    isBypassed: () => plugin !== undefined,
+    isBypassed: () => isCalicoBpf,
     count: () => [...entries.values()].filter(({ detach }) => detach !== undefined).length,
     close() {
       clearImmediate(scheduled)

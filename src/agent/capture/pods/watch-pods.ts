@@ -7,17 +7,17 @@ import type { Labels, Workload } from '#flows/ip-owner'
 import { workloadOwningPod } from '#flows/pod-workload'
 import { countSecondaryNetworks } from '#objects/model/secondary-networks'
 import type { ClusterClient } from '#sources/cluster/client'
-import { type ApiObject, type Informer, startInformer } from '#sources/cluster/informer'
+import { type ApiObject, type Informer, type InformerOptions, startInformer } from '#sources/cluster/informer'
 import type { CaptureClock } from '../capture-clock'
 import type { NodePod, PodTable } from './pod-table'
 
-type ApiPod = ApiObject & {
+export type ApiPod = ApiObject & {
   readonly metadata: {
     readonly labels?: Labels
     readonly ownerReferences?: readonly OwnerReference[]
     readonly creationTimestamp?: string
   }
-  readonly spec?: { readonly hostNetwork?: boolean }
+  readonly spec?: { readonly hostNetwork?: boolean; readonly nodeName?: string }
   readonly status?: {
     readonly phase?: string
     readonly startTime?: string
@@ -28,15 +28,24 @@ type ApiPod = ApiObject & {
   }
 }
 
+export type PodHandlers = Required<Pick<InformerOptions, 'upsert' | 'delete' | 'synced'>>
+export type StartPodWatch = (handlers: PodHandlers) => Informer
+
+export function podWatchOfNode(client: ClusterClient, node: string): StartPodWatch {
+  const collection = { path: '/api/v1/pods', fieldSelector: `spec.nodeName=${node}` }
+  // Errors need no callback, because the capture loop polls `informer.error()`.
+  return (handlers) => startInformer(client, { ...collection, ...handlers, error: () => undefined })
+}
+
 type Options = {
-  readonly node: string
+  readonly startWatch: StartPodWatch
   readonly client: ClusterClient
   readonly pods: PodTable
   readonly clock: CaptureClock
   readonly beforeNewAddress: () => void
 }
 
-export function watchPods({ node, client, pods, clock, beforeNewAddress }: Options): Informer {
+export function watchPods({ startWatch, client, pods, clock, beforeNewAddress }: Options): Informer {
   const lookUpWorkload = createWorkloadLookup(client)
   /** Tracks finished pods, because one keeps its IP in the API long after another pod has it. */
   const finished = new Set<string>()
@@ -70,9 +79,7 @@ export function watchPods({ node, client, pods, clock, beforeNewAddress }: Optio
     return exits.length === 0 ? Infinity : Math.max(...exits) + microsPerSecond
   }
 
-  const informer = startInformer(client, {
-    path: '/api/v1/pods',
-    fieldSelector: `spec.nodeName=${node}`,
+  const informer = startWatch({
     upsert: (pod) => upsert(pod as ApiPod),
     // Without TCX, attaching is safe only after the pod list shows which pods use the bandwidth plugin.
     synced: beforeNewAddress,
@@ -81,8 +88,6 @@ export function watchPods({ node, client, pods, clock, beforeNewAddress }: Optio
       pods.finish(pod.metadata.uid, clock.now())
       finished.delete(pod.metadata.uid)
     },
-    // Errors need no callback, because the capture loop polls `informer.error()`.
-    error: () => undefined,
   })
   return informer
 }

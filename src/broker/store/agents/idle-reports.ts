@@ -21,7 +21,7 @@ const offsetToleranceMicros = 100_000
 /** Returns true if the report changes only the agent's times, and is now in `idle`. */
 export async function keepIfIdle(engine: Engine, idle: IdleReports, post: IncomingAgentReport): Promise<boolean> {
   const { node, report, now, clockOffset, state } = post
-  if (report.flows.length > 0 || hasPodChanges(post)) return false
+  if (report.flows.length > 0 || report.gaps !== undefined || hasPodChanges(post)) return false
   const { rows } = await engine.query({
     name: 'is-idle-report',
     text: `select 1 from agents where node = $1 and stream = $4 and sequence < $5::int8 and last_report > ${instantSql(6)}

@@ -23,7 +23,7 @@ export const agentStartSql = timeSql(`(a.state -> 'startedAt')::float8 + a.clock
 /** `absent` is the time before a node's first agent. It is no gap, but no start of a pod is recorded in it. */
 type Reason = GapReason | 'absent'
 
-/** Writes only if the agent is new, has restarted or has lost more events. */
+/** Writes only if the agent is new, has restarted or has lost more events or time. */
 export async function noteNodeGaps(
   session: Session,
   post: IncomingAgentReport,
@@ -35,8 +35,9 @@ export async function noteNodeGaps(
   const add = (reason: Reason, from: Instant, until: Instant): Promise<unknown> =>
     session.query({
       text: `with extended as (
-          update node_gaps set until = greatest(until, ${instantSql(4)})
-          where node = $1 and reason = $2 and reason = 'lost' and until >= ${instantSql(3)} - interval '1 minute' returning 1
+          update node_gaps set since = least(since, ${instantSql(3)}), until = greatest(until, ${instantSql(4)})
+          where node = $1 and reason = $2 and reason = 'lost' and until >= ${instantSql(3)} - interval '1 minute'
+            and since <= ${instantSql(4)} + interval '1 minute' returning 1
         ) insert into node_gaps select $1, $2, ${instantSql(3)}, ${instantSql(4)} where not exists (select from extended)`,
       values: [node, reason, from, Math.max(from, until)],
     })
@@ -49,6 +50,8 @@ export async function noteNodeGaps(
     await add('absent', 0, previous?.startedAt ?? started)
     if (through !== undefined && through < started) await add('outage', through, started)
   }
+  for (const { from, until } of report.gaps ?? [])
+    await add('lost', Math.min(from + clockOffset, now), Math.min(until + clockOffset, now))
   // The counters start again with each run. A new run first sends the reports that the last one left.
   const isSameRun = previous !== null && Math.abs((previous.startedAt ?? 0) - (started ?? 0)) < 1_000_000
   const hasLost = Object.entries(state.lost).some(
