@@ -23,7 +23,18 @@ agent:
     enabled: true
     # Host directory that buffers flows while the broker is unavailable.
     spoolDir: /var/lib/portolan/spool
-    # On Cilium nodes: Hubble's export file, such as /var/run/cilium/hubble/events.log.
+    # Reads Hubble instead of capturing packets. docs/cilium.md has the values for GKE and AKS.
+    hubble:
+      # Relay, such as hubble-relay.kube-system:80: one unprivileged Deployment replaces the DaemonSet.
+      # Or each node's socket, unix:///var/run/cilium/hubble.sock.
+      address: ""
+      # For Relay with TLS: NAMESPACE/NAME of a Secret with ca.crt, tls.crt and tls.key. The agent may read only that Secret.
+      tlsSecret: ""
+      # The name in Relay's certificate.
+      serverName: ""
+      # For the Deployment, which ignores agent.tolerations and agent.affinity.
+      tolerations: []
+    # Or Hubble's export file, such as /var/run/cilium/hubble/events.log.
     hubbleFile: ""
   # Sends the node's rules, routes, links and conntrack entries when a cluster-wide reader asks. Needs capture.
   nodeState:

@@ -112,6 +112,16 @@ describeLab('the chart', () => {
     expect(await lab.apply(objects.filter(({ kind }) => kind !== 'PodMonitor'))).toContain('portolan-agent configured')
   })
 
+  test('mounts the directory of Hubble’s socket, and keeps the DaemonSet beside Relay only to enforce', async () => {
+    const socket = podSpec(await render('agent.capture.hubble.address=unix:///var/run/cilium/hubble.sock'), 'agent')
+    expect(socket.containers[0].args).toContain('--hubble=unix:///host/hubble/hubble.sock')
+    expect(socket.volumes.at(-1).hostPath.path).toBe('/var/run/cilium')
+    const both = await render('agent.capture.hubble.address=relay:80,enforcement.enabled=true')
+    expect(podSpec(both, 'agent').containers[0].args.join()).not.toMatch(/--broker|--hubble/)
+    expect(podSpec(both, 'hubble')).not.toHaveProperty('tolerations')
+    expect(podSpec(await render('agent.capture.hubble=null'), 'agent')).toEqual(podSpec(defaults, 'agent'))
+  })
+
   test('supports OpenShift, a database CA, probe overrides and a default-deny namespace', async () => {
     const objects = await render(
       'openshift=true,networkPolicy.enabled=true,broker.database.caSecret=ca,agent.probes.startup.failureThreshold=300',

@@ -78,7 +78,7 @@ export async function installChart(lab: Lab, values: object = {}): Promise<Insta
   }
 }
 
-async function startComponent(lab: Lab, name: string, node?: string): Promise<Component> {
+export async function startComponent(lab: Lab, name: string, node?: string): Promise<Component> {
   const pod = await lab.startPod({ namespace, selector: `app.kubernetes.io/component=${name}`, ...(node && { node }) })
   const { initContainers = [], containers } = pod.object.spec
   for (const container of initContainers) {

@@ -10,6 +10,12 @@
 http{{ if .Values.broker.tls.existingSecret }}s{{ end }}://{{ include "portolan.name" . }}-broker.{{ .Release.Namespace }}.svc:{{ int .Values.broker.service.port }}
 {{- end -}}
 
+{{/* An upgrade with --reuse-values can lack agent.capture.hubble. */}}
+{{- define "portolan.readsRelay" -}}
+{{- $address := (.Values.agent.capture.hubble).address | default "" -}}
+{{- if and .Values.agent.capture.enabled $address (not (hasPrefix "unix://" $address)) }}true{{ end -}}
+{{- end -}}
+
 {{/* YAML reads an unquoted off as false. */}}
 {{- define "portolan.mode" -}}
 {{- .Values.enforcement.mode | default "off" -}}

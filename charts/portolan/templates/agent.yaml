@@ -1,10 +1,16 @@
-{{- $capture := .Values.agent.capture }}
+{{- $readsRelay := include "portolan.readsRelay" . }}
+{{- $capture := ternary .Values.agent.capture (dict "enabled" false) (not $readsRelay) }}
+{{- $hubbleSocket := ($capture.hubble).address | default "" | trimPrefix "unix://" }}
+{{- if and .Values.agent.capture.hubbleFile (.Values.agent.capture.hubble).address }}
+{{- fail "set either agent.capture.hubble.address or agent.capture.hubbleFile" }}
+{{- end }}
 {{- /* An upgrade with --reuse-values can lack these keys. */}}
 {{- $state := .Values.agent.nodeState | default dict }}
 {{- $stateBpffs := dig "bpffs" "/sys/fs/bpf" $state }}
 {{- $nodeState := and $capture.enabled ($state.enabled | default false) }}
 {{- $enforcement := .Values.enforcement }}
 {{- $enforces := and $enforcement.enabled (not $enforcement.cleanup) }}
+{{- if or (not $readsRelay) $enforcement.enabled $enforcement.cleanup }}
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:
@@ -48,6 +54,9 @@ spec:
             {{- end }}
             {{- if .Values.broker.kubernetesAuth }}
             - --token-file=/broker-token/token
+            {{- end }}
+            {{- with $hubbleSocket }}
+            - {{ printf "--hubble=unix:///host/hubble/%s" (base .) | quote }}
             {{- end }}
             {{- with $capture.hubbleFile }}
             - {{ printf "--hubble-file=/host/hubble/%s" (base .) | quote }}
@@ -93,7 +102,7 @@ spec:
             {{- if and $nodeState $stateBpffs }}
             - {name: cilium-bpf, mountPath: /host/cilium-bpf, readOnly: true}
             {{- end }}
-            {{- if $capture.hubbleFile }}
+            {{- if or $capture.hubbleFile $hubbleSocket }}
             - {name: hubble, mountPath: /host/hubble, readOnly: true}
             {{- end }}
             {{- end }}
@@ -112,7 +121,7 @@ spec:
         {{- if and $nodeState $stateBpffs }}
         - {name: cilium-bpf, hostPath: {path: {{ quote $stateBpffs }}, type: Directory}}
         {{- end }}
-        {{- with $capture.hubbleFile }}
+        {{- with or $capture.hubbleFile $hubbleSocket }}
         - {name: hubble, hostPath: {path: {{ dir . | quote }}, type: DirectoryOrCreate}}
         {{- end }}
         {{- end }}
@@ -126,3 +135,4 @@ spec:
         {{- /* Also without cni.enabled, so the agent answers a plugin that is still in the chain. */}}
         - {name: cni-run, hostPath: {path: /run/portolan/cni, type: DirectoryOrCreate}}
         {{- end }}
+{{- end }}

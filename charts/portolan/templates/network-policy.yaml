@@ -1,5 +1,9 @@
 {{- if (.Values.networkPolicy).enabled }}
-{{- range $component, $port := dict "broker" 8090 "controller" 9180 }}
+{{- $ports := dict "broker" 8090 "controller" 9180 }}
+{{- if include "portolan.readsRelay" . }}
+{{- $ports = set $ports "hubble" (int .Values.agent.port) }}
+{{- end }}
+{{- range $component, $port := $ports }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
