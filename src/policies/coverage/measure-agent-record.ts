@@ -93,7 +93,10 @@ function presentGaps(
     const node = pod.nodeName ?? ''
     const agent = agentsByNode(history).get(node)
     const reasons = presentGapsOf(pod, agent).map(({ reason }) => reason)
-    if (agent !== undefined && agent.health !== 'silent') return reasons.map(standingGap)
+    if (agent !== undefined && agent.health !== 'silent') {
+      const from = agent.interruptedSince
+      return reasons.map((reason) => (from === undefined ? standingGap(reason) : { reason, from, node }))
+    }
     // The broker cannot learn from a silent agent that its node and pods are gone.
     if (running.size > 0 && !running.has(pod.name)) return []
     const outage = outagesByNode(history).get(node)

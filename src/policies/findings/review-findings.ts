@@ -12,6 +12,11 @@ export const reviewFindings = {
     meaning: 'The record is short, or lacks the objects, a direction or a kind of traffic.',
     fix: 'Record for longer, and add --context or --from.',
   },
+  'review.names-missing': {
+    severity: 'warning',
+    meaning: 'Hubble recorded connections to the internet without their DNS names, so no rule can allow them by name.',
+    fix: 'Apply the printed DNS rule, and keep recording.',
+  },
   'review.denied-elsewhere': {
     severity: 'warning',
     meaning: 'A policy of another namespace denies a connection, and the directory does not have that namespace.',

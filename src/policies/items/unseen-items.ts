@@ -2,6 +2,8 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
+import { hubbleAdviceOf } from '#diagnosis/context/platform/recording-advice'
+import { bypassText } from '#flows/agent-coverage'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import type { ListedItem } from './item'
@@ -21,8 +23,7 @@ const wordings: Readonly<Record<LackKind, Wording>> = {
   },
   gap: {
     title: (names) => `a gap in the record of ${names}`,
-    advice: (lacks) =>
-      `any connection of that time can be missing; ${lacks[0].view.coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''}fix the capture, and record as long again with a new start${restartCommand(lacks)}`,
+    advice: gapAdvice,
   },
   traffic: {
     title: (names) => `no successful connection of ${names} besides DNS`,
@@ -103,6 +104,17 @@ function unseenItem(kind: LackKind, lacks: readonly [Found, ...Found[]]): Listed
       })),
     ),
   }
+}
+
+function gapAdvice(lacks: readonly [Found, ...Found[]]): string {
+  const { coverage, context } = lacks[0].view
+  const hubble = hubbleAdviceOf(context.cluster)
+  if (lacks.every(({ details }) => details.every((detail) => detail === bypassText)))
+    return `all else is recorded; accept that if no pod receives UDP without replying${hubble ? `, or to record from Hubble, ${hubble}` : ''}`
+  if (coverage.exported?.samples.size)
+    return `any connection between the samples can be missing; accept that, or to record Hubble's whole stream, ${hubble ?? 'run portolan agent --hubble'}`
+  const filtered = coverage.exported ? 'accept that if the export is only sampled or filtered, or else ' : ''
+  return `any connection of that time can be missing; ${filtered}fix the capture, and record as long again with a new start${restartCommand(lacks)}`
 }
 
 function isOfOneNamespace(lacks: readonly Found[]): boolean {

@@ -124,12 +124,10 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
   const peer = namedEnd(isCrowd ? publicClients : widening.text, 'guess')
   const side = first.source.owner === undefined ? 'source' : 'target'
   const ends = { ...first, [side]: peer }
-  const lacksNames =
-    sources.evaluator.policyIndex.semantics.hasEntities && first.target.kind === 'public' && !isManyNames
   const group: NeedGroup = {
     key,
     title: `${side === 'target' ? 'workloads' : peer.title} → ${ends.target.title}${portTitle(first)}`,
-    evidence: `${pluralize(addresses.size, 'address', 'addresses')}${isChanging ? ', and new ones keep appearing' : ''}${lacksNames ? '; Hubble records their names only behind a DNS rule, so add one with enableDefaultDeny: {egress: false} and record again' : ''}`,
+    evidence: `${pluralize(addresses.size, 'address', 'addresses')}${isChanging ? ', and new ones keep appearing' : ''}`,
     widening,
   }
   for (const need of members) need.group = group

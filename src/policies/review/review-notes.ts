@@ -22,6 +22,7 @@ import { isTooShort } from '#policies/needs/routine'
 import { flowGaps } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
 import type { Outcome } from './close-namespaces'
+import { missingNamesNote } from './missing-names-note'
 
 /** The reasons why a namespace without items is not known to be ready. */
 export function blindFindings(
@@ -48,6 +49,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
     ...unusualAllowed(outcome, assessed),
     ...acceptedRules(assessed, outcome.closed.get(namespace) ?? []),
     ...pluginNotes(assessed),
+    ...missingNamesNote(assessed),
     ...unenforcedOf(assessed.context),
     ...[...shortness(assessed, length), ...assessed.doubts].map((message) =>
       reviewFinding('review.weak-evidence', { message }),

@@ -208,7 +208,7 @@ describeLab('flow capture under faults', () => {
   test('with a CNI whose replies can bypass capture, a DNS query without a visible reply is not a failure', async () => {
     lab.node('a').configure(['link add bpfin.cali type bridge'])
     await server.run(['iptables', '-A', 'INPUT', '-p', 'udp', '--dport', '53', '-j', 'DROP'])
-    const bypassed = { health: 'degraded', repliesBypassHook: true }
+    const bypassed = { health: 'ok', repliesBypassHook: true }
     await expect.poll(async () => (await recorder.agents())[0], patiently).toMatchObject(bypassed)
     await client.send('udp', server.ip, 53, { oneWay: true })
     await recorded('port=53').toMatchObject({ 'client > server 53/UDP': 1 })
@@ -222,6 +222,35 @@ describeLab('flow capture under faults', () => {
     await cli.ended
     lab.node('a').configure(['link del bpfin.cali'])
     expect(cli.output()).toMatch(/some\s+packets\s+bypass.*flows.partly-captured/s)
+  })
+
+  test('a bypass on a Cilium node is reported only once the packets show it', async () => {
+    const node = lab.node('a')
+    const isBypassed = () => expect.poll(async () => (await recorder.agents())[0]?.repliesBypassHook, patiently)
+    node.configure(['link add cilium_host type bridge'])
+    await client.send('tcp', server.ip, 8080)
+    await isBypassed().toBe(false)
+    // A macvlan device gives replies a way into the pod that avoids its veth, as bpf_redirect_peer does.
+    node.configure([
+      'link set cilium_host up',
+      'link add side link cilium_host type macvlan mode bridge',
+      `link add side-in link cilium_host netns ${client.netns} address 02:00:00:00:00:09 type macvlan mode bridge`,
+      'link set side up',
+      `neighbour add ${client.ip} lladdr 02:00:00:00:00:09 dev side`,
+      `route add ${client.ip} dev side table 9`,
+      `rule add from ${server.ip} table 9`,
+    ])
+    await client.run(['ip', 'link', 'set', 'side-in', 'up'])
+    await client.send('tcp', server.ip, 8080)
+    await isBypassed().toBe(true)
+    node.configure(['link del cilium_host', 'rule del table 9'])
+    const status = await lab.hub.run([...portolan, 'status', '--broker=http://192.168.77.1:8090'])
+    expect(status).toMatch(/^OK.*WARN +On a, some packets bypass.*DNS\s+names/s)
+    const flags = ['--namespace=default', '--broker=http://192.168.77.1:8090', '--output=json']
+    const review = lab.hub.spawn([...portolan, 'policy', 'review', join(lab.directory, 'policies'), ...flags])
+    await review.ended
+    const evidence = expect.arrayContaining([expect.stringContaining('inbound one-way UDP')])
+    expect(JSON.parse(review.stdout()).items).toContainEqual(expect.objectContaining({ kind: 'unseen', evidence }))
   })
 
   test('if the kernel refuses the capture programs, the agent is degraded but still reports pods', async () => {
