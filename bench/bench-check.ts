@@ -131,7 +131,8 @@ function tenants(count: number, isIsolated: boolean): readonly object[] {
   }).flat()
 }
 
-const reportUsage = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
+export const reportUsage =
+  'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.resourceUsage())))'
 
 export async function run(
   args: readonly string[],

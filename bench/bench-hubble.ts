@@ -6,7 +6,7 @@ import { row, run } from './bench-check'
 import type { Row } from './print-rows'
 
 const [namespaces, apps, replicas] = [40, 12, 2]
-const podCount = namespaces * apps * replicas
+export const podCount = namespaces * apps * replicas
 
 export async function benchHubble(lines: number, directory: string): Promise<readonly Row[]> {
   const [flows, objects, policies] = [join(directory, 'day.jsonl'), join(directory, 'day.json'), join(directory, 'day')]
@@ -38,7 +38,7 @@ function deployments(): readonly object[] {
   })
 }
 
-function podOf(number: number) {
+export function podOf(number: number) {
   const workload = Math.floor(number / replicas)
   const [namespace, app] = [`team${Math.floor(workload / apps)}`, `app${workload % apps}`]
   const labels = [
@@ -60,11 +60,12 @@ function podOf(number: number) {
 }
 
 /** The events of one connection: the observing end, the sender, the TCP flags, and the point of a trace. */
-const events = `client client SYN, client client SYN TO_OVERLAY, server client SYN, server client SYN TO_ENDPOINT,
+export const events =
+  `client client SYN, client client SYN TO_OVERLAY, server client SYN, server client SYN TO_ENDPOINT,
   server server SYN+ACK TO_OVERLAY, client server SYN+ACK TO_ENDPOINT, server client ACK TO_ENDPOINT,
   server client PSH+ACK TO_ENDPOINT, server client FIN+ACK TO_ENDPOINT, client server FIN+ACK TO_ENDPOINT`
-  .split(/,\s+/)
-  .map((text) => text.split(' '))
+    .split(/,\s+/)
+    .map((text) => text.split(' '))
 
 function writeExport(file: string, lines: number): void {
   const pods = Array.from({ length: podCount }, (_, number) => podOf(number))

@@ -33,6 +33,7 @@ import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
+import { benchHubbleStream } from './hubble/bench-stream'
 import { printRows, skippedRow } from './print-rows'
 import { benchEmbeddedBaseline } from './scale/bench-embedded-baseline'
 import { benchEmbeddedFleet, benchFleet } from './scale/bench-fleet'
@@ -244,6 +245,7 @@ const benches = {
   web: () => benchWeb(Math.min(rounds, 3), directory, say),
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
   hubble: () => benchHubble(isQuick ? 100_000 : 1_000_000, directory),
+  stream: () => benchHubbleStream(isQuick ? 100_000 : 1_000_000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   ledger: () => benchLedger(isQuick ? 2 : 10, directory, say),

@@ -70,6 +70,11 @@ export async function installTraefik(): Promise<string> {
   return join(await installPackages(join(cache, 'traefik-3.7.1'), ['traefik=3.7.1']), 'bin/traefik')
 }
 
+export async function installGrpcurl(): Promise<string> {
+  if (!isOnPath('micromamba')) return 'grpcurl'
+  return join(await installPackages(join(cache, 'grpcurl-1.9.3'), ['grpcurl=1.9.3']), 'bin/grpcurl')
+}
+
 /** Returns the prefix that has CoreDNS, Redis and nginx. */
 export function installServers(): Promise<string> {
   return installPackages(join(cache, 'lab-programs-1'), ['coredns=1.8.4', 'redis-server=8.8.0', 'nginx=1.31.1'])
