@@ -267,13 +267,13 @@ describeLab('flow capture under faults', () => {
 
   test("Hubble's export is followed across a rotation and an agent restart", async () => {
     const file = join(lab.directory, 'events.log')
-    const write = (sourcePort: number, more = {}) => {
+    const write = (connection: number, more = {}) => {
       const flow = {
         time: new Date().toISOString(),
         verdict: 'FORWARDED',
         traffic_direction: 'EGRESS',
         IP: { source: client.ip, destination: server.ip },
-        l4: { TCP: { source_port: sourcePort, destination_port: 5432 } },
+        l4: { TCP: { source_port: 40_000 + connection, destination_port: 5432 } },
         source: { namespace: 'default', pod_name: 'client' },
         ...more,
       }
