@@ -8,6 +8,8 @@ import type { ClusterClient } from '#sources/cluster/client'
 import type { ObjectFeed } from '#sources/object-feed'
 import { type AnalysisLimits, defaultAnalysisLimits, startAnalysis } from './analysis/start-analysis'
 import type { App } from './app'
+import { addAppliedRoutes } from './applied/applied-routes'
+import { followApplied } from './applied/follow-applied'
 import { createAuditSemaphore } from './audit/audit-slots'
 import { type AccessGuard, isLoopbackAddress, isLoopbackName } from './auth/access'
 import { createKubernetesAuth } from './auth/kubernetes-auth'
@@ -109,6 +111,8 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     version: options.version,
     isReadOnly: options.isReadOnly === true,
   }
+  const limits = options.analysisLimits ?? defaultAnalysisLimits()
+  const applied = options.objects && followApplied(broker, options.objects, limits)
   const server = await buildServer(
     {
       settings,
@@ -122,13 +126,15 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
     },
     (routes) => {
       addRoutes(routes, broker)
+      addAppliedRoutes(routes, applied, clock)
       addUiRoutes(routes, {
+        applied,
         broker,
         clock,
         version: options.version,
         objects: options.objects,
         isSample: options.isSample,
-        analysis: startAnalysis(options.analysisLimits ?? defaultAnalysisLimits()),
+        analysis: startAnalysis(limits),
       })
     },
   )

@@ -130,6 +130,10 @@ describeBroker({ objects }, (broker) => {
       .toEqual(Array(4).fill(expect.stringContaining('cause="deleted-pod"')))
   })
 
+  test('no connection counts as blocked, so no Event is written', async () => {
+    expect(await broker().read('/api/v1/applied-review')).toMatchObject({ blocked: [], notEnforced: [] })
+  })
+
   test('the long memory keeps the connections without their leftovers', async () => {
     const { store } = broker()
     for (const { name } of running) await store.markDead({ name }, now)

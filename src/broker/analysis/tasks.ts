@@ -11,6 +11,7 @@ import { explainFlow, pathEndpointsOf } from '#diagnosis/policy/explain-flow'
 import type { DirectoryIndex } from '#flows/directory'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { queryReview, type ReviewRequest } from '#policies/review/review-namespace'
+import { reviewApplied, screenFlows } from '#query/applied/review-applied'
 import { draftFromManifests, draftPolicy } from '#query/builder/draft-policy'
 import { prepareFlows, type RecordedFlows } from '#query/builder/recorded-flows'
 import { reviewPolicy } from '#query/builder/review-policy'
@@ -96,6 +97,8 @@ export const tasks = {
     for (const old of [...preparedFlows.keys()].slice(0, -maxPreparedFlows)) preparedFlows.delete(old)
     return reviewPolicy(context, recorded, yaml, checksDeclared)
   },
+  screenFlows: ({ context }: TaskInput, ...rest: AfterFirst<typeof screenFlows>) => screenFlows(context, ...rest),
+  appliedReview: ({ context }: TaskInput, ...rest: AfterFirst<typeof reviewApplied>) => reviewApplied(context, ...rest),
   redactedObjects: ({ raw }: TaskInput) => redactObjects(raw),
 }
 

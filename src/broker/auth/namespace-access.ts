@@ -9,6 +9,7 @@ const filteredRoutes = new Set([
     'edges',
     'timeline',
     'top',
+    'applied-review',
     'pods',
     'services',
     'workloads',

@@ -46,6 +46,7 @@ import { aggregateEdges, countOlderEdges, readEdges } from './reads/edges'
 import { streamPages } from './reads/paging'
 import { readFlows } from './reads/read-flows'
 import { createTrafficReads } from './reads/read-traffic'
+import { createSuspectReads } from './reads/suspect-connections'
 import { rollUpTraffic } from './reads/traffic-rollup'
 import type { ActivityListener } from './reads/traffic-store'
 import { applyRetention } from './retention'
@@ -189,6 +190,7 @@ export function createStore(opened: Engine, notices: readonly string[], database
       list: () => listAgents(engine, idle),
     },
     memory: { ...memory, putWorkloads: ifRoom(memory.putWorkloads) },
+    suspects: createSuspectReads(engine),
     nodeRequests: nodeRequestStore(engine),
     passes: passesOf(engine, activityListeners),
     listen: events.listen,

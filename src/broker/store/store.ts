@@ -15,6 +15,7 @@ import type { Volume } from './engines/volume'
 import type { JobResult } from './job-lock'
 import type { MemoryStore } from './memory/memory-store'
 import type { StorageUse } from './read-storage'
+import type { SuspectReads } from './reads/suspect-connections'
 import type { TrafficReads } from './reads/traffic-store'
 
 export type { JobResult } from './job-lock'
@@ -67,6 +68,7 @@ export type Store = {
   /** Edges of running workloads that were last seen before the query's range. */
   readonly olderEdges: (query: EdgeQuery) => Promise<number>
   readonly traffic: TrafficReads
+  readonly suspects: SuspectReads
   readonly audit: AuditStore
   readonly agents: AgentStore
   readonly memory: MemoryStore

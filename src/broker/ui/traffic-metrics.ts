@@ -7,6 +7,7 @@ import { type SignalName, signalTable } from '#flows/flow-signals'
 import { recordedCauseOf } from '#query/map/recorded-cause'
 import { type ActivitySeries, mapNodeResolver } from '#query/map/top-connections'
 import type { App } from '../app'
+import { addAppliedMetrics } from '../applied/applied-metrics'
 import type { Broker } from '../broker'
 import { readAgentConditions } from './capture-gaps'
 import { directoryFor } from './map-route'
@@ -37,6 +38,7 @@ const isFailureOfPair = (cause: FailureKind, { isIngress, peer }: ActivitySeries
 export function addTrafficMetrics(app: App, backend: UiBackend, broker: Broker): void {
   let registry: Registry | undefined
   let updateStates: (() => Promise<void>) | undefined
+  let updateApplied: (() => Promise<void>) | undefined
   const schema = {
     tags: ['v1'],
     summary: 'Prometheus metrics by workload pair; counting starts with the first request',
@@ -45,7 +47,8 @@ export function addTrafficMetrics(app: App, backend: UiBackend, broker: Broker):
   app.get('/metrics/traffic', { config: { access: 'read' }, schema }, async (_request, reply) => {
     registry ??= startCounting(backend, broker)
     updateStates ??= addStateMetrics(registry, backend, broker)
-    await updateStates()
+    updateApplied ??= backend.applied && addAppliedMetrics(registry, backend.applied)
+    await Promise.all([updateStates(), updateApplied?.()])
     return reply
       .type(registry.contentType)
       .serializer(String)

@@ -9,6 +9,7 @@ import { packedSnapshots } from '#sources/snapshot-codec'
 import type { Evidence } from '../analysis/messages'
 import type { Analysis } from '../analysis/start-analysis'
 import { runTask, type TaskArguments, type TaskName, type TaskResult } from '../analysis/tasks'
+import type { AppliedFollower } from '../applied/follow-applied'
 import type { Broker } from '../broker'
 import type { Clock } from '../clock'
 import { cachedDirectory } from '../store-directory'
@@ -25,6 +26,8 @@ export type UiDependencies = {
   readonly isSample?: boolean | undefined
   /** The broker's worker. Without one, tasks run in this thread. */
   readonly analysis?: Analysis | undefined
+  /** Only a broker with cluster objects has this. */
+  readonly applied?: AppliedFollower | undefined
 }
 
 export type UiBackend = UiDependencies & {

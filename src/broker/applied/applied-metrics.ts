@@ -1,0 +1,89 @@
+/** Exports the review of the applied policies for the chart's alerts. The series of connections are bounded. */
+import { Gauge, type Registry } from 'prom-client'
+import { groupBy } from '#base/group-by'
+import { takeInTurns } from '#query/applied/take-in-turns'
+import type { AppliedConnection, AppliedReview, BlockedConnection } from '#wire/applied-record'
+import type { AppliedFollower } from './follow-applied'
+
+const connectionLabels = ['id', 'source_namespace', 'source', 'destination_namespace', 'destination', 'port']
+const maxOfClient = 10
+const maxOfCluster = 200
+const newMs = 3_600_000
+
+/** Returns the function that updates the series before a scrape. */
+export function addAppliedMetrics(registry: Registry, applied: AppliedFollower): () => Promise<void> {
+  const gauge = (name: string, help: string, labelNames: readonly string[] = []): Gauge =>
+    new Gauge({ name: `portolan_traffic_${name}`, help, labelNames, registers: [registry] })
+  const gauges = {
+    isUp: gauge('review_up', '1 if the broker has a current review of the applied policies.'),
+    blocked: gauge('blocked', '1 for each usual or declared connection that is blocked.', connectionLabels),
+    unexpected: gauge(
+      'blocked_unexpected',
+      "1 for one of each client's other blocked connections, in the first hour after it began to fail.",
+      connectionLabels,
+    ),
+    notEnforced: gauge('not_enforced', '1 for each denied connection that keeps succeeding.', connectionLabels),
+    enforced: gauge('namespace_enforced', '1 if a namespace has a default deny. Absent during its trial.', [
+      'object_namespace',
+      'direction',
+    ]),
+    forgotten: gauge('trial_forgotten', '1 for each trial that is overdue, has no date or is too wide.', [
+      'object_namespace',
+      'trial',
+    ]),
+  }
+
+  let announced = new Map<string, BlockedConnection>()
+
+  /** A client keeps its first series, so that a scan is one alert however many ports it tries. */
+  function chooseUnexpected(blocked: readonly BlockedConnection[], time: string): readonly BlockedConnection[] {
+    const isNew = ({ since }: BlockedConnection): boolean => Date.parse(time) - Date.parse(since) < newMs
+    const byClient = groupBy(
+      blocked.filter((connection) => !connection.isExpected && isNew(connection)),
+      clientOf,
+    )
+    announced = new Map(
+      [...byClient].slice(0, maxOfCluster).map(([client, [first]]) => [client, announced.get(client) ?? first]),
+    )
+    return [...announced.values()]
+  }
+
+  function fill({ time, blocked, notEnforced, namespaces, trials }: AppliedReview): void {
+    gauges.isUp.set(1)
+    const expected = blocked.filter(({ isExpected }) => isExpected)
+    for (const connection of bounded(expected)) gauges.blocked.set(labelsOf(connection), 1)
+    for (const connection of chooseUnexpected(blocked, time)) gauges.unexpected.set(labelsOf(connection), 1)
+    for (const connection of bounded(notEnforced)) gauges.notEnforced.set(labelsOf(connection), 1)
+    for (const { name, enforced } of namespaces.filter(({ isOnTrial }) => !isOnTrial))
+      for (const direction of ['ingress', 'egress'] as const)
+        gauges.enforced.labels(name, direction).set(Number(enforced.includes(direction)))
+    for (const { id, namespace } of trials.filter(({ faults }) => faults.length > 0).slice(0, maxOfCluster))
+      gauges.forgotten.labels(namespace ?? '', id).set(1)
+  }
+
+  return async () => {
+    const result = await applied.peek()
+    for (const one of Object.values(gauges)) one.reset()
+    if (result !== undefined) fill(result.review)
+  }
+}
+
+function bounded(connections: readonly AppliedConnection[]): readonly AppliedConnection[] {
+  const ofClients = [...groupBy(connections, clientOf).values()].map((own) => own.slice(0, maxOfClient))
+  return takeInTurns(ofClients, maxOfCluster)
+}
+
+function clientOf({ source }: AppliedConnection): string {
+  return `${source.namespace}/${source.name}`
+}
+
+function labelsOf({ id, source, destination, port, protocol }: AppliedConnection): Readonly<Record<string, string>> {
+  return {
+    id,
+    source_namespace: source.namespace ?? '',
+    source: source.name,
+    destination_namespace: destination.namespace ?? '',
+    destination: destination.name,
+    port: `${port}/${protocol}`,
+  }
+}

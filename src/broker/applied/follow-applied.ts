@@ -1,0 +1,118 @@
+/** Keeps the review of the applied policies current for those who poll it: the controller, Prometheus and the web UI. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
+import type { Cluster } from '#objects/model/cluster'
+import type { ObjectFeed } from '#sources/object-feed'
+import type { AppliedReview, WantedEvent } from '#wire/applied-record'
+import { type AnalysisLimits, startAnalysis } from '../analysis/start-analysis'
+import type { TaskArguments, TaskName, TaskResult } from '../analysis/tasks'
+import type { Broker } from '../broker'
+import { type Suspects, trackSuspects, withinBudget } from './track-suspects'
+
+export type AppliedResult = { readonly review: AppliedReview; readonly events: WantedEvent[] }
+
+export type AppliedFollower = {
+  /** Starts a review if one is due, and waits for it. Rejects if the last one failed. */
+  readonly read: () => Promise<AppliedResult>
+  /** For callers that have other work: gives the previous review if the new one is slow, and undefined after a failure. */
+  readonly peek: () => Promise<AppliedResult | undefined>
+  readonly close: () => void
+}
+
+const minPauseMicros = 10 * microsPerSecond
+const maxPauseMicros = 300 * microsPerSecond
+/** The pause after a review is this multiple of its CPU time, which keeps the reviews under a tenth of a core. */
+const backoff = 12
+const patienceMs = 3000
+const recordStartsBudgetMs = 250
+
+/** It has a worker of its own, so that it neither delays the other analyses nor waits for them. */
+export function followApplied(broker: Broker, objects: ObjectFeed, limits: AnalysisLimits): AppliedFollower {
+  const { store, clock, log } = broker
+  const analysis = startAnalysis({ ...limits, megabytes: Math.ceil(limits.megabytes / 2) })
+  const updateSuspects = trackSuspects(store.suspects)
+  const recordStarts = new Map<string, string | null>()
+  let latest: Promise<AppliedResult> | undefined
+  let previous: { readonly result: AppliedResult; readonly time: Instant } | undefined
+  let dueAt = 0
+
+  async function review(): Promise<AppliedResult> {
+    await objects.prepare?.()
+    const snapshot = objects.read()
+    const now = clock.now()
+    const run = <Name extends TaskName>(name: Name, ...args: TaskArguments<Name>) =>
+      analysis.run({ snapshot, name, args }) as Promise<TaskResult<Name>>
+    const namespaces = [...new Set([...snapshot.cluster.pods.values()].map(({ meta }) => meta.namespace))]
+    const suspects: Suspects = hasPolicies(snapshot.cluster)
+      ? await updateSuspects({ now, namespaces, screen: (flows) => run('screenFlows', flows) })
+      : { flows: [], notes: [] }
+    const { events, ...state } = await run('appliedReview', suspects.flows, now)
+    const warning = objects.warning()
+    return {
+      events,
+      review: {
+        ...state,
+        time: printInstant(now),
+        namespaces: await withRecordStarts(state.namespaces),
+        notes: [...(warning === undefined ? [] : [warning]), ...suspects.notes],
+      },
+    }
+  }
+
+  async function withRecordStarts(namespaces: AppliedReview['namespaces']): Promise<AppliedReview['namespaces']> {
+    const names = new Set(namespaces.map(({ name }) => name))
+    for (const name of recordStarts.keys()) if (!names.has(name)) recordStarts.delete(name)
+    const unread = [...names].filter((name) => !recordStarts.has(name))
+    const silent = [...names].filter((name) => recordStarts.get(name) === null)
+    for (const name of withinBudget([...unread, ...silent], recordStartsBudgetMs)) {
+      const since = await store.suspects.recordedSince(name)
+      recordStarts.set(name, since === null ? null : printInstant(since))
+    }
+    return namespaces.map((namespace) => {
+      const recordedSince = recordStarts.get(namespace.name)
+      return recordedSince === undefined ? namespace : { ...namespace, recordedSince }
+    })
+  }
+
+  async function reviewAndPause(): Promise<AppliedResult> {
+    // The first review also starts the worker, so its time says little about the next.
+    const spentMicros = latest === undefined ? () => 0 : startStopwatch()
+    dueAt = Number.POSITIVE_INFINITY
+    try {
+      previous = { result: await review(), time: clock.now() }
+      return previous.result
+    } catch (error) {
+      previous = undefined
+      log.warn({ err: error }, 'cannot review the applied policies')
+      throw error
+    } finally {
+      dueAt = clock.now() + Math.min(maxPauseMicros, Math.max(minPauseMicros, backoff * spentMicros()))
+    }
+  }
+
+  function read(): Promise<AppliedResult> {
+    if (latest === undefined || clock.now() >= dueAt) latest = reviewAndPause()
+    return latest
+  }
+
+  function peek(): Promise<AppliedResult | undefined> {
+    const fallback = previous && clock.now() - previous.time < 2 * maxPauseMicros ? previous.result : undefined
+    return Promise.race([read().catch(() => undefined), sleep(patienceMs, fallback, { ref: false })])
+  }
+
+  return { read, peek, close: analysis.close }
+}
+
+function hasPolicies({ networkPolicies, ciliumPolicies, calicoPolicies, tierPolicies }: Cluster): boolean {
+  return [networkPolicies, ciliumPolicies, calicoPolicies, tierPolicies].some(({ size }) => size > 0)
+}
+
+/** The CPU time of the process includes ingest, and the elapsed time includes waiting, so the smaller is the better estimate. */
+function startStopwatch(): () => number {
+  const startMs = performance.now()
+  const startCpu = process.cpuUsage()
+  return () => {
+    const { user, system } = process.cpuUsage(startCpu)
+    return Math.min(user + system, (performance.now() - startMs) * 1000)
+  }
+}

@@ -1,0 +1,151 @@
+/** Keeps the record of the connections that the applied policies deny. Each update reads a bounded part of the store. */
+import { getOrAdd } from '#base/get-or-add'
+import { joinWithLimit, pluralize } from '#base/text'
+import {
+  maxConnectionsOfRecorder,
+  type Recorder,
+  type RecorderHistory,
+  type SuspectReads,
+} from '#broker/store/reads/suspect-connections'
+import type { StoredFlow } from '#flows/flow'
+import { type Instant, microsPerSecond } from '#flows/instant'
+
+/** Whether the applied policies deny each flow. */
+type Screen = (flows: readonly StoredFlow[]) => Promise<readonly boolean[]>
+
+type Round = { readonly now: Instant; readonly namespaces: readonly string[]; readonly screen: Screen }
+
+export type Suspects = { readonly flows: readonly StoredFlow[]; readonly notes: readonly string[] }
+
+type Suspect = {
+  readonly recorder: Recorder
+  lastFailure: Instant
+  newestStart: Instant
+  /** The keys of its connections that succeed although they are denied. */
+  passing: string[]
+  history?: RecorderHistory
+  readAt: Instant
+  dueAt: Instant
+}
+
+const minute = 60 * microsPerSecond
+/** After a start, a monthly job that failed in its last run is found again. */
+const firstLookBack = 32 * 24 * 60 * minute
+/** The reports of an agent and the watch of the policies can be this late. */
+const lookBack = 15 * minute
+const sampleInterval = 5 * minute
+/** The embedded database runs one statement at a time, so these reads compete with ingest. */
+const budgetMs = { histories: 1000, samples: 250 }
+
+export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Suspects> {
+  const suspects = new Map<string, Suspect>()
+  let sampledAt = new Map<string, Instant>()
+  let lastRound: Instant | undefined
+
+  function suspectOf({ namespace, name, isBarePod }: Recorder): Suspect {
+    return getOrAdd(suspects, `${namespace} ${name} ${isBarePod}`, () => ({
+      recorder: { namespace, name, isBarePod },
+      lastFailure: 0,
+      newestStart: 0,
+      passing: [],
+      readAt: 0,
+      dueAt: 0,
+    }))
+  }
+
+  /** A new failure is read at once, and one that only continues after a minute. */
+  async function noteFailures(now: Instant): Promise<void> {
+    const since = lastRound === undefined ? now - firstLookBack : Math.min(lastRound, now) - lookBack
+    for (const failing of await reads.failingRecorders(since)) {
+      const suspect = suspectOf(failing)
+      if (failing.newestStart > suspect.newestStart) suspect.dueAt = 0
+      if (failing.lastFailure > suspect.lastFailure) suspect.dueAt = Math.min(suspect.dueAt, suspect.readAt + minute)
+      suspect.newestStart = failing.newestStart
+      suspect.lastFailure = failing.lastFailure
+    }
+    lastRound = now
+  }
+
+  /** The namespaces take turns. */
+  async function sampleSuccesses({ now, namespaces, screen }: Round): Promise<void> {
+    sampledAt = new Map(namespaces.map((name) => [name, sampledAt.get(name) ?? 0]))
+    const due = [...sampledAt].filter(([, time]) => now - time >= sampleInterval).sort(([, a], [, b]) => a - b)
+    for (const [namespace] of withinBudget(due, budgetMs.samples)) {
+      const successes = await reads.successes(namespace, now - lookBack)
+      const isDenied = await screen(successes.map(({ flow }) => flow))
+      for (const suspect of suspects.values()) if (suspect.recorder.namespace === namespace) suspect.passing = []
+      for (const { key, flow } of successes.filter((_, place) => isDenied[place])) {
+        const { workload, name } = flow.pod
+        const suspect = suspectOf({ namespace, name: workload?.name ?? name, isBarePod: workload === null })
+        suspect.passing.push(key)
+        suspect.dueAt = 0
+      }
+      sampledAt.set(namespace, now)
+    }
+  }
+
+  async function readHistories(now: Instant): Promise<void> {
+    const isFailingNow = ({ lastFailure }: Suspect): number => Number(now - lastFailure < lookBack)
+    const due = [...suspects.values()]
+      .filter(({ dueAt }) => dueAt <= now)
+      .sort((a, b) => isFailingNow(b) - isFailingNow(a) || a.readAt - b.readAt || b.lastFailure - a.lastFailure)
+    for (const suspect of withinBudget(due, budgetMs.histories)) {
+      suspect.history = await reads.history(suspect.recorder, suspect.passing, now)
+      suspect.readAt = now
+      suspect.dueAt = now + (suspect.passing.length > 0 ? minute : lookBack)
+    }
+  }
+
+  /** Forgets the suspects whose failures are over, and were not those of a policy. */
+  async function keepDenied({ now, screen }: Round): Promise<readonly Suspect[]> {
+    const flows = [...suspects.values()].flatMap(flowsOf)
+    const isDenied = await screen(flows)
+    const denied = new Set(flows.filter((_, place) => isDenied[place]))
+    const kept: Suspect[] = []
+    for (const [key, suspect] of suspects) {
+      if (flowsOf(suspect).some((flow) => denied.has(flow))) kept.push(suspect)
+      else if (suspect.history !== undefined && now - suspect.lastFailure > lookBack) suspects.delete(key)
+    }
+    return kept
+  }
+
+  return async (round) => {
+    // The worker prepares the policies now, so that this time is not taken from a budget.
+    await round.screen([])
+    await noteFailures(round.now)
+    await sampleSuccesses(round)
+    await readHistories(round.now)
+    const denied = await keepDenied(round)
+    const unread = [...suspects.values()].filter(({ history }) => history === undefined)
+    return { flows: denied.flatMap(flowsOf), notes: notesOf(denied, unread.length) }
+  }
+}
+
+function flowsOf({ history }: Suspect): readonly StoredFlow[] {
+  return history?.flows ?? []
+}
+
+function notesOf(denied: readonly Suspect[], unread: number): readonly string[] {
+  const notes: string[] = []
+  const truncated = denied
+    .filter(({ history }) => history?.isTruncated)
+    .map(({ recorder }) => `${recorder.namespace}/${recorder.name}`)
+  if (truncated.length > 0)
+    notes.push(
+      `Only ${maxConnectionsOfRecorder} failed connections of ${joinWithLimit(truncated, 3)} were evaluated. portolan policy review lists all.`,
+    )
+  if (unread > 0) notes.push(`The failures of ${pluralize(unread, 'workload')} have not been read yet.`)
+  return notes
+}
+
+/** Even a slow database makes progress. */
+const minSteps = 5
+
+/** Yields items until their consumer has used the time. */
+export function* withinBudget<Item>(items: readonly Item[], milliseconds: number): Generator<Item> {
+  const deadline = performance.now() + milliseconds
+  for (const [place, item] of items.entries()) {
+    if (place >= minSteps && performance.now() > deadline) return
+    yield item
+  }
+}

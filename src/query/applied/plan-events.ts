@@ -1,0 +1,161 @@
+/**
+ * Chooses the Events that tell owners about blocked connections and forgotten trials. Their names follow from their
+ * subjects, so every broker and every controller renews the same ones.
+ */
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { sha256Hex } from '#base/hash'
+import { memoize } from '#base/memoize'
+import { shellCommand } from '#base/shell-command'
+import { compareText, escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
+import { isIgnoredByAnnotation } from '#diagnosis/checks/suppression'
+import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
+import { workloadIdOfPod } from '#flows/pod-workload'
+import type { Cluster } from '#objects/model/cluster'
+import type { Meta } from '#objects/model/meta'
+import { workloadKey } from '#objects/model/workload'
+import { type Need, ownersOf } from '#policies/needs/need'
+import type { Trial } from '#policies/trial/list-trials'
+import type { BlockedConnection, WantedEvent } from '#wire/applied-record'
+import { describeAppliedTrial } from './applied-trial'
+import { takeInTurns } from './take-in-turns'
+
+type BlockedNeed = { readonly need: Need; readonly connection: BlockedConnection }
+type Subject = Pick<Meta, 'namespace' | 'kind' | 'name'>
+type Notice = Omit<WantedEvent, 'name' | 'object'>
+
+const maxOfWorkload = { pods: 4, expectedConnections: 10, otherEvents: 10 }
+const maxOfCluster = { expected: 400, trials: 50, others: 100 }
+const recentMicros = 600 * microsPerSecond
+const maxMessageLength = 1000
+const maxCount = 2 ** 31 - 1
+
+/** `blocked` has the most urgent connections first. */
+export function planEvents(
+  cluster: Cluster,
+  { blocked, trials }: { readonly blocked: readonly BlockedNeed[]; readonly trials: readonly Trial[] },
+  now: Instant,
+): WantedEvent[] {
+  const expected: WantedEvent[][] = []
+  const others: WantedEvent[][] = []
+  for (const [owner, own] of groupBy(blocked, ({ need }) => ownersOf(need)[0])) {
+    if (owner === undefined) continue
+    const objects = objectsOf(cluster, owner, failedPodsOf(own, owner.namespace))
+    if (objects.some((meta) => isIgnoredByAnnotation(cluster, meta, 'flow.failing'))) continue
+    const connections = own.map(({ connection }) => connection)
+    const eventsOf = (key: string, connection: BlockedConnection): WantedEvent[] =>
+      eventsOn(objects, key, noticeOfBlocked(connection, owner.namespace))
+    expected.push(
+      connections
+        .filter(({ isExpected }) => isExpected)
+        .slice(0, maxOfWorkload.expectedConnections)
+        .flatMap((connection) => eventsOf(connection.id, connection)),
+    )
+    // These share a few names, so a scan that keeps finding new ports creates no further Events.
+    others.push(
+      connections
+        .filter(({ isExpected, lastAttempt }) => !isExpected && now - (parseInstant(lastAttempt) ?? 0) < recentMicros)
+        .slice(0, Math.floor(maxOfWorkload.otherEvents / objects.length))
+        .flatMap((connection, place) => eventsOf(`other ${place}`, connection)),
+    )
+  }
+  const ofTrials = trials.map((trial) => eventsOfTrial(cluster, trial, now))
+  return [
+    ...takeInTurns(expected, maxOfCluster.expected),
+    ...takeInTurns(others, maxOfCluster.others),
+    ...takeInTurns(ofTrials, maxOfCluster.trials),
+  ]
+}
+
+/** The names of the pods that recorded the failures at the end that gets the Events. */
+function failedPodsOf(blocked: readonly BlockedNeed[], namespace: string): readonly string[] {
+  return blocked.flatMap(({ need: { uses, source } }) =>
+    uses.flatMap(({ fact }) => {
+      const isOwnEnd = fact?.isEgress === (source.owner !== undefined) && fact.own.namespace === namespace
+      return isOwnEnd && !fact.isAllowed ? fact.own.name : []
+    }),
+  )
+}
+
+const podsByWorkload = memoize(({ pods }: Cluster) => {
+  const newestFirst = [...pods.values()]
+    .map(({ meta }) => meta)
+    .sort((a, b) => compareText(b.creationTimestamp ?? '', a.creationTimestamp ?? ''))
+  return groupBy(newestFirst, workloadIdOfPod)
+})
+
+/** kubectl describe does not show the Events of a workload on its pods, so both get them. */
+function objectsOf(cluster: Cluster, subject: Subject, firstPods: readonly string[] = []): readonly Meta[] {
+  const { namespace, kind, name } = subject
+  const pods = new Set([
+    ...firstPods.flatMap((pod) => cluster.pods.get(`${namespace}/${pod}`)?.meta ?? []),
+    ...(podsByWorkload(cluster).get(`${namespace}/${kind}/${name}`) ?? []),
+  ])
+  const workload = cluster.workloads.get(workloadKey(kind, subject))
+  return [...(workload ? [workload.meta] : []), ...[...pods].slice(0, maxOfWorkload.pods)]
+}
+
+const apiVersions: Readonly<Record<string, string>> = {
+  Pod: 'v1',
+  Deployment: 'apps/v1',
+  StatefulSet: 'apps/v1',
+  DaemonSet: 'apps/v1',
+  ReplicaSet: 'apps/v1',
+  Job: 'batch/v1',
+  CronJob: 'batch/v1',
+  NetworkPolicy: 'networking.k8s.io/v1',
+  CiliumNetworkPolicy: 'cilium.io/v2',
+}
+
+function eventsOn(objects: readonly Meta[], key: string, notice: Notice): WantedEvent[] {
+  const message = escapeControlCharacters(notice.message).slice(0, maxMessageLength)
+  return objects.flatMap(({ kind, namespace, name, uid }) => {
+    const apiVersion = apiVersions[kind]
+    if (apiVersion === undefined || uid === undefined) return []
+    const digest = sha256Hex(`${uid} ${notice.reason} ${key}`, 20).toLowerCase()
+    return { ...notice, message, name: `portolan.${digest}`, object: { apiVersion, kind, namespace, name, uid } }
+  })
+}
+
+/** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
+function noticeOfBlocked(connection: BlockedConnection, namespace: string): Notice {
+  const { id, title, workedDays, isExpected } = connection
+  const ends = connection.denials.map(({ direction, policies }) => {
+    const end = direction === 'egress' ? "the client's egress" : "the server's ingress"
+    const own = policies.filter((policy) => policy.namespace === namespace).map(printRef)
+    return own.length === 0 ? end : `${end} (${joinWithLimit(own, 2)})`
+  })
+  const withoutSuccess = isExpected ? 'It is a declared dependency.' : 'It has never worked.'
+  const sentences = [
+    `Network policy blocks ${title} at ${ends.join(' and ')}.`,
+    workedDays > 0 ? `It worked on ${pluralize(workedDays, 'day')}.` : withoutSuccess,
+    `Its id is ${id}. For the repair, run: ${reviewCommand(namespace)}`,
+  ]
+  return {
+    reason: 'ConnectionBlocked',
+    message: sentences.join(' '),
+    count: Math.min(maxCount, Math.max(1, connection.attempts)),
+    firstTime: connection.since,
+    lastTime: connection.lastAttempt,
+  }
+}
+
+/** A trial without a workload has its Event on its policy, where kubectl get events shows it. */
+function eventsOfTrial(cluster: Cluster, trial: Trial, now: Instant): WantedEvent[] {
+  const { id, title, namespace, faults, until } = describeAppliedTrial(trial)
+  if (faults.length === 0 || namespace === null) return []
+  const workload = trial.subject?.workload
+  const ofWorkload = workload === undefined ? [] : objectsOf(cluster, { ...workload, namespace })
+  const ownPolicies = trial.policies.filter((policy) => policy.namespace === namespace)
+  return eventsOn(ofWorkload.length > 0 ? ofWorkload : ownPolicies.slice(0, 1), id, {
+    reason: 'TrialForgotten',
+    message: `The network policy trial of ${title} ${faults.join(', and ')}. To see what still depends on it, run: ${reviewCommand(namespace)}`,
+    count: 1,
+    firstTime: trial.isOverdue && until !== null ? until : printInstant(now),
+    lastTime: printInstant(now),
+  })
+}
+
+function reviewCommand(namespace: string): string {
+  return shellCommand`portolan policy review -n ${namespace} --broker`
+}

@@ -1,0 +1,22 @@
+/** The part of the applied review that a reader of only some namespaces may see. */
+import type { AppliedConnection, AppliedReview } from '#wire/applied-record'
+
+/** As with flows, one end of a connection is enough. Without `visible`, the reader sees everything. */
+export function restrictReview(review: AppliedReview, visible: readonly string[] | undefined): AppliedReview {
+  if (visible === undefined) return review
+  const isVisible = ({ namespace }: { readonly namespace?: string | null }): boolean =>
+    typeof namespace === 'string' && visible.includes(namespace)
+  const hasVisibleEnd = ({ source, destination }: AppliedConnection): boolean =>
+    isVisible(source) || isVisible(destination)
+  return {
+    time: review.time,
+    namespaces: review.namespaces.filter(({ name }) => visible.includes(name)),
+    blocked: review.blocked.filter(hasVisibleEnd).map((connection) => ({
+      ...connection,
+      denials: connection.denials.map((denial) => ({ ...denial, policies: denial.policies.filter(isVisible) })),
+    })),
+    notEnforced: review.notEnforced.filter(hasVisibleEnd),
+    trials: review.trials.filter(isVisible),
+    notes: review.notes.length === 0 ? [] : ['This review may be incomplete. A cluster-wide token shows why.'],
+  }
+}
