@@ -79,6 +79,8 @@ enforcement:
 
 controller:
   replicas: 1
+  # Write a Warning Event on the pods and the workload of a blocked connection or a forgotten trial. Needs broker.readCluster.
+  events: true
   resources:
     requests: { cpu: 20m, memory: 128Mi }
     limits: { memory: 512Mi }

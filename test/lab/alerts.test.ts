@@ -25,6 +25,11 @@ const state = (values: string, labels: object) => ({
   series: `portolan_traffic_dependency_state${selector({ ...pair, port: '80/TCP', state: 'failing', severity: 'error', ...labels })}`,
   values,
 })
+const gauge = (name: string, values: string, labels: object) => ({
+  series: `portolan_traffic_${name}${selector(labels)}`,
+  values,
+})
+const connection = { ...pair, id: '5c1e90ab', port: '5432/TCP' }
 const firing = (alertname: string, eval_time: string, ...alerts: readonly object[]) => ({
   expr: `count without (alertname, alertstate, severity) (ALERTS{alertname="${alertname}",alertstate="firing"})`,
   eval_time,
@@ -64,6 +69,42 @@ describeLab('the traffic alerts', () => {
       relabelings: [{ action: 'keep', regex: 'broker' }],
     })
     expect(helm('podMonitor.alerts=true').stderr).toContain('podMonitor.alerts requires')
+  })
+
+  test('the alert of a blocked connection lasts through a restart of the broker, ends with the outage, and is the only one', () => {
+    evaluate(
+      [gauge('blocked', '1x100 stale _ 1x100 stale', connection), counter('failures', '1+5x200', { cause: 'denied' })],
+      [
+        ...['1m', '102m', '200m'].map((time) => firing('PortolanConnectionBlocked', time, connection)),
+        firing('PortolanConnectionBlocked', '210m'),
+        firing('PortolanNewDenials', '10m'),
+      ],
+    )
+  })
+
+  test('a denied client outside the cluster raises nothing', () => {
+    evaluate(
+      [counter('failures', '1+5x20', { cause: 'denied', source_namespace: '' })],
+      [firing('PortolanNewDenials', '10m')],
+    )
+  })
+
+  test.each([
+    ['PortolanUnexpectedConnectionBlocked', 'blocked_unexpected', '1x30 stale', connection],
+    ['PortolanPolicyNotEnforced', 'not_enforced', '1x30 stale', connection],
+    ['PortolanTrialForgotten', 'trial_forgotten', '1x30 stale', { object_namespace: 'shop', trial: 'shop' }],
+    ['PortolanReviewFailing', 'review_up', '0x30 1x30', {}],
+  ])('%s follows its series', (alert, name, values, labels) => {
+    evaluate([gauge(name, values, labels)], [firing(alert, '20m', labels), firing(alert, '40m')])
+  })
+
+  test('a namespace alerts if it stops being enforced, but not if it never was, or is deleted or on trial', () => {
+    const labelsOf = (object_namespace: string) => ({ object_namespace, direction: 'ingress' })
+    const histories = { opened: '1x10 0x30', open: '0x40', deleted: '1x10 stale', replaced: '1x10 0x2 1x30' }
+    evaluate(
+      Object.entries(histories).map(([name, values]) => gauge('namespace_enforced', values, labelsOf(name))),
+      [firing('PortolanNamespaceOpened', '12m'), firing('PortolanNamespaceOpened', '30m', labelsOf('opened'))],
+    )
   })
 
   test('the storage alerts fire for a volume that is filling up, nearly full or full, and need no traffic series', () => {

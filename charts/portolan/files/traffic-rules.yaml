@@ -27,11 +27,60 @@ groups:
         expr: |
           sum by (source_namespace, source, destination_namespace, destination) (rate(portolan_traffic_first_response_seconds_total{reporter="source"}[10m]))
             / (sum by (source_namespace, source, destination_namespace, destination) (rate(portolan_traffic_first_responses_total{reporter="source"}[10m])) > 0.05)
+      # The next alerts follow the broker's review of the applied policies. Their ranges bridge a restart of the broker.
+      - alert: PortolanConnectionBlocked
+        expr: |
+          max by (id, source_namespace, source, destination_namespace, destination, port) (max_over_time(portolan_traffic_blocked[3m]))
+            unless on (source_namespace, source) portolan_traffic_ignored{code="flow.failing"}
+        labels: { severity: critical }
+        annotations:
+          summary: "A policy blocks the usual or declared connection from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} on {{ $labels.port }}"
+          description: "To restore it, run portolan policy review DIR -A --allow {{ $labels.id }}, and apply the files."
+      - alert: PortolanUnexpectedConnectionBlocked
+        expr: |
+          max by (id, source_namespace, source, destination_namespace, destination, port) (max_over_time(portolan_traffic_blocked_unexpected[3m]))
+            unless on (source_namespace, source) portolan_traffic_ignored{code="flow.failing"}
+        labels: { severity: warning }
+        annotations:
+          summary: "A policy blocks a new connection from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} on {{ $labels.port }}"
+          description: "It can be a new feature or an intruder. portolan policy review -A --broker shows it as {{ $labels.id }}."
+      - alert: PortolanPolicyNotEnforced
+        expr: |
+          max by (id, source_namespace, source, destination_namespace, destination, port) (max_over_time(portolan_traffic_not_enforced[3m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The policies deny {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} on {{ $labels.port }}, but it keeps succeeding"
+          description: "Check the network plugin's pods and their logs."
+      - alert: PortolanNamespaceOpened
+        expr: |
+          max by (object_namespace, direction) (portolan_traffic_namespace_enforced) == 0
+            and max by (object_namespace, direction) (max_over_time(portolan_traffic_namespace_enforced[7d])) == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The default deny for {{ $labels.direction }} in {{ $labels.object_namespace }} was deleted or is bypassed"
+      - alert: PortolanTrialForgotten
+        expr: max by (object_namespace, trial) (max_over_time(portolan_traffic_trial_forgotten[3m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The policy trial {{ $labels.trial }} is overdue, has no date, or is too wide"
+      - alert: PortolanReviewFailing
+        expr: max(portolan_traffic_review_up) == 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The broker cannot review the applied policies, so blocked connections get no Events; see its log"
+      # This covers the denials that the review does not, such as those of a TrafficPolicy. Outside clients can be scanners.
       - alert: PortolanNewDenials
         expr: |
-          pair:portolan_traffic_failures:increase10m{cause="denied"} > 0
+          pair:portolan_traffic_failures:increase10m{cause="denied", source_namespace!=""} > 0
+            unless on (source_namespace, source) max_over_time(portolan_traffic_blocked[15m])
+            unless on (source_namespace, source) max_over_time(portolan_traffic_blocked_unexpected[15m])
             unless max_over_time(pair:portolan_traffic_failures:increase10m{cause="denied"}[1d] offset 1h) > 0
             unless on (source_namespace, source) portolan_traffic_ignored{code="flow.failing"}
+        for: 2m
         labels: { severity: warning }
         annotations:
           summary: "A policy started to deny {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }}"

@@ -151,3 +151,8 @@ readinessProbe: {{ mergeOverwrite (dict "httpGet" (dict "path" "/healthz" "port"
 {{- end }}
 - {name: cni-run, mountPath: /run/portolan/cni}
 {{- end -}}
+
+{{/* Empty if Events are off. An upgrade with --reuse-values lacks the value, and gets the default. */}}
+{{- define "portolan.writesEvents" -}}
+{{- if and .Values.broker.readCluster (ne (toString .Values.controller.events) "false") }}true{{ end }}
+{{- end }}

@@ -12,6 +12,9 @@ spec:
             - controller
             - --broker={{ include "portolan.brokerUrl" . }}
             - --traffic-policy={{ and .Values.enforcement.enabled (not .Values.enforcement.cleanup) }}
+            {{- if not (include "portolan.writesEvents" .) }}
+            - --events=false
+            {{- end }}
             - --metrics-listen=[$(POD_IP)]:9180
             - --log-level={{ .Values.logLevel }}
             {{- range .Values.controller.extraArgs }}

@@ -46,6 +46,9 @@ rules:
   - {apiGroups: [""], resources: [namespaces, services], verbs: [list, watch]}
   - {apiGroups: [apps], resources: [deployments, statefulsets, daemonsets], verbs: [list, watch]}
   - {apiGroups: [batch], resources: [cronjobs], verbs: [list, watch]}
+  {{- if include "portolan.writesEvents" . }}
+  - {apiGroups: [""], resources: [events], verbs: [create, patch]}
+  {{- end }}
   {{- if .Values.enforcement.enabled }}
   - {apiGroups: [""], resources: [pods], verbs: [list, watch]}
   {{- end }}

@@ -1,4 +1,4 @@
-/** Runs the controller in a cluster: the elected leader writes conditions and reports Services and workloads. */
+/** Runs the controller in a cluster: the elected leader writes conditions and Events, and reports Services and workloads. */
 
 import { randomUUID } from 'node:crypto'
 import { hostname } from 'node:os'
@@ -10,6 +10,7 @@ import { type BrokerTarget, reportServices } from '#agent/controller/report-serv
 import { reportWorkloads } from '#agent/controller/report-workloads'
 import { startController } from '#agent/controller/start-controller'
 import { watchReplicas } from '#agent/controller/watch-replicas'
+import { writeEvents } from '#agent/controller/write-events'
 import { systemClock } from '#agent/enforcement/agent-clock'
 import { serveMetricsRegistry } from '#agent/enforcement/metrics-server'
 import { type LogLevel, openLog } from '#broker/log'
@@ -26,6 +27,7 @@ export type LeaderFlags = {
   readonly tokenFile?: string
   readonly metricsListen?: ListenAddress
   readonly trafficPolicy: boolean
+  readonly events: boolean
   readonly logLevel: LogLevel
 }
 
@@ -52,7 +54,9 @@ export async function runInCluster(io: Io, client: ClusterClient, flags: LeaderF
       const services = broker && reportServices({ client, broker, log })
       const workloads = broker && reportWorkloads({ client, broker, log })
       const namespaces = broker && reportNamespaces({ client, broker, log })
+      const events = broker && flags.events ? writeEvents({ client, broker, log }) : undefined
       return () => {
+        events?.stop()
         namespaces?.stop()
         services?.stop()
         workloads?.stop()

@@ -34,6 +34,12 @@ export function addController(program: Command, { io, end }: CommandContext): vo
         .preset('true')
         .default(true),
     )
+    .addOption(
+      new Option('--events [true|false]', 'With --broker: write Events for blocked connections and forgotten trials')
+        .argParser(asBoolean)
+        .preset('true')
+        .default(true),
+    )
     .option('--once', 'Print the conditions and exit')
     .addOption(
       new Option('-o, --output <format>', 'Output format of --once (default: text)').choices([

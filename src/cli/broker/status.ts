@@ -7,11 +7,12 @@ import { escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
 import { uncapturedReasonTexts } from '#flows/agent-coverage'
 import { printStorage, storageFix } from '#query/storage/storage-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
+import { EventWriterState } from '#wire/applied-record'
 import { StorageRecord } from '#wire/storage-record'
 import type { CommandContext } from '../command'
 import { terminalStyle, wrapProse } from '../io'
 import { isDataFormat, outputOption, printData } from '../output'
-import { addBrokerOptions, type BrokerFlags, openBrokerClient } from './broker-client'
+import { addBrokerOptions, type BrokerFlags, openBrokerClient, unlessOld } from './broker-client'
 import { printHubbleFix, printRecordWarnings } from './status-warnings'
 
 type StatusFlags = BrokerFlags & { readonly output: 'text' | 'wide' | 'json' | 'yaml' }
@@ -24,14 +25,16 @@ export function addStatus(program: Command, { io, end }: CommandContext): void {
       const { items, nodesWithoutAgent = [], advice } = await client.getJson('/api/v1/agents', AgentList)
       // Brokers up to 0.2.0 lack this route.
       const storage = await client.getJson('/api/v1/storage', StorageRecord).catch(() => undefined)
+      const events = await unlessOld(client.getJson('/api/v1/policy-events', EventWriterState))
       const noAgents = `FAIL   No agent has reported to ${client.url}\nFix    Install the Helm chart, or run: portolan agent --node NAME --broker URL\n`
       const agents =
         items.length > 0
           ? printStatus(items, nodesWithoutAgent, flags.output === 'wide', terminalStyle(io)) +
             printRecordWarnings(items, advice, (prose) => wrapProse(io, prose))
           : wrapProse(io, noAgents + printHubbleFix(advice))
-      const space = wrapProse(io, printStorageStatus(storage))
-      if (isDataFormat(flags.output)) io.out(printData({ items, nodesWithoutAgent, storage, advice }, flags.output))
+      const space = wrapProse(io, printStorageStatus(storage) + printEventStatus(events))
+      if (isDataFormat(flags.output))
+        io.out(printData({ items, nodesWithoutAgent, storage, advice, events }, flags.output))
       // A full volume is the reason why agents are silent, so it comes first.
       else io.out(storage?.state === 'full' ? `${space}\n${agents}` : `${agents}\n${space}`)
       const isComplete = items.length > 0 && nodesWithoutAgent.length === 0
@@ -44,6 +47,12 @@ function printStorageStatus(storage: StorageRecord | undefined): string {
   const text = `Storage: ${printStorage(storage)}\n`
   if (storage.state !== 'full' && storage.state !== 'low') return text
   return `${storage.state === 'full' ? 'FAIL' : 'WARN'}   ${text}Fix    ${storageFix}\n`
+}
+
+function printEventStatus(events: EventWriterState | undefined): string {
+  if (events?.isOn !== true) return ''
+  if (events.problem === undefined) return 'Events: the controller writes one for each blocked connection.\n'
+  return `WARN   Blocked connections get no Events: ${escapeControlCharacters(events.problem)}\n`
 }
 
 function printStatus(

@@ -1,0 +1,130 @@
+/** The controller's Events, written with the chart's role to a real API server. */
+import { spawnSync } from 'node:child_process'
+import { loadAll } from 'js-yaml'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { type Election, electLeader } from '#agent/controller/elect-leader'
+import { writeEvents } from '#agent/controller/write-events'
+import { openLog } from '#broker/log'
+import { type ClusterClient, connectCluster } from '#sources/cluster/client'
+import { type ClusterFeed, feedFromCluster } from '#sources/cluster/feed'
+import {
+  call,
+  defaultDeny,
+  failed,
+  outageOf,
+  overdueTrial,
+  report,
+  scanOf,
+  shopObjects,
+  skipToNextReview,
+  viaService,
+  web,
+} from '../broker/closed-shop'
+import { openHttpBroker, type TestBroker } from '../broker/running-broker'
+import { runWords } from '../run-words'
+import { second } from '../store/fixtures'
+import { chartPath } from './chart'
+import type { Json } from './control-plane'
+import { describeLab } from './describe-lab'
+import { eventually } from './eventually'
+import { type Lab, startLab } from './lab'
+
+let lab: Lab
+let broker: TestBroker
+let objects: ClusterFeed
+let client: ClusterClient
+const elections: Election[] = []
+
+const connect = async (kubeconfig: string) =>
+  (await connectCluster({ kubeconfig, environment: {}, say: () => {} })) as ClusterClient
+const status = async () => (await runWords(['status', '--broker', broker.url])).out
+const eventsOf = async (reason: string): Promise<Json[]> =>
+  (await lab.api('GET', `/api/v1/events?fieldSelector=reason=${reason}`)).items
+
+function render(...flags: string[]): Json[] {
+  const options = { env: { PATH: lab.binaries.path }, encoding: 'utf8' } as const
+  return loadAll(spawnSync('helm', ['template', 'portolan', chartPath, ...flags], options).stdout).filter(Boolean)
+}
+
+const applyRoles = (...flags: string[]) =>
+  lab.apply(render(...flags).filter(({ kind }) => /Role|ServiceAccount/.test(kind)))
+
+function startCandidate(identity: string): void {
+  const log = openLog(() => {}, 'silent')
+  const lead = () => {
+    const target = { url: broker.url, token: () => undefined }
+    const writer = writeEvents({ client, broker: target, log }, { pollMs: 200, retryMs: 500, renewMs: 1500 })
+    return async () => writer.stop()
+  }
+  elections.push(electLeader({ client, namespace: 'default', identity, log, lead }))
+}
+
+describeLab('the Events of the controller', () => {
+  beforeAll(async () => {
+    lab = await startLab({ controllers: false, apiServerFlags: ['--disable-admission-plugins=ServiceAccount'] })
+    for (const name of ['shop', 'data', 'open']) await lab.api('POST', '/api/v1/namespaces', { metadata: { name } })
+    const all = [...shopObjects, defaultDeny, overdueTrial]
+    await lab.apply(all.map((object) => ({ ...object, metadata: { ...object.metadata, uid: undefined } })))
+    await applyRoles('--set', 'controller.events=false')
+    const token = (await lab.kubectl(['create', 'token', 'portolan-controller'])).trim()
+    client = await connect(lab.kubeconfigFor({ token }))
+    objects = feedFromCluster(await connect(lab.kubeconfig))
+    await objects.started
+    broker = await openHttpBroker({ objects, now: new Date().toISOString() })
+    await report(broker, outageOf(web, broker.clock.now() - second))
+    startCandidate('first')
+  })
+  afterAll(async () => {
+    for (const election of elections) await election.stop()
+    client?.close()
+    await broker?.stop()
+    objects?.close()
+    await lab?.stop()
+  })
+
+  test('a chart value turns them off', () => {
+    expect(JSON.stringify(render('--set', 'controller.events=false'))).toContain('--events=false')
+    expect(JSON.stringify(render())).not.toContain('--events=false')
+  })
+
+  test('status names the missing permission until the default chart grants it', async () => {
+    await eventually('the warning', async () => expect(await status()).toMatch(/WARN.*may\s+not\s+create\s+Events/s))
+    await applyRoles()
+    await eventually('its end', async () => expect(await status()).toContain('Events: the controller writes'))
+  })
+
+  test.each(['pod/web-0', 'statefulset/web'])('kubectl describe %s shows the blocked connection', async (object) => {
+    await eventually('the Event', async () =>
+      expect(await lab.kubectl(['-n', 'shop', 'describe', object])).toMatch(
+        /Warning +ConnectionBlocked .*data\/db:5432/,
+      ),
+    )
+  })
+
+  test('a forgotten trial has an Event', async () => {
+    await eventually('the Event', async () => expect(await eventsOf('TrialForgotten')).toHaveLength(1))
+  })
+
+  test('the next leader renews the same Events', async () => {
+    const before = await eventsOf('ConnectionBlocked')
+    startCandidate('second')
+    await elections.shift()?.stop()
+    await report(broker, [call(web, broker.clock.now(), { ...viaService, ...failed })])
+    skipToNextReview(broker)
+    const renewed = before.map(({ metadata: { uid } }) => ({ metadata: { uid }, count: 2 }))
+    await eventually('the renewal', async () => expect(await eventsOf('ConnectionBlocked')).toMatchObject(renewed))
+  })
+
+  test('a scan of 10,000 ports gets ten Events, and the deleted Events of the outage return', async () => {
+    for (let port = 10_000; port < 20_000; port += 1000)
+      await report(broker, scanOf(web, broker.clock.now() - second, port, 1000))
+    skipToNextReview(broker)
+    await broker.read('/api/v1/applied-review')
+    await lab.api('DELETE', '/api/v1/namespaces/shop/events')
+    await eventually('the Events', async () => {
+      const all = await eventsOf('ConnectionBlocked')
+      expect(all).toHaveLength(12)
+      expect(all.filter(({ message }) => message.includes(':5432'))).toHaveLength(2)
+    })
+  })
+})
