@@ -177,7 +177,7 @@ test('a user takes a namespace to default deny on a phone, downloads the files, 
   const [status, files] = [textOf(page.locator('.summary')), textOf(page.getByRole('region', { name: 'Files' }))]
   const debug = 'billing/debug → billing/ledger:5432'
   await link(page, 'Review namespace').click()
-  await status.toMatch(/^Not ready\s+5 items/)
+  await status.toMatch(/^Not ready\s+6 items/)
   await button(page, 'Ingress').click()
   await button(page, `Allow ${debug}`).click()
   await files.toContain('run: debug')
@@ -191,7 +191,9 @@ test('a user takes a namespace to default deny on a phone, downloads the files, 
   await expect.poll(() => button(page, 'Undo').isEnabled(), { timeout: 30_000 }).toBe(true)
   await button(page, `Deny ${debug}`).click()
   await status.toMatch(/^Unknown/)
+  await textOf(page.locator('.command-line')).toContain('portolan policy trial billing/cronjob/month-end')
   await button(page, 'Allow CronJob billing/month-end').click()
+  await button(page, /^Allow less than a week/).click()
   await button(page, /^Allow no recorded pod start/).click()
   await status.toMatch(/^Ready/)
   await button(page, 'Both directions').click()
@@ -207,7 +209,7 @@ test('a user takes a namespace to default deny on a phone, downloads the files, 
   const policies = join(directory, 'policies')
   expect(readFileSync(join(policies, 'portolan-decisions.txt'), 'utf8')).toMatch(/^deny \w+ billing\/debug/m)
   await button(page, 'Start over').click()
-  await status.toMatch(/^Not ready\s+5 items/)
+  await status.toMatch(/^Not ready\s+6 items/)
   const own = (spec: string): Promise<void> => {
     const head = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: { name: own }'
     writeFileSync(join(policies, 'own.yaml'), `# <img src=x>\n${head}\nspec:\n${spec}`)
@@ -219,6 +221,15 @@ test('a user takes a namespace to default deny on a phone, downloads the files, 
   await button(page, /^Remove /).click()
   await files.toMatch(/# <img src=x>.*^- +- ports: \[\{ port: 9999/ms)
   await status.toMatch(/^Ready/)
+})
+
+test('the Policies page opens on the blocked connection with its command, and fits a phone', async () => {
+  const { page } = await open(`${demo.url}/policy`, { viewport: { width: 390, height: 800 } })
+  await textOf(page.locator('.summary')).toMatch(/^0 of 6 namespaces enforced\s+1 connection is blocked/)
+  await textOf(page.getByRole('region', { name: 'Blocked now' })).toMatch(
+    /analytics\/report → shop\/db:5432.*shop\/db-access.*--allow 0ab240a8/s,
+  )
+  expect(await page.locator('.page').evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0)
 })
 
 test('a file that is added to a review keeps the direction and the other files', async () => {
@@ -290,6 +301,7 @@ test.each([
   ['/flows?view=records&verdict=DROP&address=10.244.1.31', '.flow'],
   [builder, '.summary'],
   ['/policy?review=billing', '.summary'],
+  ['/policy', '.command-line'],
   ['/path?source=shop/deploy/web&target=shop/svc/catalog:80&step=Request-2', '.panel'],
   ['/checks', '.findings'],
 ])('axe reports no serious accessibility violation on %s in either theme', async (path, ready) => {

@@ -104,7 +104,7 @@ test('a custom time range filters the Problems page, in the browser’s time zon
 
 test('the policy page shows coverage, and links to the review of a namespace', async () => {
   const { page } = await open(`${demo.url}/policy`)
-  await textOf(page.getByRole('row', { name: /^orders / })).toMatch(/not started\s+1 of 9\s+0 of 9/)
+  await textOf(page.getByRole('row', { name: /^orders / })).toMatch(/recording for .*\s+1 of 9\s+0 of 9/)
   await link(page, 'Review orders').click()
   await textOf(page.getByRole('region', { name: 'Usual', exact: true })).toContain('→ orders/')
 })

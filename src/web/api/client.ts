@@ -17,6 +17,8 @@ export class ApiError extends Error {
 
 export const isUnauthorized = (error: unknown): boolean => error instanceof ApiError && error.status === 401
 
+export const isForbidden = (error: unknown): boolean => error instanceof ApiError && error.status === 403
+
 const tokenKey = `portolan-token:${basePath}`
 
 export const hasToken = (): boolean => sessionStorage.getItem(tokenKey) !== null

@@ -1,9 +1,12 @@
 /** Coverage by namespace, with a link to the review of each. */
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
+import { shellCommand } from '#base/shell-command'
 import type { PolicyList } from '#query/map/list-policies'
+import { CommandLine } from '../parts/command-line'
 import { useUrl } from '../shell/use-url'
-import { StatusCell } from './status-cell'
+import { AppliedStatus, StatusCell } from './status-cell'
+import { useApplied } from './use-applied'
 
 type Namespace = Pick<PolicyList['namespaces'][number], 'name'> & Partial<PolicyList['namespaces'][number]>
 
@@ -45,6 +48,29 @@ export function Coverage({ namespaces }: { readonly namespaces: readonly Namespa
           ))}
         </tbody>
       </table>
+    </section>
+  )
+}
+
+/** For a token that may read only some namespaces. */
+export function OwnNamespaces(): ReactNode {
+  const { namespaces = [] } = useApplied().data ?? {}
+  return (
+    <section className="box review-items applied-items" aria-label="Your namespaces">
+      <h2>Your namespaces</h2>
+      <small>
+        Writing policies here needs a cluster-wide token. With yours, use the command line and your kubeconfig.
+      </small>
+      <ul className="lines">
+        {namespaces.map((namespace) => (
+          <li key={namespace.name}>
+            <b>{namespace.name}</b> <AppliedStatus namespace={namespace} />
+            <CommandLine
+              command={shellCommand`portolan policy review DIR -n ${namespace.name} --broker --context NAME`}
+            />
+          </li>
+        ))}
+      </ul>
     </section>
   )
 }

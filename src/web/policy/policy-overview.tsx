@@ -1,19 +1,36 @@
-/** The first page of the policy builder: workloads, coverage by namespace, and the current policies. */
+/** The first page of the policy builder: the state of the applied policies, workloads, coverage by namespace, and the current policies. */
 import { type ReactNode, useState } from 'react'
 import { Link } from 'wouter'
+import { isForbidden } from '../api/client'
 import { useServer, useTargets } from '../api/use-server'
 import { SegmentedControl } from '../parts/controls'
 import { Notice, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
-import { Coverage } from './coverage'
+import { AppliedState } from './applied-state'
+import { Coverage, OwnNamespaces } from './coverage'
 import { usePolicies } from './current-policies'
 import { PolicyTable } from './policy-table'
+import { useApplied } from './use-applied'
 import { DeclaredCheckbox } from './use-declared'
 
 const maxChoices = 15
 
 export function PolicyOverview(): ReactNode {
+  const { params } = useUrl()
+  const applied = useApplied()
+  // A token for some namespaces may not read the cluster's policies, from which every draft starts.
+  const isScoped = isForbidden(usePolicies({}).error)
+  return (
+    <div className="page stack">
+      {applied.error && <Notice>The applied policies cannot be reviewed now. {applied.error.message}</Notice>}
+      {applied.data && (isScoped || params.get('show') !== 'policies') && <AppliedState review={applied.data} />}
+      {isScoped ? <OwnNamespaces /> : <Choices />}
+    </div>
+  )
+}
+
+function Choices(): ReactNode {
   const { link, params, range, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
   const [search, setSearch] = useState(params.get('find') ?? '')
@@ -27,7 +44,7 @@ export function PolicyOverview(): ReactNode {
   )
   const targets = useTargets()
   return (
-    <div className="page stack">
+    <>
       <div>
         <h2>{tab === 'policies' ? 'Current policies' : 'Choose a namespace or a workload'}</h2>
         <p className="muted">
@@ -111,6 +128,6 @@ export function PolicyOverview(): ReactNode {
           }}
         </QueryResultView>
       )}
-    </div>
+    </>
   )
 }

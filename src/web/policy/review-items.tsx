@@ -4,6 +4,7 @@ import { Link } from 'wouter'
 import { parseIp } from '#base/ip'
 import type { NamespaceReview } from '#wire/review-record'
 import { reviewSections, sectionOf } from '#wire/review-sections'
+import { CommandLine } from '../parts/command-line'
 import { type UrlChanges, useUrl } from '../shell/use-url'
 import type { Choices } from './use-review'
 
@@ -80,6 +81,7 @@ function ItemRow({ item, period, decide }: Omit<Props, 'items'> & { readonly ite
         <b>{title}</b>
         {recorded && <DayStrip days={recorded.days} period={period} />}
         <small>{[...item.rules.map(placeOf), ...item.evidence].join('; ')}</small>
+        {item.command !== undefined && <CommandLine command={item.command} />}
         {item.kind === 'denied' && connections.length > 1 && (
           <details>
             <summary>Decide its {connections.length} connections one by one</summary>

@@ -7,6 +7,7 @@ import { decisionsFile } from '#policies/decisions/decisions'
 import { parseDecisions } from '#policies/decisions/decisions-text'
 import type { NamespaceReview } from '#wire/review-record'
 import { isBlocking } from '#wire/review-sections'
+import { isForbidden } from '../api/client'
 import { useServer } from '../api/use-server'
 import { IconButton, SegmentedControl } from '../parts/controls'
 import { download } from '../parts/download'
@@ -15,7 +16,9 @@ import { plural, printTime, timeZone } from '../parts/format'
 import { Notice, QueryResultView } from '../parts/states'
 import { useUrl } from '../shell/use-url'
 import { LineDiff } from './policy-diff'
+import { PolicyOverview } from './policy-overview'
 import { ReviewItems } from './review-items'
+import { useApplied } from './use-applied'
 import { type Choices, emptySession, useReview, withFiles } from './use-review'
 
 export function ReviewView({ namespace }: { readonly namespace: string }): ReactNode {
@@ -24,6 +27,8 @@ export function ReviewView({ namespace }: { readonly namespace: string }): React
   // The time range of the other views must not hide a rare connection here.
   const since = params.get('reviewSince') ?? undefined
   const { session, review, change, undo } = useReview(namespace, since)
+  const applied = useApplied().data?.namespaces.find(({ name }) => name === namespace)
+  const lacksFiles = session.files.length === 0 && applied !== undefined && applied.enforced.length > 0
   const { direction: _, ...undirected } = session
   const decisions = session.files.find(({ path }) => path === decisionsFile)?.text ?? ''
   const closed = parseDecisions(decisions, decisionsFile).directions.get(namespace) ?? []
@@ -32,6 +37,7 @@ export function ReviewView({ namespace }: { readonly namespace: string }): React
     if (target.files?.length) change.mutate(withFiles(session, [...target.files]))
     target.value = ''
   }
+  if (isForbidden(review.error)) return <PolicyOverview />
   return (
     <fieldset className="review" disabled={change.isPending || review.isPlaceholderData}>
       <div className="toolbar chips">
@@ -81,6 +87,12 @@ export function ReviewView({ namespace }: { readonly namespace: string }): React
         </button>
         <IconButton label="Undo" icon={Undo2} disabled={undo === undefined} onClick={() => undo?.()} />
       </div>
+      {lacksFiles && (
+        <Notice tone="info">
+          {namespace} is already enforced. The result below is for an empty directory that would replace its policies.
+          Use Load directory to review your files.
+        </Notice>
+      )}
       {change.error && (
         <Notice tone="bad">
           <span className="fix">{change.error.message}</span>

@@ -1,0 +1,108 @@
+/** What the applied policies do now: the enforced namespaces, the blocked connections and the trials. */
+import { type ReactNode, useState } from 'react'
+import { pluralize } from '#base/text'
+import { printDenyingEnds, printPast } from '#query/applied/blocked-text'
+import type { AppliedReview, AppliedTrial, BlockedConnection } from '#wire/applied-record'
+import { CommandLine } from '../parts/command-line'
+import { plural, printAgo, printTime, timeZone } from '../parts/format'
+import { Notice } from '../parts/states'
+
+const maxRows = 5
+
+export function AppliedState({ review }: { readonly review: AppliedReview }): ReactNode {
+  const { blocked, notEnforced, trials, notes } = review
+  return (
+    <>
+      <Headline review={review} />
+      {notes.map((note) => (
+        <Notice key={note}>{note}</Notice>
+      ))}
+      <Section
+        heading="Blocked now"
+        help="Each command writes the missing rules into DIR, your policy directory. Apply those files to restore the connection."
+        rows={blocked.map((connection) => <BlockedRow key={connection.id} connection={connection} />)}
+      />
+      <Section
+        heading="Denied, but succeeding"
+        help="The network plugin does not enforce the policies for these connections. Check its pods and their logs."
+        rows={notEnforced.map(({ id, title }) => (
+          <li key={id}>
+            <b>{title}</b> <code>{id}</code>
+          </li>
+        ))}
+      />
+      <Section
+        heading="On trial"
+        help="Each command ends a trial. First run portolan policy review, and apply the rules that replace it."
+        rows={trials.map((trial) => <TrialRow key={trial.id} trial={trial} />)}
+      />
+    </>
+  )
+}
+
+function Headline({ review }: { readonly review: AppliedReview }): ReactNode {
+  const { namespaces, blocked, trials, time } = review
+  const enforced = namespaces.filter((namespace) => namespace.enforced.length > 0)
+  return (
+    <div className={`summary ${toneOf(review)}`} role="status">
+      <h2>
+        {enforced.length} of {plural(namespaces.length, 'namespace')} enforced
+      </h2>
+      {blocked.length === 0 ? 'No connection is' : pluralize(blocked.length, 'connection is', 'connections are')}{' '}
+      blocked. {trials.length > 0 && `${pluralize(trials.length, 'trial is', 'trials are')} running. `}
+      As of {printTime(time)} {timeZone}.
+    </div>
+  )
+}
+
+function toneOf({ namespaces, blocked, notEnforced, trials, notes }: AppliedReview): string {
+  if (notEnforced.length > 0 || blocked.some(({ isExpected }) => isExpected)) return 'bad'
+  if (blocked.length > 0 || notes.length > 0 || trials.some(({ faults }) => faults.length > 0)) return 'warn'
+  return namespaces.some(({ enforced }) => enforced.length > 0) ? 'good' : 'box'
+}
+
+type SectionProps = { readonly heading: string; readonly help: string; readonly rows: readonly ReactNode[] }
+
+function Section({ heading, help, rows }: SectionProps): ReactNode {
+  const [showsAll, setShowsAll] = useState(false)
+  if (rows.length === 0) return null
+  return (
+    <section className="box review-items applied-items" aria-label={heading}>
+      <h2>
+        {heading} ({rows.length})
+      </h2>
+      <small>{help}</small>
+      <ul className="lines">{showsAll ? rows : rows.slice(0, maxRows)}</ul>
+      {!showsAll && rows.length > maxRows && (
+        <button type="button" className="button" onClick={() => setShowsAll(true)}>
+          Show {rows.length - maxRows} more
+        </button>
+      )}
+    </section>
+  )
+}
+
+function BlockedRow({ connection }: { readonly connection: BlockedConnection }): ReactNode {
+  const { title, since, lastAttempt, attempts, isExpected, denials, command } = connection
+  return (
+    <li>
+      <b>{title}</b> <span className={`badge ${isExpected ? 'bad' : 'warn'}`}>{isExpected ? 'Outage' : 'Unusual'}</span>
+      <small>
+        {plural(attempts, 'attempt')} since {printTime(since, 'minute')}, the last {printAgo(lastAttempt)}. Denied at{' '}
+        {printDenyingEnds(denials)}. {printPast(connection)}
+        {!isExpected && ' Allow it only if it is wanted.'}
+      </small>
+      <CommandLine command={command} />
+    </li>
+  )
+}
+
+function TrialRow({ trial: { title, until, faults, endCommand } }: { readonly trial: AppliedTrial }): ReactNode {
+  return (
+    <li>
+      <b>{title}</b> {faults.length > 0 && <span className="badge warn">End or renew</span>}
+      <small>{faults.length > 0 ? `It ${faults.join(', and ')}.` : `Until ${printTime(until ?? '', 'minute')}.`}</small>
+      <CommandLine command={endCommand} />
+    </li>
+  )
+}
