@@ -6,6 +6,7 @@ import { cpus, tmpdir, totalmem } from 'node:os'
 import { join } from 'node:path'
 import { runPreflight } from '#agent/kernel/datapath/preflight'
 import { benchAgent } from './bench-agent'
+import { benchAppliedCost, benchEventDelay } from './bench-applied'
 import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
 import { benchCheck } from './bench-check'
@@ -249,6 +250,8 @@ const benches = {
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   ledger: () => benchLedger(isQuick ? 2 : 10, directory, say),
+  applied: () => benchAppliedCost(isQuick ? 200 : 2000, directory, say),
+  events: benchEventDelay,
   review: () => benchReview(isQuick ? 100 : 500, rounds, directory, say),
 }
 /** Runs every benchmark unless some are named, as in `npm run bench -- --only policies`. */
