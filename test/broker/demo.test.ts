@@ -188,12 +188,20 @@ test('check --broker names the five problems of the live demo once each, and top
     ['denied', 'billing/debug → billing/ledger:5432', false],
     ['denied', 'billing/invoices → billing/ledger:5432', true],
     ['unseen', 'CronJob billing/month-end', false],
+    ['unseen', 'less than a week recorded of billing', false],
     ['unseen', 'no recorded pod start of billing/invoices and billing/ledger', false],
     ['open', 'billing has no default deny for ingress and egress', true],
   ])
   expect(
-    await review('--deny', items[0].id, '--allow', 'all', '--allow', items[2].id, '--allow', items[3].id),
+    await review('--deny', items[0].id, '--allow', 'all', ...items.slice(2, 5).flatMap(({ id }) => ['--allow', id])),
   ).toMatchObject({ code: 0 })
+  const { blocked } = await (await fetch(`${url}/api/v1/applied-review`)).json()
+  expect(blocked).toMatchObject([{ title: 'analytics/report → shop/db:5432' }])
+  const explain = (...words: string[]) => runWords(['explain', 'analytics/report', 'shop/svc/db:5432', ...words])
+  expect((await explain('--broker', url)).out).toContain(blocked[0].command)
+  const repair = mkdtempSync(join(dirname(kubeconfig), 'repair-'))
+  await runWords(['policy', 'review', repair, '-A', '--broker', url, '--allow', blocked[0].id])
+  expect((await explain('--from', 'samples/demo', '--from', repair)).out).toMatch(/✓ policy/)
   rmSync(dirname(kubeconfig), { recursive: true })
   expect((await runWords(['explain', 'https://shop.example.com/reports', '--broker', url])).out).toContain('HTTP 503')
 

@@ -29,10 +29,10 @@ so it cannot have been the source. The broker leaves those flows unattributed.`,
   },
   {
     title: 'Take the namespace to default deny',
-    description: `Traffic is not permission: deny the unknown address and the client, and stop waiting for that client.
-Allow the node port, accept that no pod start was recorded, and allow the rest. The decisions write the files, and nothing changes in the cluster.`,
+    description: `Traffic is not permission: deny the unknown address and the client, and cut that client off.
+Allow the node port, accept the three things that this short record lacks, and allow the rest. The decisions write the files, and nothing changes in the cluster.`,
     // An item's id depends only on its meaning, so these are the same in every run.
-    command: `${review} --deny 6f57e23e --deny b32fb6bb --deny 50982e2f --allow 2f810884 --allow 6fe15686 --allow all`,
+    command: `${review} --deny 6f57e23e --deny b32fb6bb --deny 50982e2f --allow 2f810884 --allow 6fe15686 --allow 723cc565 --allow 91dc2e6b --allow all`,
   },
   {
     title: 'Why does this connection fail?',

@@ -47,6 +47,7 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
   ${broker.url}/
 ${large ? largeHints : smallHints}
 For the problems in a terminal, run: portolan check --broker ${broker.url}
+For a blocked connection and its repair, open ${broker.url}/policy
 To take a namespace to default deny, open ${broker.url}/policy?review=${practice}
   or run: portolan policy review policies -n ${practice} --broker ${broker.url}
 For the command-line tour, run: portolan demo --tour
