@@ -26,6 +26,9 @@ const Failing = Type.Object({
   policies: Type.Array(Type.String(), {
     description: 'The recorded rule, or the current policies that deny the connection',
   }),
+  reviewIds: Type.Optional(
+    Type.Array(Type.String(), { description: 'If it is blocked now: its ids in portolan policy review' }),
+  ),
   perHour: Type.Union([Type.Number(), Type.Null()], {
     description: 'Failures per hour; null for a single observation',
   }),

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
+import { callTool } from '#cli/mcp/call-tool'
+import { tools } from '#cli/mcp/tools'
 import { restrictReview } from '#query/applied/restrict-review'
 import type { AppliedReview, WantedEvent } from '#wire/applied-record'
 import { runWords } from '../run-words'
@@ -10,6 +12,7 @@ import { second } from '../store/fixtures'
 import {
   call,
   db,
+  dbService,
   defaultDeny,
   exporter,
   failed,
@@ -75,7 +78,7 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
   test('the command of a blocked connection writes its rule', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'portolan-repair-'))
     onTestFinished(() => rmSync(directory, { recursive: true }))
-    const [, ...words] = (await outage()).command.replace('DIR', directory).split(' ')
+    const [, ...words] = (await outage()).command.replace('DIR', directory).replace(' --broker', '').split(' ')
     const { out, err } = await portolan(...words, '-o', 'json')
     expect(out, err).toMatch(/"written": \[\s+"[^"]*data\//)
   })
@@ -90,8 +93,23 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     expect(all.find(({ object }) => object.name === 'exporter').message).toContain('secret-deny')
   })
 
-  test.each([['policy review -n shop']])('%s gives the same id', async (command) => {
+  test.each([
+    'policy review -n shop',
+    'top',
+    'explain shop/web data/svc/postgres:5432',
+    'explain data/svc/postgres',
+    'explain shop/web',
+  ])('%s gives the same id', async (command) => {
     expect((await portolan(...command.split(' '))).out).toContain((await outage()).id)
+  })
+
+  test('explain gives no id of another client', async () => {
+    expect((await portolan('explain', 'shop/worker', 'data/svc/postgres:5432')).out).not.toContain((await outage()).id)
+  })
+
+  test('the MCP tool gives the id without --policies', async () => {
+    const { text } = await callTool(tools.policy_review, { namespace: 'shop' }, { broker: broker().url })
+    expect(text).toContain((await outage()).id)
   })
 
   test('an overdue trial gets an Event and a series', async () => {
@@ -129,6 +147,16 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     skipToNextReview(broker(), 5 * 3600)
     expect(await series('blocked')).toContainEqual(expect.stringContaining(`id="${(await outage()).id}"`))
     expect(await series('blocked_unexpected')).toEqual([])
+  })
+
+  test('a Service that is created again keeps its outage, and a deleted one has none', async () => {
+    const others = [...shopObjects.filter((object) => object !== dbService), defaultDeny]
+    feed = fixedFeed([...others, { ...dbService, metadata: { ...dbService.metadata, uid: 'another' } }])
+    skipToNextReview(broker())
+    expect(await outage()).toMatchObject({ workedDays: 4 })
+    feed = fixedFeed([...others, policyOf('shop', 'no-egress', { policyTypes: ['Egress'] })])
+    skipToNextReview(broker())
+    expect((await review()).blocked.filter(({ isExpected }) => isExpected)).toEqual([])
   })
 
   test.each([

@@ -133,6 +133,7 @@ describe('with tokens', () => {
       'post /api/v1/agents/{node}/state',
       'post /api/v1/flows',
       'post /api/v1/namespaces',
+      'post /api/v1/policy-events',
       'post /api/v1/services/delete',
       'post /api/v1/workloads',
       'post /pod/mark_dead',

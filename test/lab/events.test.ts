@@ -1,7 +1,7 @@
 /** The controller's Events, written with the chart's role to a real API server. */
 import { spawnSync } from 'node:child_process'
 import { loadAll } from 'js-yaml'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { type Election, electLeader } from '#agent/controller/elect-leader'
 import { writeEvents } from '#agent/controller/write-events'
 import { openLog } from '#broker/log'
@@ -29,6 +29,9 @@ import { describeLab } from './describe-lab'
 import { eventually } from './eventually'
 import { type Lab, startLab } from './lab'
 
+const ingestToken = 'the-ingest-token-of-this-test'
+const ingestHeaders = { Authorization: `Bearer ${ingestToken}` }
+
 let lab: Lab
 let broker: TestBroker
 let objects: ClusterFeed
@@ -52,7 +55,7 @@ const applyRoles = (...flags: string[]) =>
 function startCandidate(identity: string): void {
   const log = openLog(() => {}, 'silent')
   const lead = () => {
-    const target = { url: broker.url, token: () => undefined }
+    const target = { url: broker.url, token: () => ingestToken }
     const writer = writeEvents({ client, broker: target, log }, { pollMs: 200, retryMs: 500, renewMs: 1500 })
     return async () => writer.stop()
   }
@@ -68,14 +71,19 @@ describeLab('the Events of the controller', () => {
     await applyRoles('--set', 'controller.events=false')
     const token = (await lab.kubectl(['create', 'token', 'portolan-controller'])).trim()
     client = await connect(lab.kubeconfigFor({ token }))
-    objects = feedFromCluster(await connect(lab.kubeconfig))
+    const authCluster = await connect(lab.kubeconfig)
+    objects = feedFromCluster(authCluster)
     await objects.started
-    broker = await openHttpBroker({ objects, now: new Date().toISOString() })
+    const tokens = [{ source: 'test', value: ingestToken, scopes: ['ingest', 'read'] }] as const
+    const opened = await openHttpBroker({ objects, authCluster, tokens, now: new Date().toISOString() })
+    broker = { ...opened, send: (path, body) => opened.send(path, body, ingestHeaders) }
+    vi.stubEnv('PORTOLAN_TOKEN', ingestToken)
     await report(broker, outageOf(web, broker.clock.now() - second))
     startCandidate('first')
   })
   afterAll(async () => {
     for (const election of elections) await election.stop()
+    vi.unstubAllEnvs()
     client?.close()
     await broker?.stop()
     objects?.close()
@@ -105,8 +113,20 @@ describeLab('the Events of the controller', () => {
     await eventually('the Event', async () => expect(await eventsOf('TrialForgotten')).toHaveLength(1))
   })
 
+  test('a token for one namespace reads its own part of the review, and no Events', async () => {
+    await lab.kubectl(['create', 'serviceaccount', 'owner'])
+    await lab.kubectl(['-n', 'shop', 'create', 'role', 'pods', '--verb=list', '--resource=pods'])
+    await lab.kubectl(['-n', 'shop', 'create', 'rolebinding', 'owner', '--role=pods', '--serviceaccount=default:owner'])
+    const headers = { Authorization: `Bearer ${(await lab.kubectl(['create', 'token', 'owner'])).trim()}` }
+    const review = await broker.read('/api/v1/applied-review', headers)
+    expect(review).toMatchObject({ namespaces: [{ name: 'shop' }], blocked: [{ source: { name: 'web' } }], trials: [] })
+    expect(JSON.stringify(review)).not.toContain(defaultDeny.metadata.name)
+    expect((await broker.post('/api/v1/policy-events', {}, headers)).status).toBe(403)
+  })
+
   test('the next leader renews the same Events', async () => {
     const before = await eventsOf('ConnectionBlocked')
+    expect(before).toHaveLength(2)
     startCandidate('second')
     await elections.shift()?.stop()
     await report(broker, [call(web, broker.clock.now(), { ...viaService, ...failed })])
@@ -119,7 +139,7 @@ describeLab('the Events of the controller', () => {
     for (let port = 10_000; port < 20_000; port += 1000)
       await report(broker, scanOf(web, broker.clock.now() - second, port, 1000))
     skipToNextReview(broker)
-    await broker.read('/api/v1/applied-review')
+    await broker.read('/api/v1/applied-review', ingestHeaders)
     await lab.api('DELETE', '/api/v1/namespaces/shop/events')
     await eventually('the Events', async () => {
       const all = await eventsOf('ConnectionBlocked')

@@ -35,7 +35,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A policy blocks the usual or declared connection from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} on {{ $labels.port }}"
-          description: "To restore it, run portolan policy review DIR -A --allow {{ $labels.id }}, and apply the files."
+          description: "To restore it, run portolan policy review DIR -A --broker --allow {{ $labels.id }}, and apply the files."
       - alert: PortolanUnexpectedConnectionBlocked
         expr: |
           max by (id, source_namespace, source, destination_namespace, destination, port) (max_over_time(portolan_traffic_blocked_unexpected[3m]))

@@ -6,7 +6,7 @@ import {
   type Recorder,
   type RecorderHistory,
   type SuspectReads,
-} from '#broker/store/reads/suspect-connections'
+} from '#broker/store/reads/suspect-store'
 import type { StoredFlow } from '#flows/flow'
 import { type Instant, microsPerSecond } from '#flows/instant'
 

@@ -15,7 +15,7 @@ import type { Volume } from './engines/volume'
 import type { JobResult } from './job-lock'
 import type { MemoryStore } from './memory/memory-store'
 import type { StorageUse } from './read-storage'
-import type { SuspectReads } from './reads/suspect-connections'
+import type { SuspectReads } from './reads/suspect-store'
 import type { TrafficReads } from './reads/traffic-store'
 
 export type { JobResult } from './job-lock'

@@ -5,6 +5,8 @@ import { pluralize } from '#base/text'
 import { createContext } from '#diagnosis/context/context'
 import { isCurrent } from '#flows/assess-health'
 import { missingSignalNotes, trafficCoverageOf } from '#flows/traffic-coverage'
+import { blockedOfRow } from '#query/applied/find-blocked'
+import { restrictReview } from '#query/applied/restrict-review'
 import { clampTimesToRange, queryTop } from '#query/map/top-connections'
 import type { QueryParameters } from '#wire/flow-query'
 import { causeFields } from '#wire/health-record'
@@ -65,7 +67,12 @@ export function addTopRoute(app: App, backend: UiBackend, broker: Broker): void 
           ]
         : []),
     ].map((text) => `${text.charAt(0).toUpperCase()}${text.slice(1)}.`)
-    const items = top.failing.items.map((one) => ({ ...one, ...causeFields(one.cause) }))
+    const applied = top.failing.items.length > 0 ? await backend.applied?.peek() : undefined
+    const blocked = applied === undefined ? [] : restrictReview(applied.review, visible).blocked
+    const items = top.failing.items.map((row) => {
+      const reviewIds = blockedOfRow(blocked, row).map(({ id }) => id)
+      return { ...row, ...causeFields(row.cause), ...(reviewIds.length > 0 && { reviewIds }) }
+    })
     const captureGaps = captureGapsOf(agents, visible === undefined)
     return {
       ...top,

@@ -167,13 +167,20 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
   const token = flags.tokenFile === undefined ? '' : shellCommand` --token-file ${flags.tokenFile}`
   const head = [
     verdict,
-    ...causes.flatMap(({ from, to, cause, policies, health, isCurrent }) => {
+    ...causes.flatMap(({ from, to, cause, policies, health, isCurrent, reviewIds }) => {
       const pair = `${printMapNode(from)} to ${printMapNode(to)}`
+      if (reviewIds) return `Cause  ${pair}: ${printCause('denied', policies)} (id ${reviewIds.join(', ')})`
       if (policies.length > 0) return `Cause  ${pair}: ${printCause(cause, policies)}`
       return isCurrent && health !== undefined ? `Seen   ${pair}: ${printShare(health)}` : []
     }),
     ...(causes.some(({ isCurrent }) => isCurrent)
       ? [shellCommand`Next   For causes and fixes: portolan check --broker ${parseBrokerUrl(flags.broker)}` + token]
+      : []),
+    ...(causes.some(({ reviewIds }) => reviewIds)
+      ? [
+          shellCommand`Next   To allow a wanted one: portolan policy review DIR -A --allow ID --broker ${parseBrokerUrl(flags.broker)}` +
+            token,
+        ]
       : []),
     ...(top.newestFlow === null ? [] : [`Data   The newest flow was recorded ${ago(top.newestFlow)}.`]),
     ...[...top.captureGaps, ...top.notes].map((note) => `Note   ${note}`),

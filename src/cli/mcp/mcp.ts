@@ -14,7 +14,10 @@ export function addMcp(program: Command, { io, end }: CommandContext): void {
   addObjectOptions(command)
     .option('--broker <url>', 'Read the record from this broker; without a URL, PORTOLAN_BROKER')
     .option('--token-file <file>', 'File with the token for the broker (or PORTOLAN_TOKEN)')
-    .option('--policies <dir>', 'The policy files to review: DIR/NAMESPACE if it exists, else DIR')
+    .option(
+      '--policies <dir>',
+      'The policy files to review: DIR/NAMESPACE if it exists, else DIR (default: the applied policies)',
+    )
     .addOption(noLogsOption())
     .action(async (flags: ServerFlags) => {
       rejectFilesWithClusterFlags(flags)

@@ -149,18 +149,18 @@ export const tools: Readonly<Record<string, Tool>> = {
     },
     {
       description:
-        'Compare the NetworkPolicy files of a namespace with its recorded traffic: what default deny would break, and ' +
-        'which rules are open, unused or fragile. Unusual items come first. It changes no file. Traffic is not permission: the user decides.',
+        'Compare the policy files of a namespace, or else its applied policies, with its recorded traffic: what is blocked now, ' +
+        'what default deny would break, and ' +
+        'which rules are open, unused or fragile. Each item has an id. It changes no file. Traffic is not permission: the user decides.',
       readsObjects: true,
       async run(io, input, flags) {
-        if (flags.policies === undefined) throw missingFlag('--policies DIR')
-        const own = join(flags.policies, input.namespace)
+        const own = flags.policies && join(flags.policies, input.namespace)
         const request = { ...flags, ...input, ...requireBroker(flags), output: 'text', listsUsual: true }
         const { runReview } = await import('../policy/policy-review')
         const parts: string[] = []
         const code = await runReview(
           { ...io, out: (part) => void parts.push(part) },
-          existsSync(own) ? own : flags.policies,
+          own && existsSync(own) ? own : flags.policies,
           request,
         )
         io.out(pageOf(parts.join(''), input.page ?? 1))

@@ -138,6 +138,7 @@ export async function runExplain(io: Io, typed: QuestionRequest, { family, ...op
   const chosen = needsEverything(options) ? undefined : await findCluster(options)
   if (chosen) io.onContext?.(chosen.context)
   const say = sayTo(io)
+  const questions: Question[] = []
   const report = await investigate(
     {
       say,
@@ -158,7 +159,10 @@ export async function runExplain(io: Io, typed: QuestionRequest, { family, ...op
         broker === undefined
           ? undefined
           : (await import('../input/broker-record')).openRecordReader({ ...options, broker }),
-      addRecord: (context, wanted, question) => addRecord(io, options, context, wanted, question),
+      addRecord(context, wanted, question) {
+        questions.push(question)
+        return addRecord(io, options, context, wanted, question)
+      },
       probe: options.probe ? { ...options, usesAllNamespaces: options.allNamespaces } : undefined,
       async answer(context, gathered) {
         const table = conntrack === undefined ? undefined : await readConntrack(io, context.cluster, conntrack)
@@ -169,9 +173,13 @@ export async function runExplain(io: Io, typed: QuestionRequest, { family, ...op
     typed,
     symptoms,
   )
-  return printReport(io, report, output, () =>
-    printExplanation(report.result, { isWide: output === 'wide', ...terminalStyle(io) }),
-  )
+  const style = { isWide: output === 'wide', ...terminalStyle(io) }
+  const printText = (): string => printExplanation(report.result, style)
+  if (broker === undefined) return printReport(io, report, output, printText)
+  const { readBlockedConnections, printBlockedConnections } = await import('../broker/blocked-connections')
+  const blocked = await readBlockedConnections({ ...options, broker }, questions)
+  const result = { ...report.result, ...(blocked.length > 0 && { blocked }) }
+  return printReport(io, { ...report, result }, output, () => printText() + printBlockedConnections(blocked, style))
 }
 
 /** A node's rules and flows are compared with every Service. `--ignore-unsupported` would take unread objects for absent ones. */

@@ -2,12 +2,11 @@
  * Chooses the Events that tell owners about blocked connections and forgotten trials. Their names follow from their
  * subjects, so every broker and every controller renews the same ones.
  */
-import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { sha256Hex } from '#base/hash'
 import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
-import { compareText, escapeControlCharacters, joinWithLimit, pluralize } from '#base/text'
+import { compareText, escapeControlCharacters } from '#base/text'
 import { isIgnoredByAnnotation } from '#diagnosis/checks/suppression'
 import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
 import { workloadIdOfPod } from '#flows/pod-workload'
@@ -18,6 +17,7 @@ import { type Need, ownersOf } from '#policies/needs/need'
 import type { Trial } from '#policies/trial/list-trials'
 import type { BlockedConnection, WantedEvent } from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
+import { printDenyingEnds, printPast } from './blocked-text'
 import { takeInTurns } from './take-in-turns'
 
 type BlockedNeed = { readonly need: Need; readonly connection: BlockedConnection }
@@ -119,16 +119,14 @@ function eventsOn(objects: readonly Meta[], key: string, notice: Notice): Wanted
 
 /** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
 function noticeOfBlocked(connection: BlockedConnection, namespace: string): Notice {
-  const { id, title, workedDays, isExpected } = connection
-  const ends = connection.denials.map(({ direction, policies }) => {
-    const end = direction === 'egress' ? "the client's egress" : "the server's ingress"
-    const own = policies.filter((policy) => policy.namespace === namespace).map(printRef)
-    return own.length === 0 ? end : `${end} (${joinWithLimit(own, 2)})`
-  })
-  const withoutSuccess = isExpected ? 'It is a declared dependency.' : 'It has never worked.'
+  const { id, title } = connection
+  const denials = connection.denials.map(({ direction, policies }) => ({
+    direction,
+    policies: policies.filter((policy) => policy.namespace === namespace),
+  }))
   const sentences = [
-    `Network policy blocks ${title} at ${ends.join(' and ')}.`,
-    workedDays > 0 ? `It worked on ${pluralize(workedDays, 'day')}.` : withoutSuccess,
+    `Network policy blocks ${title} at ${printDenyingEnds(denials)}.`,
+    printPast(connection),
     `Its id is ${id}. For the repair, run: ${reviewCommand(namespace)}`,
   ]
   return {

@@ -57,7 +57,19 @@ export function reviewApplied(context: Context, flows: readonly ObservedFlow[], 
 export function screenFlows(context: Context, flows: readonly ObservedFlow[]): readonly boolean[] {
   const index = indexOf(context.cluster)
   const evaluator = createFlowEvaluator(preparedPoliciesOf(context).base, index)
-  return flows.map((flow) => leftoverOf(index, flow) === undefined && evaluateFlow(evaluator, flow).kind === 'denied')
+  return flows.map((recorded) => {
+    const flow = withPresentService(context.cluster, recorded)
+    if (flow === undefined || leftoverOf(index, flow) !== undefined) return false
+    return evaluateFlow(evaluator, flow).kind === 'denied'
+  })
+}
+
+/** A Service that was created again keeps its history. A call to a deleted one fails whatever the policies say, and is left out. */
+function withPresentService({ services }: Cluster, flow: ObservedFlow): ObservedFlow | undefined {
+  const { peer } = flow
+  if (peer?.kind !== 'service') return flow
+  const service = services.get(`${peer.namespace}/${peer.name}`)
+  return service && { ...flow, peer: { ...peer, uid: service.meta.uid ?? null } }
 }
 
 const directoryOf = memoize((cluster: Cluster) => directoryOfCluster(cluster))
@@ -68,7 +80,7 @@ const withoutDeclarations = memoizePerContext((context): Context => ({ ...contex
 function assess(context: Context, flows: readonly ObservedFlow[], now: Instant): ClusterAssessment {
   const declaring = flows.length === 0 ? withoutDeclarations(context) : context
   const collection = collectEvidence(declaring, { now }, directoryOf(context.cluster))
-  collection.add(flows)
+  collection.add(flows.flatMap((flow) => withPresentService(context.cluster, flow) ?? []))
   const evidence = collection.finish([])
   const namespaces = new Set(flows.flatMap(({ pod }) => pod.namespace ?? []))
   const declared = evidence.declared.filter(({ source, target }) =>
@@ -128,6 +140,6 @@ function describeBlocked(need: Need, blocked: Blocked): BlockedConnection {
     workedDays: blocked.workedDays,
     isExpected: blocked.isExpected,
     denials: blocked.denials.map(({ direction, policies }) => ({ direction, policies: [...policies] })),
-    command: `portolan policy review DIR -A --allow ${connection.id}`,
+    command: `portolan policy review DIR -A --broker --allow ${connection.id}`,
   }
 }

@@ -1,0 +1,24 @@
+/** The part of the store that the review of the applied policies reads. */
+import type { StoredFlow } from '#flows/flow'
+import type { Instant } from '#flows/instant'
+
+/** The workload or bare pod at which flows were recorded. */
+export type Recorder = { readonly namespace: string; readonly name: string; readonly isBarePod: boolean }
+
+export type FailingRecorder = Recorder & { readonly lastFailure: Instant; readonly newestStart: Instant }
+
+/** The latest flow of a connection, with the counts and times of all. `key` names the connection among those of its recorder. */
+export type SummedFlow = { readonly key: string; readonly flow: StoredFlow }
+
+export type RecorderHistory = { readonly flows: readonly StoredFlow[]; readonly isTruncated: boolean }
+
+export type SuspectReads = {
+  /** The most recent failures first. */
+  readonly failingRecorders: (since: Instant) => Promise<readonly FailingRecorder[]>
+  readonly successes: (namespace: string, since: Instant) => Promise<readonly SummedFlow[]>
+  /** The whole record of the connections that have failed, and of those with these keys. */
+  readonly history: (recorder: Recorder, keys: readonly string[], now: Instant) => Promise<RecorderHistory>
+  readonly recordedSince: (namespace: string) => Promise<Instant | null>
+}
+
+export const maxConnectionsOfRecorder = 50
