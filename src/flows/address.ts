@@ -57,3 +57,6 @@ const privateRanges = [
 
 /** The peer address of an external client that another node forwarded. Policies see only Cilium's world identity. */
 export const worldAddress = 'world'
+
+/** The peer address that an agent reports for Cilium's Ingress and Gateway proxy. No rule for its real address matches it. */
+export const ingressProxyAddress = 'ingress'

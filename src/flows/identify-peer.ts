@@ -1,7 +1,7 @@
 /** Identifies a flow's peer in terms that a policy can use: labels, a Service, a node, the API server or a bare address. */
 import { parseIp, printIp } from '#base/ip'
 import { containsIp, isAddressInAny, parsePrefix } from '#base/prefix'
-import { canonicalAddress, worldAddress } from './address'
+import { canonicalAddress, ingressProxyAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
 import { isUntranslated } from './flow-detail'
@@ -89,6 +89,7 @@ type QueryInput = Pick<
 export function identifyPeer(index: DirectoryIndex, flow: QueryInput): PeerIdentity {
   const address = flow.peerAddress === null ? '' : canonicalAddress(flow.peerAddress.trim())
   if (address === worldAddress) return { kind: 'address', address }
+  if (address === ingressProxyAddress) return { kind: 'address', address, entity: 'ingress' }
   const why = rejection(address, flow)
   if (why !== undefined) return (why === 'itself' && identifyHairpin(index, flow, address)) || { kind: 'nobody', why }
   if (

@@ -13,6 +13,7 @@ test.each([
   ['the L7 proxy', 'identity-4711', { identity: 4711, labels: [namespace, 'k8s:app=web'] }],
   ['the L7 proxy for a pod without labels', 'identity-4712', { identity: 4712, labels: [namespace] }],
   ['a pod', '10.244.0.9', { identity: 4711, pod_name: 'web', labels: [namespace, 'k8s:app=web'] }],
+  ['the Gateway proxy', 'ingress', { identity: 8, labels: ['reserved:ingress'] }],
   ['the node', '10.244.0.9', { identity: 1, labels: ['reserved:host'] }],
 ])('a Hubble event for a packet from %s is recorded with the peer %s', async (_, peer, client) => {
   const directory = mkdtempSync(join(tmpdir(), 'portolan-hubble-'))

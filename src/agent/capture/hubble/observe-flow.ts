@@ -1,7 +1,7 @@
 /** Converts a flow of Hubble to what an agent reports. */
 import { canonicalIp } from '#base/ip'
 import { escapeControlCharacters } from '#base/text'
-import { worldAddress } from '#flows/address'
+import { ingressProxyAddress, worldAddress } from '#flows/address'
 import { isHostName } from '#flows/flow-detail'
 import type { JoinedFlow } from '#flows/hubble/connection'
 import { type Instant, microsPerSecond } from '#flows/instant'
@@ -55,6 +55,7 @@ function hourOf(time: Instant): number {
 function peerOf({ direction, peer, peerAddress }: ObservedFlow): string | undefined {
   // Cilium's L7 proxy sends from a node address with the client's identity. The broker would resolve that address to the node.
   if (direction === 'INGRESS' && peer?.isUnnamed) return peer.name
+  if (peer?.entity === 'ingress') return ingressProxyAddress
   return peerAddress === worldAddress ? worldAddress : canonicalIp(peerAddress ?? '')
 }
 
