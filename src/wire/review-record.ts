@@ -34,6 +34,7 @@ const ReviewItem = Type.Object({
   isRoutine: Type.Boolean({ description: 'Whether allow: [all] takes it' }),
   isUsual: Type.Boolean({ description: 'Whether allow: [usual] takes it' }),
   isBlocked: Type.Boolean({ description: 'Whether its connections fail under the applied policies' }),
+  isBaseline: Type.Boolean({ description: 'Whether it offers a rule for every pod' }),
   isOnTrial: Type.Optional(Type.Boolean({ description: 'Whether it concerns a workload on trial' })),
   command: Type.Optional(Type.String({ description: 'A command that is the way forward' })),
   connections: Type.Array(

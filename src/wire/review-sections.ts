@@ -1,9 +1,16 @@
 /** The sections in which the command line and the web UI list the items of a review, the most urgent first. */
 
-type Item = { readonly kind: 'denied' | 'open' | 'unseen' | 'unused' | 'fragile'; readonly isUsual?: boolean; readonly isBlocked?: boolean; readonly isOnTrial?: boolean }
+type Item = {
+  readonly kind: 'denied' | 'open' | 'unseen' | 'unused' | 'fragile'
+  readonly isUsual?: boolean
+  readonly isBaseline?: boolean
+  readonly isBlocked?: boolean
+  readonly isOnTrial?: boolean
+}
 
 export const reviewSections = [
   { name: 'blocked', heading: 'Blocked now', help: '--allow restores it, --deny keeps it blocked' },
+  { name: 'baseline', heading: 'Baseline', help: '--allow writes it for every pod, --deny declines it' },
   { name: 'trial', heading: 'On trial', help: '--allow writes the rules that replace the trial' },
   {
     name: 'denied',
@@ -21,8 +28,15 @@ export const reviewSections = [
   { name: 'fragile', heading: 'Fragile', help: '--allow adds a rule that lasts; without one, the risk remains' },
 ] as const
 
-export function sectionOf({ kind, isUsual, isBlocked, isOnTrial }: Item): (typeof reviewSections)[number]['name'] {
+export function sectionOf({
+  kind,
+  isUsual,
+  isBlocked,
+  isOnTrial,
+  isBaseline,
+}: Item): (typeof reviewSections)[number]['name'] {
   if (isBlocked === true) return 'blocked'
+  if (isBaseline === true) return 'baseline'
   if (isOnTrial === true) return 'trial'
   return isUsual === true ? 'usual' : kind
 }

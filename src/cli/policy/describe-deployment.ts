@@ -10,6 +10,8 @@ import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
+import { type RolloutOrder } from '#policies/review/rollout'
+import { trialIdOf, trialLabel } from '#policies/trial/trial-marks'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { Piece } from '#sources/policies/trace-policies'
@@ -25,6 +27,10 @@ export type Deployment = {
   readonly pipeline?: readonly string[]
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
+  /** Set if no policy works without the others. `opens` are the workloads that are protected today, and not during the trial. */
+  readonly trial?: { readonly namespace: string; readonly opens: readonly string[] }
+  /** Set if the policies for every pod must be applied before the others. */
+  readonly isBaselineFirst?: true
 }
 
 /** The commands must change the cluster that was reviewed. */
@@ -36,15 +42,10 @@ export function describeDeployment(
   view: NamespaceFiles,
   flags: ApplyFlags,
   leftOut: Deployment['leftOut'],
+  rollout?: RolloutOrder,
 ): Deployment {
-  const option = (name: string, values: string | readonly string[] = []): string =>
-    [values]
-      .flat()
-      .map((one) => shellCommand` ${name} ${one}`)
-      .join('')
-  const config = option('--kubeconfig', flags.kubeconfig)
-  const kubectl = `kubectl${config}${option('--context', flags.context)}`
-  const helmOptions = config + option('--kube-context', flags.context)
+  const kubectl = `kubectl${clusterOptions(flags)}`
+  const helmOptions = clusterOptions(flags, '--kube-context')
   const parsed = parseInput(namespace, view)
   const all = [...parsed.manifests.values()]
   const own = all.filter((one) => (namespaceOf(one) ?? namespace) === namespace)
@@ -63,10 +64,12 @@ export function describeDeployment(
   const isMixed = objects.some(
     (one) => isOther(one) && (!isListed || own.some(({ origin }) => origin.file === one.origin.file)),
   )
+  const isOnTrial = rollout?.everyPod === 'on-trial'
+  const isBaselineFirst = rollout?.everyPod === 'first'
   // kubectl goes on after a rejected file, and Kustomize sorts by API group before the name.
   const steps = (
     whole: string,
-    first = own.length > closing.length ? `${whole} -l '!${defaultDenyLabel}'` : '',
+    first = own.length > closing.length ? `${whole} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'` : '',
   ): readonly string[] =>
     [`${whole} --dry-run=server`, first, whole].flatMap((words) =>
       words === '' ? [] : `${kubectl} apply${isMixed ? '' : ` -n ${namespace}`}${words}`,
@@ -94,7 +97,7 @@ export function describeDeployment(
   const sources = tops.filter(({ piece }) => piece.policies.length > 0)
   const apply =
     isListed && !isWhole
-      ? steps(pathsOf(own), pathsOf(others))
+      ? steps(pathsOf(own), pathsOf(isBaselineFirst ? closing : others))
       : view.directory === undefined
         ? tops.flatMap(({ kind, directory, piece }) =>
             kind === 'chart' ? upgrade(piece, directory) : applyAll(kind === 'plain', directory),
@@ -117,13 +120,16 @@ export function describeDeployment(
     leftOut,
     by,
     ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),
-    apply: by.length > 0 || needsPipeline || own.length === 0 ? [] : apply,
+    apply:
+      by.length > 0 || needsPipeline || own.length === 0 ? [] : underTrial(apply, isOnTrial ? [namespace] : [], flags),
+    ...(isOnTrial && { trial: { namespace, opens: rollout.protectedWorkloads } }),
+    ...(isBaselineFirst && { isBaselineFirst }),
   }
 }
 
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply, pipeline, closesEarly }: Deployment,
+  { unapplied, leftOut, by, apply, pipeline, closesEarly, trial, isBaselineFirst }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
   const namesOf = (isPruned: boolean): readonly string[] =>
@@ -135,13 +141,49 @@ export function printDeployment(
   ].flatMap(([names, text]) => (names.length === 0 ? [] : `${text} ${joinWithLimit(names, 3)}.`))
   const isDue = isReady && unapplied?.length !== 0
   const sentences = [
+    ...(isDue && trial?.opens.length ? [describeOpened(trial.opens)] : []),
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
     ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
     ...(isDue && pipeline ? [`Deploy ${pipeline.join(', then ')} with your pipeline, which has all the values.`] : []),
+    ...(isDue && trial && apply.length === 0
+      ? [
+          `No policy works without the baseline, so apply portolan policy trial -n ${trial.namespace} first, and end it afterwards.`,
+        ]
+      : []),
+    ...(isDue && isBaselineFirst && apply.length === 0
+      ? ['Deploy the baseline in a commit of its own, before the other changes.']
+      : []),
     ...(isDue && closesEarly
       ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']
       : []),
   ]
   return { sentences: sentences.length === 0 ? [] : [sentences.join(' ')], commands: isDue ? apply : [] }
+}
+
+export function clusterOptions({ kubeconfig, context }: ApplyFlags, contextFlag = '--context'): string {
+  const option = (name: string, values: string | readonly string[] = []): string =>
+    [values]
+      .flat()
+      .map((one) => shellCommand` ${name} ${one}`)
+      .join('')
+  return option('--kubeconfig', kubeconfig) + option(contextFlag, context)
+}
+
+/** Keeps the namespaces open from after the dry run until all of their policies are applied. */
+export function underTrial(
+  commands: readonly string[],
+  namespaces: readonly string[],
+  flags: ApplyFlags,
+): readonly string[] {
+  if (namespaces.length === 0 || commands.length === 0) return commands
+  const options = clusterOptions(flags)
+  const start = `portolan policy trial${options}${namespaces.map((name) => ` -n ${name}`).join('')} --for 1d | kubectl${options} apply -f -`
+  const scope = namespaces.length === 1 ? `-n ${namespaces[0]}` : '-A'
+  const end = `kubectl${options} delete networkpolicy ${scope} -l '${trialLabel} in (${namespaces.map((namespace) => trialIdOf({ namespace }))})'`
+  return [...commands.slice(0, 1), start, ...commands.slice(1), end]
+}
+
+export function describeOpened(workloads: readonly string[]): string {
+  return `While the trial lasts, it opens ${joinWithLimit(workloads, 5)}, which policies protect today.`
 }

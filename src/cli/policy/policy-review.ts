@@ -130,6 +130,7 @@ export async function runReview(
     command,
     flags,
     isCluster: namespace === undefined,
+    isDeciding: [flags.allow, flags.deny, flags.remove].some((ids) => ids !== undefined),
     listsUsual: flags.listsUsual === true,
   })
 }

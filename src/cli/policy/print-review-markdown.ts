@@ -65,6 +65,11 @@ export function printReviewMarkdown(report: PrintedReport, command: string): str
       ['Item'],
       report.accepted.map((title) => [cell(title)]),
     ),
+    ...table(
+      'Denied on purpose',
+      ['Connection'],
+      report.denials.map((title) => [cell(title)]),
+    ),
     ...table('Who may reach whom, besides cluster DNS', ['Client', 'Server', 'Why', 'Last used'], access),
     ...shownFindings(findings)
       .slice(0, 10)

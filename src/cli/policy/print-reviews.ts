@@ -23,10 +23,11 @@ import {
   printWritten,
 } from './print-review'
 import { printReviewMarkdown } from './print-review-markdown'
-import { type DeploySetting, type PrintedReport, printedReports } from './printed-reports'
+import { type DeploySetting, deployTogether, type PrintedReport, printedReports } from './printed-reports'
 import { countItems, reasonOfStatus, sentenceOf, shownFindings } from './review-words'
 
-type Setting = DeploySetting & Pick<Layout, 'command' | 'listsUsual'> & { readonly output: string }
+type Setting = DeploySetting &
+  Pick<Layout, 'command' | 'listsUsual'> & { readonly output: string; readonly isDeciding: boolean }
 
 export function printReviews(io: Io, review: ClusterReview, setting: Setting): ExitCode {
   const { output, command } = setting
@@ -37,6 +38,8 @@ export function printReviews(io: Io, review: ClusterReview, setting: Setting): E
     return printReport(io, first, output, () =>
       output === 'markdown' ? printReviewMarkdown(first, command) : printReview(first, layout),
     )
+  if (setting.isDeciding && review.paths.size === 0)
+    io.err('no file was changed, because the started namespaces had nothing to decide; --start closes another\n')
   // A job's summary is cut at a limit, so what blocks comes first.
   const counted = (['failed', 'unknown', 'ok'] as const).flatMap((one) =>
     reports.filter(({ affectsStatus, status }) => affectsStatus && status === one),
@@ -55,11 +58,16 @@ export function printReviews(io: Io, review: ClusterReview, setting: Setting): E
           printMarkdownRows(reports),
           ...counted.map((one) => printReviewMarkdown(one, command)),
         ].join('\n')
-      : printCluster(reports, worst, layout),
+      : printCluster(reports, worst, layout, deployTogether(review, reports, setting)),
   )
 }
 
-function printCluster(reports: readonly PrintedReport[], worst: PrintedReport | undefined, layout: Layout): string {
+function printCluster(
+  reports: readonly PrintedReport[],
+  worst: PrintedReport | undefined,
+  layout: Layout,
+  together: ReturnType<typeof deployTogether>,
+): string {
   const shown = reports.filter(({ affectsStatus, result }) => affectsStatus || result.written.length > 0)
   const items = shown.flatMap(({ result }) => result.items)
   const reason = worst && (countItems(items).join(', and ') || reasonOfStatus(worst.result, worst.failsAsUnapplied))
@@ -75,6 +83,7 @@ function printCluster(reports: readonly PrintedReport[], worst: PrintedReport | 
     warnings: [...warningsIn(shown, layout), ...stillBlocked.map(sentenceOf)],
     sentences: [...new Set(due.flatMap(({ sentences }) => sentences))],
     commands: [...new Set(due.flatMap(({ commands }) => commands))],
+    ...together,
   }
   return [
     ...(worst && reason

@@ -1,14 +1,29 @@
 /** Adds to each report what only the command line knows: the paths of its files, and how to deploy them. */
 
+import { recordOf } from '#base/json'
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
 import { type Context } from '#diagnosis/context/context'
-import { parseInput } from '#policies/assessment/workspace'
+import { type RawObject } from '#objects/manifests/text/raw-object'
+import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
+import { plainPoliciesOf } from '#policies/files/list-plain-directory'
+import { namespaceOf } from '#policies/files/policy-manifest'
+import { defaultDenyLabel } from '#policies/plans/write-rules'
 import { type ReviewOptions } from '#policies/review/close-namespaces'
 import { type ReviewReport, type ReviewResult } from '#policies/review/report-namespace'
 import { type ClusterReview } from '#policies/review/review-cluster'
 import { type NamespaceFiles, type PolicyStore } from '#sources/policies/open-policies'
-import { type ApplyFlags, type Deployment, describeDeployment, printDeployment } from './describe-deployment'
+import {
+  type ApplyFlags,
+  clusterOptions,
+  type Deployment,
+  describeDeployment,
+  describeOpened,
+  printDeployment,
+  underTrial,
+} from './describe-deployment'
 
 export type PrintedReport = Omit<ReviewReport, 'result'> & {
   /** `deployment` is absent without a directory. */
@@ -53,7 +68,14 @@ export function printedReports(
     // A decision can also edit the other end of a connection.
     const others = isCluster ? [] : [...review.paths.keys()].filter((name) => name !== namespace)
     const written = new Set([namespace, ...others].flatMap((name) => pathsOf(name).map(store.filesOf(name).pathOf)))
-    const deployment = describeDeployment(context, namespace, editedView(namespace), flags, report.leftOut)
+    const deployment = describeDeployment(
+      context,
+      namespace,
+      editedView(namespace),
+      flags,
+      report.leftOut,
+      report.rollout,
+    )
     const isReady = report.status === 'ok' && report.result.directions.length > 0
     const isAddition = review.outcome.isRepair === true || report.result.directions.length === 0
     const steps = [
@@ -84,4 +106,48 @@ function failIfUnapplied(report: PrintedReport, { unapplied }: Deployment): Prin
   return report.status === 'ok'
     ? { ...report, sentences, status: 'unknown', result: { ...report.result, status: 'unknown' } }
     : report
+}
+
+/** A few commands for the whole directory, if it has nothing but policies that name their namespaces, and all of those are ready. */
+export function deployTogether(
+  review: ClusterReview,
+  reports: readonly PrintedReport[],
+  { store, flags }: DeploySetting,
+): Pick<PrintedReport, 'sentences' | 'commands'> | undefined {
+  const due = reports.filter(({ commands }) => commands.length > 0)
+  const name = due[0]?.result.namespace ?? ''
+  const view = due.length > 1 ? store?.filesOf(name) : undefined
+  const files = review.workspace.get(name)?.files
+  if (view?.directory === undefined || view.hasExcluded || files === undefined) return undefined
+  const policies = plainPoliciesOf(files, rootOf(view), view.rendering)
+  const ready = new Set(
+    reports.flatMap(({ status, affectsStatus, result }) => (affectsStatus && status === 'ok' ? result.namespace : [])),
+  )
+  const isOurs = (policy: RawObject): boolean =>
+    ready.has(namespaceOf(policy) ?? '') &&
+    recordOf(recordOf(policy.value.metadata).labels)['app.kubernetes.io/managed-by'] === 'portolan'
+  const manifests = [...files.keys()].filter((path) => !path.endsWith(decisionsFile))
+  const isBaselineFirst = due.every(({ rollout }) => rollout?.everyPod === 'first')
+  if (new Set(policies.map(({ origin }) => origin.file)).size < manifests.length || !policies.every(isOurs))
+    return undefined
+  if (due.some(({ rollout, leftOut }) => leftOut.length > 0 || (rollout?.everyPod === 'first') !== isBaselineFirst))
+    return undefined
+  const trials = due.flatMap(({ result }) => result.deployment?.trial ?? [])
+  const opened = trials.flatMap(({ opens }) => opens)
+  const apply = `kubectl${clusterOptions(flags)} ${shellCommand`apply -R -f ${view.directory}`}`
+  const steps = [`${apply} --dry-run=server`, `${apply} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'`, apply]
+  return {
+    sentences: [
+      ...(opened.length === 0 ? [] : [describeOpened(opened)]),
+      `Not applied as in the files: ${joinWithLimit(
+        due.map(({ result }) => result.namespace),
+        5,
+      )}.`,
+    ],
+    commands: underTrial(
+      steps,
+      trials.map(({ namespace }) => namespace),
+      flags,
+    ),
+  }
 }

@@ -87,7 +87,9 @@ export function nextDecision(items: readonly ReviewItem[]): string | undefined {
   const [first] = blocking.filter(({ isUsual, decisions }) => !isUsual && decisions.length > 0)
   const usual = blocking.filter(({ isUsual }) => isUsual)
   if (!first?.isBlocked && usual.some(({ recorded }) => recorded !== undefined || first === undefined))
-    return '--allow usual'
+    return items.some(({ isBaseline }) => isBaseline)
+      ? '--allow usual  # with --allow ID for each baseline that you want'
+      : '--allow usual'
   return first && `--${first.decisions.join(' ID or --')} ID`
 }
 

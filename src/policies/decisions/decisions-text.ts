@@ -62,11 +62,17 @@ function parseLine(row: string, place: string): StoredDecision {
     verb,
     id,
     place,
-    subject: (verb !== 'accept' && parseConnection(text)) || text,
+    subject: parseSubject(verb, text),
     ...(verb === 'retire' && { time, isUndeclared: text.includes(undeclared) }),
     isForInternetOnly: fields.digest === undefined && /^the internet →|→ the internet\b/.test(text),
     ...fields,
   }
+}
+
+/** The description of an accepted rule or gap can begin like a connection. */
+function parseSubject(verb: Decision['verb'], text: string): Decision['subject'] {
+  const subject = parseConnection(text) ?? text
+  return verb !== 'accept' || titleOfDecision({ subject }) === text ? subject : text
 }
 
 /** Whatever someone has written after the connection does not change it. */

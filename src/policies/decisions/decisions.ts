@@ -66,7 +66,7 @@ export function indexDecisions(all: readonly StoredDecision[]): Decisions {
   }
 }
 
-export function titleOfDecision({ subject }: Decision): string {
+export function titleOfDecision({ subject }: Pick<Decision, 'subject'>): string {
   if (typeof subject === 'string') return subject
   const { source, target, port, protocol } = subject
   return `${source} → ${target}:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`

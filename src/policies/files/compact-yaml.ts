@@ -57,7 +57,9 @@ export function withoutRepetition(policy: CommentedPolicy): CommentedPolicy {
         ),
       }),
       ...(toPorts !== undefined && {
-        toPorts: groups.map((same) => ({ ...same[0], ports: same.flatMap((one) => list(one.ports)) })),
+        toPorts: groups.flatMap((same) =>
+          splitPorts(same.flatMap((one) => list(one.ports))).map((part) => ({ ...same[0], ports: part })),
+        ),
       }),
     }
     return { comments, rule: { ...rule, ...own } }
@@ -68,6 +70,15 @@ export function withoutRepetition(policy: CommentedPolicy): CommentedPolicy {
     ...(ingress && { ingress: ingress.map(shorten) }),
     ...(egress && { egress: egress.map(shorten) }),
   }
+}
+
+/** Cilium's schema allows this many ports in one list. */
+const maxCiliumPorts = 40
+
+function splitPorts(ports: readonly object[]): readonly (readonly object[])[] {
+  return [...groupBy(ports.entries(), ([at]) => Math.floor(at / maxCiliumPorts)).values()].map((part) =>
+    part.map(([, port]) => port),
+  )
 }
 
 /** The pods on one port share a rule, each with its comment. With a second port, one peer could not lose only that. */

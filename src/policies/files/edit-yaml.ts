@@ -17,10 +17,11 @@ import {
   type YAMLSeq,
 } from 'yaml'
 import { escapeControlCharacters } from '#base/text'
+import { withMark } from '#policies/rules/policy-text'
 import { printCompact } from './compact-yaml'
 
 export type YamlPath = readonly (string | number)[]
-export type YamlItem = { readonly comments: readonly string[]; readonly rule: unknown }
+export type YamlItem = { readonly comments: readonly string[]; readonly rule: unknown; readonly mark?: string }
 
 /** Splits a path such as `spec.ingress[0]`. */
 export function parseYamlPath(path: string): YamlPath {
@@ -71,7 +72,7 @@ export function appendItems(text: string, path: YamlPath, key: string, items: re
   if (!isEmpty)
     return insertLines(
       text,
-      endOf(isSeq(list) && list.items.at(-1)),
+      endOf(isSeq(list) && list.items.at(placeOf(text, list, items))),
       printItems(items, columnOf(text, startOf(list)), style),
     )
   const afterKey = text.indexOf(':', endOf(pair.key)) + 1
@@ -80,6 +81,12 @@ export function appendItems(text: string, path: YamlPath, key: string, items: re
     ? splice(text, text.slice(0, startOf(list)).replace(/ +$/, '').length, '', endOf(list))
     : text
   return insertLines(cleared, afterKey, printItems(items, column + listIndent, style))
+}
+
+/** The item after which new ones go. Among marked rules it depends on the new one, so that two branches seldom choose the same. */
+function placeOf(text: string, list: YAMLSeq, [first]: readonly YamlItem[]): number {
+  const isMarked = list.items.every((item) => /^ # rule \w+/.test(text.slice(endOf(item), endOf(item) + 12)))
+  return isMarked && first?.mark !== undefined ? Number.parseInt(first.mark, 16) % list.items.length : -1
 }
 
 type Style = NonNullable<Parameters<Document['toString']>[0]> & { readonly indent: number; readonly isCompact: boolean }
@@ -180,9 +187,9 @@ function printComments(comments: readonly string[], indent: number): readonly st
 
 function printItems(items: readonly YamlItem[], indent: number, style: Style): string {
   return items
-    .flatMap(({ comments, rule }) => [
+    .flatMap(({ comments, rule, mark }) => [
       ...printComments(comments, indent),
-      (style.isCompact ? printCompact([rule], 2, style) : stringify([rule], style)).replaceAll(
+      withMark(style.isCompact ? printCompact([rule], 2, style) : stringify([rule], style), mark).replaceAll(
         /^(?=.)/gm,
         ' '.repeat(indent),
       ),

@@ -4,12 +4,16 @@ import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { containsIp } from '#base/prefix'
 import { joinWithLimit } from '#base/text'
+import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
+import { classifyAddress } from '#flows/address'
 import { podsByAddress } from '#network/policy/audit/pod-range'
 import { isDeniedToday, leftOutAllowing } from '#policies/assessment/denied-today'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
+import { theInternet } from '#policies/needs/address-ranges'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import {
+  addressesOf,
   forwardedClients,
   hasPassed,
   isGuessed,
@@ -72,7 +76,9 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     !isWide &&
     cautions.length === 0 &&
     (group.isStandard === true || !needs.some((need) => mostlyFails([need])))
-  const isUsual = isRoutine && unusual.length === 0
+  const isPinned =
+    canAllow && !isScan && widening === undefined && needs.every((need) => isPinnedToPublicAddresses(assessed, need))
+  const isUsual = isRoutine && unusual.length === 0 && !isPinned
   const traffic = [
     ...(isScan || isWide || mostlyFails(needs) ? [] : unusual.filter((why) => why !== 'only declared').slice(0, 1)),
     ...describeUse(needs),
@@ -97,7 +103,7 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     ...(elsewhere.length === 0 ? [] : [`${namePolicies(elsewhere)} denies it at the other end, so allow it there`]),
     ...(isPing(needs[0]) && !canAllow ? ['no rule can allow a ping, so it will fail'] : []),
   ]
-  return {
+  const item: Item = {
     id: itemId('denied', group.home ?? assessed.namespace, key),
     formerIds: namespacesOf(needs[0]).map((namespace) => itemId('denied', namespace, key)),
     kind: 'denied',
@@ -116,6 +122,32 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     isRoutine,
     isUsual,
   }
+  return isPinned ? withInternet(assessed, item, needs) : item
+}
+
+/** Whether its rule can only list the addresses that a server on the internet has had so far. */
+function isPinnedToPublicAddresses({ context }: Assessed, need: Need): boolean {
+  const { kind } = need.target
+  if (kind !== 'public' && (kind !== 'name' || policySupportOf(context).hasNameRules)) return false
+  // An address in a setting changes only with that setting.
+  const addresses = kind === 'public' && need.reasons.size > 0 ? [] : addressesOf(need)
+  return addresses.length > 0 && !isPing(need) && addresses.every((address) => classifyAddress(address) === 'internet')
+}
+
+/** The id of a connection never allows more than was recorded, so the internet has an id of its own. */
+export function internetChoiceOf(item: Item): Item {
+  return { ...item, id: itemId('denied', '', `internet ${item.id}`), formerIds: [], widening: theInternet }
+}
+
+function withInternet(assessed: Assessed, item: Item, needs: Grouped['needs']): Item {
+  const alternative = internetChoiceOf(item)
+  const count = new Set(needs.flatMap(addressesOf)).size
+  const choices = [
+    `--allow ${alternative.id} allows the internet on that port, which lasts, and lets an intruder send data anywhere`,
+    ...alsoAdmitted(assessed, needs, theInternet),
+    `--allow ${item.id} allows the ${count === 1 ? 'recorded address' : `${count} recorded addresses`}, and the call fails when the server moves`,
+  ]
+  return { ...item, alternative, evidence: [...item.evidence, ...choices] }
 }
 
 /** The other needs on the same port that a rule for a range or the internet would admit. */
@@ -131,7 +163,8 @@ function alsoAdmitted(
       need.port === port &&
       need.protocol === protocol &&
       owners.has(source.owner ? need.source.owner : need.target.owner) &&
-      need.group !== needs[0].group &&
+      !needs.includes(need) &&
+      (need.group === undefined || need.group !== needs[0].group) &&
       need.facts.length > 0 &&
       isInWidening(widening, need, source.owner ? 'target' : 'source') &&
       whyUnusual(assessed, need) !== undefined,
@@ -172,6 +205,14 @@ function twinsOf({ inventory }: Assessed, need: Need): readonly string[] {
   })
 }
 
+/** Under Cilium without its own policies, as on GKE, no peer of a rule matches a node. */
+export function isUnnamable({ policyIndex }: Assessed, { uses }: Need): boolean {
+  return (
+    policyIndex.semantics.view?.lacksEntityRules === true &&
+    uses.some(({ pair, fact }) => fact && (pair.source.isOnHost || pair.target.isOnHost))
+  )
+}
+
 /** What the rule of a need would admit besides the need. */
 export function sideEffectsOf(assessed: Assessed, need: Need): readonly string[] {
   const { source, target } = need
@@ -189,6 +230,9 @@ export function sideEffectsOf(assessed: Assessed, need: Need): readonly string[]
     ...twinsOf(assessed, need),
     ...(source.title === forwardedClients
       ? ['their addresses are unknown, so its rule admits every external client']
+      : []),
+    ...(isUnnamable(assessed, need)
+      ? ['no rule can name the nodes on this platform, so its rule admits everyone on that port']
       : []),
     ...(isGuessed(need) ? ['no address of the name is known, so its rule admits every address on that port'] : []),
     ...[source, target].flatMap(({ kind, title }) =>

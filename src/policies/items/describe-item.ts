@@ -2,13 +2,15 @@
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { pluralize } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
 import { type Assessed, viewOfPolicy } from '#policies/assessment/namespace-view'
-import { type ItemKind, idOfNeed } from '#policies/decisions/ids'
+import { type ItemKind, idOfNeed, itemId } from '#policies/decisions/ids'
+import { type PolicyFiles } from '#policies/files/parse-policies'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import { countUse } from '#policies/needs/count-use'
-import { needTitle } from '#policies/needs/need'
+import { homeOf, needTitle } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { type ChoiceVerb, type Item, verbsOf } from './item'
 
@@ -25,6 +27,10 @@ export type ReviewItem = {
   readonly isUsual: boolean
   /** Whether its connections fail under the applied policies. */
   readonly isBlocked: boolean
+  /** Whether it offers a rule for every pod of the closed namespaces. */
+  readonly isBaseline: boolean
+  /** The id that allows the internet on that port, in place of the recorded addresses. */
+  readonly internetId?: string
   /** Set if they are blocked, and were usual or are declared. */
   readonly isExpected?: true
   /** Set if it concerns a workload on trial. */
@@ -72,6 +78,8 @@ export function describeItem(assessed: Assessed, item: Item): ReviewItem {
     isRoutine: item.isRoutine === true,
     isUsual: item.isUsual === true,
     isBlocked: item.isBlocked === true,
+    isBaseline: item.offer !== undefined,
+    ...(item.alternative && { internetId: item.alternative.id }),
     ...(item.isExpected && { isExpected: true }),
     ...(item.trial && { isOnTrial: true }),
     ...(item.command !== undefined && { command: item.command }),
@@ -111,6 +119,15 @@ export type Access = {
   readonly lastUsed?: string
 }
 
+/** Follows the id in the comment of a rule that `--allow usual` or `--allow all` wrote. */
+export const bulkNote = 'taken in bulk'
+
+/** What the comment of each rule has after its id. */
+const notesOf = memoize((files: PolicyFiles): ReadonlyMap<string | undefined, string | undefined> => {
+  const comments = [...files.values()].flatMap((text) => [...text.matchAll(/\[review (\w{8})\] (.+)/g)])
+  return new Map(comments.map(([, id, note]) => [id, note]))
+})
+
 export function describeAccess(assessed: Assessed): readonly Access[] {
   const allowed = assessed.needs.filter(
     (need) => assessed.verdictOf(need).kind === 'allowed' && !need.group?.isStandard,
@@ -123,7 +140,14 @@ export function describeAccess(assessed: Assessed): readonly Access[] {
     const [need] = same
     const [client = '', server = ''] = (need.group?.widening ? need.group.title : needTitle(need)).split(' → ')
     const use = countUse(same)
-    const reasons = [...(use ? [pluralize(use.count, 'connection')] : []), ...need.reasons]
+    const note = notesOf(assessed.files).get(
+      itemId('denied', homeOf(need.standIn ?? need), need.group?.widening ? need.group.key : need.key),
+    )
+    const reasons = [
+      ...(use ? [pluralize(use.count, 'connection')] : []),
+      ...need.reasons,
+      ...(note === undefined ? [] : [note]),
+    ]
     return {
       client: client === 'workloads' ? need.source.title : client,
       server,

@@ -1,6 +1,7 @@
 /** An item of a review: one difference between the policy files and the evidence. */
 
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
+import { type Baseline } from '#policies/assessment/baselines'
 import type { Decision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import type { Need, Widening } from '#policies/needs/need'
@@ -47,6 +48,10 @@ export type Item = {
   /** Set if an acceptance is stored for each of these, so that the item returns for any other. */
   readonly accepts?: readonly Acceptance[]
   readonly isScan?: boolean
+  /** Set if `--allow` writes a rule for every pod of the closed namespaces. */
+  readonly offer?: Baseline | 'dns-proxy'
+  /** The same connections with a wider rule, under another id. */
+  readonly alternative?: Item
   /** Its connections fail under the applied policies. */
   readonly isBlocked?: boolean
   /** They are blocked, and were usual or are declared. */

@@ -8,6 +8,7 @@ import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemKinds } from '#policies/decisions/ids'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { admittedItems } from './admitted-items'
+import { baselineItems, dnsProxyItems } from './baseline-items'
 import { contradictionItems, stayingOpenItems } from './cluster-items'
 import { bypassItems } from './default-deny-items'
 import { fragileItems } from './fragile-items'
@@ -28,6 +29,7 @@ export type ClosedDirections = ReadonlyMap<string, readonly Direction[]>
 export function listItems(assessment: ClusterAssessment, closed: ClosedDirections): readonly ListedItem[] {
   const views = [...closed.keys()].map((namespace) => viewOf(assessment, namespace))
   const isJudged = ({ namespace }: Assessed): boolean => assessment.judged.has(namespace)
+  const withFiles = views.filter((view) => isJudged(view) && !view.input.isApplied)
   const own = views.flatMap((view) => {
     const { namespace } = view
     const items = isJudged(view)
@@ -37,6 +39,8 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
   })
   return [
     ...own,
+    ...baselineItems(assessment, withFiles),
+    ...dnsProxyItems(withFiles),
     ...forgottenTrialItems(views),
     ...contradictionItems(views.filter(isJudged)),
     ...unseenItems(views.filter(isJudged)),
@@ -44,6 +48,7 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
     (a, b) =>
       Number(b.isBlocked === true) - Number(a.isBlocked === true) ||
       Number(b.isExpected === true) - Number(a.isExpected === true) ||
+      Number(typeof b.offer === 'object') - Number(typeof a.offer === 'object') ||
       itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) ||
       Number(a.isUsual === true) - Number(b.isUsual === true) ||
       compareText(a.title, b.title),

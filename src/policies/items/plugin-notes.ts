@@ -1,9 +1,11 @@
 /** What the plugin does to the allowed connections of a namespace, beyond the decisions that the review evaluates. */
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
+import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { type Cluster } from '#objects/model/cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 
@@ -29,8 +31,19 @@ export function pluginNotes(assessed: Assessed): readonly Finding[] {
       `the HTTP or other request rules of ${list(proxied)} were not evaluated, so an allowed connection can still get HTTP 403`,
     cancelled.length > 0 &&
       `a rule for port 53 without DNS rules, such as that of the default deny, cancels the list of allowed lookups in ${list(cancelled)}`,
+    needsAcns(assessed) &&
+      'AKS rejects rules for names unless the add-on ACNS has its security features enabled, and the objects do not show that; the dry run tells',
     jobs.length > 0 &&
       policySupportOf(context).newPod === 'rejected' &&
       `this plugin rejects a new pod until it has programmed it, so the first connections of ${list(jobs)} fail unless they are retried`,
   ].flatMap((message) => (message ? reviewFinding('review.plugin-behavior', { message }) : []))
+}
+
+/** An applied rule for a name shows the add-on too. */
+function needsAcns({ context: { cluster }, today, parsed }: Assessed): boolean {
+  if (parsed.cluster.ciliumPolicies.size === 0 || platformOf(cluster).distribution?.title !== 'AKS') return false
+  const hasNames = ({ ciliumPolicies }: Cluster): boolean =>
+    /"match(?:Name|Pattern)":/.test(JSON.stringify([...ciliumPolicies.values()]))
+  const hasAgent = cluster.workloads.has('DaemonSet kube-system/acns-security-agent')
+  return hasNames(parsed.cluster) && !hasAgent && !hasNames(today.policyIndex.cluster)
 }

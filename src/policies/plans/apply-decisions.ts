@@ -5,6 +5,7 @@ import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
+import { bulkNote } from '#policies/items/describe-item'
 import type { Item, ListedItem } from '#policies/items/item'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, chooseItems, type Review } from './choose-items'
@@ -18,7 +19,8 @@ import {
   editPolicies,
   joinPaths,
 } from './edit-workspace'
-import { type Edits, removeParts, writeAllowRules } from './write-rules'
+import { removeParts } from './remove-parts'
+import { type Edits, writeAllowRules } from './write-rules'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
 export type Decided = Edited & {
@@ -65,8 +67,11 @@ type Tried = { readonly after: ClusterAssessment; readonly paths: EditedPaths; r
 function tryPlan(before: ClusterAssessment, chosen: Chosen, assess: Assessor, reason: string | undefined): Tried {
   const added = [...chosen.allow, ...chosen.routine].filter(({ adds }) => adds !== undefined)
   const allowed = new Set(added.flatMap(({ connections }) => connections))
+  const routine = new Set(chosen.routine)
+  const noteOf = (item: ListedItem): string =>
+    `${routine.has(item) ? ` ${bulkNote}` : ''}${reason === undefined ? '' : ` reason: ${reason}`}`
   const rules = groupBy(
-    added.flatMap((item) => chooseRules(viewOf(before, item.namespace), item, allowed, reason)),
+    added.flatMap((item) => chooseRules(viewOf(before, item.namespace), item, allowed, noteOf(item))),
     ({ owner }) => owner.namespace,
   )
   const removed = [...chosen.remove, ...chosen.deny].filter(({ parts }) => parts.length > 0)
@@ -107,7 +112,7 @@ function atOneEnd(chosen: Chosen, { items, closes }: Excess): Chosen | undefined
   return { ...chosen, deny: chosen.deny.map(narrow), remove: chosen.remove.map(narrow) }
 }
 
-function rejectTemplates({ parsed: { templated }, files }: Assessed, edits: Edits): void {
+export function rejectTemplates({ parsed: { templated }, files }: Assessed, edits: Edits): void {
   if (templated.length === 0 || edits.size === 0) return
   const defaultDeny = [...files].flatMap(([path, text]) => (path.startsWith('zz-') ? text : []))
   const rules = [...[...edits.values()].map((documents) => documents.join('')), ...defaultDeny].join('---\n')

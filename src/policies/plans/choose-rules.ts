@@ -7,6 +7,7 @@ import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { matchesSelector } from '#objects/model/selector'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
+import { isUnnamable } from '#policies/items/denied-items'
 import { obstaclesOfNextRelease } from '#policies/items/fragile-items'
 import type { Item } from '#policies/items/item'
 import { describeUse } from '#policies/items/usual'
@@ -29,12 +30,12 @@ import { rulesOfSeenService } from '#policies/rules/seen-rules'
 import type { ChosenRules } from './check-plan'
 import { selectTarget } from './write-rules'
 
-/** `allowed` has every need that this run allows. */
+/** `allowed` has every need that this run allows. `note` ends each comment. */
 export function chooseRules(
   assessed: Assessed,
   item: Item,
   allowed: ReadonlySet<Need>,
-  reason: string | undefined,
+  note: string,
 ): readonly ChosenRules[] {
   const { hasCiliumPolicies, hasNameRules } = policySupportOf(assessed.context)
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
@@ -42,7 +43,7 @@ export function chooseRules(
   return item.connections.flatMap((need) => {
     const obstacles = item.adds === 'next' ? obstaclesOfNextRelease(assessed, need) : removableObstacles(assessed, need)
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
-      (comment) => (reason === undefined ? comment : `${comment} reason: ${reason}`),
+      (comment) => comment + note,
     )
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {
       const [own, other] = direction === 'ingress' ? [need.target, need.source] : [need.source, need.target]
@@ -53,6 +54,7 @@ export function chooseRules(
       const isSelector = direction === 'egress' && item.adds === 'current'
       const named =
         other.owner && ((isSelector && serviceSelector(assessed, need, allowed)) || ownerPeer(assessed, other.owner))
+      const isPortOnly = isUnnamable(assessed, need)
       const rules = (kind: PolicyKind): readonly RuleDraftAddition[] => {
         const all = uses.flatMap(
           (use) =>
@@ -69,7 +71,7 @@ export function chooseRules(
               rule.peer === undefined
                 ? []
                 : {
-                    peer: widening?.peer ?? peerFor(kind, rule.peer, use, hasNameRules),
+                    peer: isPortOnly ? everyone : (widening?.peer ?? peerFor(kind, rule.peer, use, hasNameRules)),
                     ports: portsOf(item, need, rule),
                   },
             ),
@@ -85,6 +87,8 @@ export function chooseRules(
     })
   })
 }
+
+const everyone: RulePeer = { kind: 'anywhere', entities: ['all'] }
 
 function portsOf({ widening }: Item, need: Need, rule: Partial<Pick<PeerRule, 'ports'>>): readonly PolicyPort[] {
   const { protocol, port } = need

@@ -6,7 +6,7 @@ import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idsOfNeed, itemId } from '#policies/decisions/ids'
 import { admittedItems } from '#policies/items/admitted-items'
-import { deniedItem, deniedItems } from '#policies/items/denied-items'
+import { deniedItem, deniedItems, internetChoiceOf } from '#policies/items/denied-items'
 import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
@@ -59,6 +59,10 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
   const isCluster = listing.assessment.judged.size > 1
   return (
     withId(listing.items, id) ??
+    withId(
+      listing.items.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : [])),
+      id,
+    ) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??
     (isCluster
       ? findInViews(listing, (view) => withId(listItems(view.assessment, only(listing.closed, view.namespace)), id))
@@ -99,7 +103,12 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
       return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
     })
     if (isAlone && !allowed.includes(need)) return undefined
-    const item = isAlone ? deniedItem(view, alone(need)) : withId(deniedItems(view, allowed), id)
+    const item = isAlone
+      ? deniedItem(view, alone(need))
+      : withId(
+          deniedItems(view, allowed).flatMap((one) => [one, internetChoiceOf(one)]),
+          id,
+        )
     const parts = item === undefined ? [] : narrowestParts(view, item.connections)
     return item && parts.length > 0 ? { ...item, parts, verbs: ['deny', 'remove'] } : undefined
   })

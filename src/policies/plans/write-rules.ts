@@ -1,9 +1,9 @@
 /** Writes the rules of allowed items into the workloads' own policies, and creates the policies that are missing. */
 
-import { isSeq } from 'yaml'
 import { type ObjectRef, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { isRecord } from '#base/json'
+import { sha256Hex } from '#base/hash'
+import { isRecord, recordOf } from '#base/json'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { badRequest } from '#diagnosis/context/query-error'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
@@ -11,20 +11,21 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import type { Meta } from '#objects/model/meta'
+import { takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, defaultDenyName, hasDefaultDeny, isEditable } from '#policies/assessment/namespace-view'
 import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
 import { additionAnnotation } from '#policies/files/deployed-state'
-import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
+import { appendItems, type YamlPath } from '#policies/files/edit-yaml'
 import { splitDocuments } from '#policies/files/parse-policies'
 import { findPolicyPlace } from '#policies/files/policy-files'
 import type { Home } from '#policies/files/rendering'
-import type { RulePart } from '#policies/items/item'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { type PolicyKind, policyName } from '#policies/record/policy-name'
 import { labelAdvice, selectionOf } from '#policies/record/select-pods'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
+import { dropCoveredRules } from '#policies/rules/covered-rules'
 import { addLookups, hasFqdns } from '#policies/rules/fqdn-rules'
-import { type CommentedPolicy, printPolicy } from '#policies/rules/policy-text'
+import { type CommentedPolicy, type CommentedRule, printPolicy } from '#policies/rules/policy-text'
 import { renderCiliumPolicy } from '#policies/rules/render-cilium-policy'
 import { renderNetworkPolicy } from '#policies/rules/render-network-policy'
 import { addRule, type RuleDraftAddition } from '#policies/rules/rule-draft'
@@ -46,19 +47,7 @@ const policyTypeOf = { ingress: 'Ingress', egress: 'Egress' } as const
 
 /** The name sorts last for kubectl and Kustomize, and the wave for Argo CD, so the allow rules are in place before. */
 export function writeDefaultDeny(assessment: Assessed, direction: Direction, edits: Edits): void {
-  const { namespace } = assessment
-  const selector = { matchLabels: {}, matchExpressions: [] }
-  const target = {
-    namespace,
-    kind: 'Namespace',
-    name: namespace,
-    selector,
-    isHostNetwork: false,
-    hasSidecar: false,
-    isRecorded: true,
-    alsoSelects: [],
-  }
-  const drafts = emptyRuleDrafts(target)
+  const drafts = draftsForEveryPod(assessment)
   const kind = usualKind(assessment)
   if (direction === 'egress') addDns(assessment, drafts, kind)
   const header = [
@@ -76,6 +65,58 @@ export function writeDefaultDeny(assessment: Assessed, direction: Direction, edi
   })
 }
 
+function draftsForEveryPod({ namespace }: Assessed): WorkloadRuleDrafts {
+  const selector = { matchLabels: {}, matchExpressions: [] }
+  const target = {
+    namespace,
+    kind: 'Namespace',
+    name: namespace,
+    selector,
+    isHostNetwork: false,
+    hasSidecar: false,
+    isRecorded: true,
+    alsoSelects: [],
+  }
+  return emptyRuleDrafts(target)
+}
+
+/** Adds rules for every pod, to Portolan's own policy for all of them if there is one. The direction must be closed already. */
+export function writeForEveryPod(
+  assessed: Assessed,
+  { direction, needsCilium }: Pick<Addition, 'direction' | 'needsCilium'>,
+  draft: (drafts: WorkloadRuleDrafts) => void,
+  edits: Edits,
+): void {
+  const host = policiesSelecting(assessed.policyIndex, direction, assessed.newcomer.of).policies.find(
+    (policy) =>
+      isWrittenByPortolan(assessed, policy) && (!needsCilium || policy.source.object.kind !== 'NetworkPolicy'),
+  )?.source.object
+  const isCilium =
+    host === undefined ? needsCilium || usualKind(assessed) !== 'networkpolicy' : host.kind !== 'NetworkPolicy'
+  const kind = isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy'
+  const drafts = draftsForEveryPod(assessed)
+  draft(drafts)
+  if (host === undefined || !appendRules(assessed, edits, host, render(kind, drafts), [direction]))
+    createPolicy(assessed, edits, {
+      name: `zz-baseline-${direction}`,
+      prefix: 'zz-',
+      kind,
+      drafts,
+      closed: [direction],
+      annotations: {},
+    })
+}
+
+export function isWrittenByPortolan(assessed: Assessed, policy: CompiledPolicy): boolean {
+  const name = printRef(policy.source.object)
+  const { labels } = recordOf(assessed.parsed.manifests.get(name)?.value.metadata)
+  return (
+    isEditable(assessed, policy) &&
+    !assessed.parsed.locks.has(name) &&
+    recordOf(labels)['app.kubernetes.io/managed-by'] === 'portolan'
+  )
+}
+
 /** The kind of the namespace's own policies counts before that of the other files. */
 function usualKind({ context, namespace, parsed: { cluster } }: Assessed): PolicyKind {
   const isOwn = ({ meta }: { readonly meta: Meta }): boolean => meta.namespace === namespace
@@ -87,7 +128,7 @@ function usualKind({ context, namespace, parsed: { cluster } }: Assessed): Polic
   return isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy'
 }
 
-function addDns(
+export function addDns(
   { inventory, context }: Assessed,
   drafts: WorkloadRuleDrafts,
   kind: PolicyKind,
@@ -108,6 +149,11 @@ type NewPolicy = {
   readonly closed: readonly Direction[]
   readonly header?: readonly string[]
   readonly annotations: object
+}
+
+/** Git keeps the equal last lines of two conflicting rules only once, and the first rule would lose its ports. */
+function withOwnLastLine(rule: CommentedRule): CommentedRule {
+  return { ...rule, mark: sha256Hex(JSON.stringify(rule.rule), 4).toLowerCase() }
 }
 
 function render(kind: PolicyKind, drafts: WorkloadRuleDrafts): CommentedPolicy {
@@ -148,8 +194,8 @@ function createPolicy(assessment: Assessed, edits: Edits, policy: NewPolicy): vo
         ...Object.fromEntries(selector),
         ...(kind === 'networkpolicy' && { policyTypes: closed.map((one) => policyTypeOf[one]) }),
       },
-      ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress) }),
-      ...(egress && closed.includes('egress') && { egress: joinPeers(egress) }),
+      ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress).map(withOwnLastLine) }),
+      ...(egress && closed.includes('egress') && { egress: joinPeers(egress).map(withOwnLastLine) }),
     },
     printCompact,
   )
@@ -168,6 +214,8 @@ export type Addition = {
 }
 
 export function writeAllowRules(assessed: Assessed, additions: readonly Addition[], edits: Edits): void {
+  // With a baseline, the policies are applied under a trial, so none has to work without the others.
+  const hasBaseline = takenBaselines(assessed).length > 0
   const isClosed = directions.some((direction) => hasDefaultDeny(assessed, direction))
   for (const [, own] of groupBy(additions, ({ owner }) => owner.key)) {
     const [{ owner }] = own
@@ -178,11 +226,12 @@ export function writeAllowRules(assessed: Assessed, additions: readonly Addition
     const kind = isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy'
     const drafts = emptyRuleDrafts(selectTarget(assessed, owner))
     for (const { direction, rules } of own) for (const rule of rules(kind)) addRule(drafts[direction], rule)
+    for (const direction of directions) dropCoveredRules(drafts[direction], kind)
     if (!isCilium) allowTunnelAddresses(drafts.ingress, clusterOptionsOf(assessed.context).tunnelAddresses)
     const { of, endpoint } = assessed.endpointOf(owner)
     const serviceNames = own.flatMap(({ lookups = [] }) => lookups)
     if (addLookups(assessed.policyIndex, of, drafts, serviceNames)) addDns(assessed, drafts, kind, endpoint)
-    else if (lacksDns(assessed, host, drafts)) addDns(assessed, drafts, kind)
+    else if (!hasBaseline && lacksDns(assessed, host, drafts)) addDns(assessed, drafts, kind)
     const closed = directions.filter((direction) => drafts[direction].size > 0)
     const annotations = {
       'portolan.dev/workload': `${owner.kind}/${owner.name}`,
@@ -246,7 +295,7 @@ function hostPolicy(assessed: Assessed, owner: PodOwner, needsCilium: boolean): 
 }
 
 /** Returns false, and changes nothing, if the policy's text cannot be edited in place. */
-function editPolicy(
+export function editPolicy(
   { files, parsed }: Assessed,
   edits: Edits,
   policy: ObjectRef,
@@ -284,48 +333,10 @@ function appendRules(
       const added = types.filter((type) => !listed.includes(type)).map((rule) => ({ comments: [], rule }))
       if (host.kind === 'NetworkPolicy' && added.length > 0)
         text &&= appendItems(text, [...root, 'spec'], 'policyTypes', added)
-      text &&= appendItems(text, [...root, 'spec'], direction, policy[direction] ?? [])
+      text &&= appendItems(text, [...root, 'spec'], direction, (policy[direction] ?? []).map(withOwnLastLine))
     }
     return text
   })
-}
-
-/** An empty list of peers or ports allows everything, so the last one takes its rule with it. */
-export function removeParts(assessed: Assessed, parts: readonly RulePart[], edits: Edits): void {
-  // Later items go first, so that the paths of the others stay valid.
-  const order = ({ path }: RulePart): string => path.replace(/\d+/g, (digits) => digits.padStart(6, '0'))
-  const removed: RulePart[] = []
-  for (const part of parts.toSorted((a, b) => (order(a) < order(b) ? 1 : -1))) {
-    const { object } = part.policy.source
-    if (
-      removed.some(
-        ({ policy, path }) => printRef(policy.source.object) === printRef(object) && part.path.startsWith(path),
-      )
-    )
-      continue
-    if (!isEditable(assessed, part.policy))
-      throw badRequest(
-        `${printRef(object)} is not a policy of namespace ${assessed.namespace} that Portolan edits; change it where it is defined`,
-      )
-    const lock = assessed.parsed.locks.get(printRef(object))
-    if (lock !== undefined)
-      throw badRequest(`${printRef(object)} is not edited, because ${lock}; remove ${part.path} by hand`)
-    const isRemoved = editPolicy(assessed, edits, object, (text, root) => {
-      let path = part.path.slice(0, part.path.lastIndexOf(']') + 1)
-      const node = parseNode(text)
-      const isOnly = (): boolean => {
-        const list = findNode(node, [...root, ...parseYamlPath(path).slice(0, -1)])
-        return isSeq(list) && list.items.length === 1
-      }
-      while (!/\.(?:in|e)gress\[\d+\]$/.test(path) && isOnly()) path = path.replace(/\.\w+\[\d+\]$/, '')
-      removed.push({ ...part, path })
-      return removeItem(text, [...root, ...parseYamlPath(path)], object.kind === 'NetworkPolicy' ? '[]' : '[{}]')
-    })
-    if (!isRemoved)
-      throw badRequest(
-        `${part.path} of ${printRef(object)} has or is part of a YAML anchor, which other rules can share; remove it by hand`,
-      )
-  }
 }
 
 /** Lists each new file in the kustomization of its directory, if that has one. */

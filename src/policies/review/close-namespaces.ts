@@ -4,6 +4,7 @@ import { memoize } from '#base/memoize'
 import type { Instant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
+import { takenBaselines } from '#policies/assessment/baselines'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { parseDecisionsOf, type Workspace } from '#policies/assessment/workspace'
 import { missingDefaultDeny } from '#policies/items/default-deny-items'
@@ -12,8 +13,10 @@ import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { type Need, subjectOf } from '#policies/needs/need'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import type { Choices, Review } from '#policies/plans/choose-items'
+import { chooseItems } from '#policies/plans/choose-items'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
 import { findOpenItem, only } from '#policies/plans/find-item'
+import { type Offer, writeOffers } from '#policies/plans/write-baselines'
 import { writeDefaultDeny } from '#policies/plans/write-rules'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
 
@@ -44,15 +47,32 @@ type Setting = ReviewOptions & { readonly assess: Assessor }
 
 export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<string>, setting: Setting): Outcome {
   const { assess, direction } = setting
-  const closing = assumeDefaultDeny(given, [...judged], direction)
-  const before = undecided(assess(closing.workspace, judged), closing, given.workspace)
+  const withOffers = (earlier: Closing, offers: readonly Offer[], namespaces: readonly string[]): Closing => {
+    if (offers.length === 0 || namespaces.length === 0) return earlier
+    const { workspace, paths } = writeOffers(assess(earlier.workspace, judged), offers, namespaces, setting)
+    return { ...earlier, workspace, paths: joinPaths(earlier.paths, paths) }
+  }
+  const denying = assumeDefaultDeny(given, [...judged], direction)
+  let closing = withOffers(denying, takenBaselines(given), [...denying.assumed.keys()])
+  let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
   if (isRepair(before, setting)) return repair(given, closing, judged, setting)
+  // A baseline comes first, so that no rule is written which it covers.
+  const offered = chooseItems(before, setting).allow.filter(({ offer }) => offer !== undefined)
+  if (offered.length > 0) {
+    closing = withOffers(
+      closing,
+      offered.flatMap(({ offer }) => offer ?? []),
+      [...judged],
+    )
+    before = undecided(assess(closing.workspace, judged), closing, given.workspace)
+  }
+  const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
   const notes =
     direction === undefined
       ? []
       : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
-  const { workspace, paths, taken, leftOut } = applyDecisions(before, setting, assess, notes)
+  const { workspace, paths, taken, leftOut } = applyDecisions(before, { ...setting, allow }, assess, notes)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))

@@ -12,7 +12,7 @@ import { enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { parseDecisionsOf } from '#policies/assessment/workspace'
 import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage/covered-time'
-import { titleOfDecision } from '#policies/decisions/decisions'
+import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 import { type Access, describeAccess, describeItem, type ReviewItem } from '#policies/items/describe-item'
@@ -24,6 +24,7 @@ import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { blindFindings, reviewNotes } from './review-notes'
+import { type RolloutOrder, rolloutOrderOf } from './rollout'
 
 export type ReviewResult = {
   readonly status: 'ready' | 'not-ready' | 'unknown'
@@ -59,7 +60,10 @@ export type ReviewReport = Report<ReviewResult> & {
   /** Who may reach whom, and the titles of the risks that the user accepted. */
   readonly access: readonly Access[]
   readonly accepted: readonly string[]
+  readonly denials: readonly string[]
   readonly leftOut: readonly LeftOutPolicy[]
+  /** Set if the files are ready. */
+  readonly rollout?: RolloutOrder
 }
 
 /** `findings` come from reading the flows, and `inputFindings` from reading the objects. */
@@ -83,7 +87,6 @@ export function reportNamespace(
   const status = statusOf(assessed, items, setting, blind.length > 0 || period === undefined)
   const standings = countNeeds(assessed.needs.map(assessed.standingOf))
   const verdicts = countNeeds(assessed.needs.map((need) => assessed.verdictOf(need).kind))
-  const accepted = parseDecisionsOf(assessed.input.decisions).decisions.filter(({ verb }) => verb === 'accept')
   return {
     result: {
       status,
@@ -109,11 +112,22 @@ export function reportNamespace(
     period,
     standings,
     access: setting.listsAccess ? describeAccess(assessed) : [],
-    accepted: [...new Set(accepted.map(titleOfDecision))],
+    accepted: describeDecisions(assessed, 'accept'),
+    denials: describeDecisions(assessed, 'deny'),
+    ...(status === 'ready' &&
+      judged.has(namespace) &&
+      !assessed.input.isApplied && { rollout: rolloutOrderOf(assessed) }),
     leftOut: assessed.leftOut.flatMap(({ namespace: own, ...policy }) =>
       own === namespace || !judged.has(own) ? policy : [],
     ),
   }
+}
+
+function describeDecisions({ input }: Assessed, verb: Decision['verb']): readonly string[] {
+  const own = parseDecisionsOf(input.decisions).decisions.filter((decision) => decision.verb === verb)
+  return [
+    ...new Set(own.map((decision) => titleOfDecision(decision) + (decision.reason ? ` (${decision.reason})` : ''))),
+  ]
 }
 
 const itemsByNamespace = memoize(({ items }: Outcome) => {

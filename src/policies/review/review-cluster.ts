@@ -87,8 +87,12 @@ function neighborsOf(
   { needs, parsed, namespace }: Assessed,
   { inputOf }: Setting,
 ): readonly [string, NamespaceInput][] {
-  const written = new Set([...parsed.manifests.values()].map(namespaceOf))
-  const names = [...new Set(needs.flatMap(namespacesOf))].filter((name) => name !== namespace && written.has(name))
+  const written = new Set([...parsed.manifests.values()].flatMap((manifest) => namespaceOf(manifest) ?? []))
+  // The decisions of any closed namespace have the baselines that a new one gets.
+  const anyOther = written.has(namespace) ? [] : [...written].slice(0, 1)
+  const names = [...new Set([...needs.flatMap(namespacesOf), ...anyOther])].filter(
+    (name) => name !== namespace && written.has(name),
+  )
   return names.flatMap((name): [string, NamespaceInput][] => {
     try {
       const input = inputOf(name)

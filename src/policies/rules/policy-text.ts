@@ -2,7 +2,12 @@
 import { dump } from 'js-yaml'
 import { escapeControlCharacters } from '#base/text'
 
-export type CommentedRule = { readonly comments: readonly string[]; readonly rule: object }
+export type CommentedRule = {
+  readonly comments: readonly string[]
+  readonly rule: object
+  /** A comment at the end of its last line that no other rule has. */
+  readonly mark?: string
+}
 
 export type CommentedPolicy = {
   readonly header: readonly string[]
@@ -31,7 +36,10 @@ export function printPolicy(
       ? []
       : [
           `  ${name}:\n`,
-          ...rules.flatMap(({ comments, rule }) => [...comments.map((line) => commentLine(line, 4)), yaml([rule], 4)]),
+          ...rules.flatMap(({ comments, rule, mark }) => [
+            ...comments.map((line) => commentLine(line, 4)),
+            withMark(yaml([rule], 4), mark),
+          ]),
         ]
   return [
     ...header.map((line) => commentLine(line, 0)),
@@ -41,6 +49,10 @@ export function printPolicy(
     ...printRules('ingress', ingress),
     ...printRules('egress', egress),
   ].join('')
+}
+
+export function withMark(text: string, mark: string | undefined): string {
+  return mark === undefined ? text : text.replace(/\n$/, ` # rule ${mark}\n`)
 }
 
 /** Escapes control characters, because a newline in a cluster's name would end the comment. */

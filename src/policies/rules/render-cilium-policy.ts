@@ -69,7 +69,7 @@ function renderRules(
   const sorted = mergeHosts(sortRules(drafts)).flatMap(splitIcmp)
   if (sorted.length === 0)
     return [{ comments: ['an empty rule allows nothing, and makes this direction default deny'], rule: {} }]
-  const dns = rules.lookups?.map((matchName) => ({ matchName })) ?? [{ matchPattern: '*' }]
+  const dns = (rules.lookups ?? ['*']).map((name) => (name === '*' ? { matchPattern: name } : { matchName: name }))
   const proxiedPorts = new Map(
     hasFqdns(drafts) || (direction === 'egress' && rules.lookups) ? [...rules.dnsPorts].map((port) => [port, dns]) : [],
   )

@@ -25,7 +25,7 @@ export function rulesOfSeenService(
     const labels = withoutReleaseLabels(stableLabels(meta.labels))
     return [{ peer: { kind: 'pods', namespace: meta.namespace, labels, expressions: [] }, ports }]
   }
-  const selector = seen.kind === 'address' ? seen.service?.selector : undefined
+  const selector = seen.kind === 'address' && !via.isShadowed ? seen.service?.selector : undefined
   const byLabels = Object.keys(selector ?? {}).length > 0 ? rulesOfBackends(inventory, via, protocol) : []
   const matching = byLabels.filter(
     ({ peer }) =>

@@ -2,6 +2,7 @@
 import { apiServerName, type DirectoryIndex } from '#flows/directory'
 import type { PeerIdentity } from '#flows/identify-peer'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
+import { isShadowedPort } from '#network/policy/evaluate/endpoint'
 
 export function calledServiceOfPeer(
   index: DirectoryIndex,
@@ -18,5 +19,12 @@ export function calledServiceOfPeer(
   const isIPv6 = address.includes(':')
   // The first address of a family is the ClusterIP. The others are external.
   const clusterIp = service?.addresses.find((one) => one.includes(':') === isIPv6) ?? address
-  return { namespace, name, address, port, selector: address === clusterIp ? (selector ?? {}) : undefined }
+  return {
+    namespace,
+    name,
+    address,
+    port,
+    selector: address === clusterIp ? (selector ?? {}) : undefined,
+    ...(isShadowedPort(service?.ports ?? [], port) && { isShadowed: true }),
+  }
 }

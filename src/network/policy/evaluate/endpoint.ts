@@ -23,6 +23,15 @@ export type CalledService = {
   readonly address: string
   readonly port: number
   readonly selector?: Labels | undefined
+  /** Set if an earlier port of the Service has the same target port. */
+  readonly isShadowed?: boolean
+}
+
+type PortMapping = { readonly port: number; readonly protocol: string; readonly targetPort: number | string }
+
+export function isShadowedPort(ports: readonly PortMapping[], called: number): boolean {
+  const own = ports.find(({ port }) => port === called)
+  return ports.find(({ targetPort, protocol }) => targetPort === own?.targetPort && protocol === own.protocol) !== own
 }
 
 /** For ICMP, `port` is the type. `family` matters only if both endpoints are dual-stack. */

@@ -7,6 +7,7 @@ import { classOf } from './classify'
 import { combineDirectionDecisions } from './connection-set'
 import { describeEndpoint, describePeer, describePolicy, describePorts, describeRule } from './describe-policy'
 import type { CalledService, Endpoint, EndpointClass, EndpointConnection } from './endpoint'
+import { isShadowedPort } from './endpoint'
 import {
   commonFamily,
   familiesOf,
@@ -78,6 +79,7 @@ export function calledServiceOf(
     address,
     port: called,
     selector: service.selector ?? {},
+    ...(isShadowedPort(own, called) && { isShadowed: true }),
   }
 }
 

@@ -28,10 +28,14 @@ export function hopsOf(policyIndex: PolicyIndex, connection: HopConnection): Rea
   const peer = { ...classOf(policyIndex, seen), endpoint: seen }
   const ends = { subject: source, peer, locality: 'apart' } as const
   const called = { ...at, port: via.port }
+  // AWS maps the port of a rule only to the first Service port with that target (LookupServiceListenPort), so no other matches.
   // The client's node evaluates the ClusterIP, and the backend's node the translated packet.
   if (seen.kind === 'address' && seen.service !== undefined)
     return {
-      egress: { ends: { ...ends, peer: { ...peer, ports: target.ports } }, at: { ...called, selectorPort: at.port } },
+      egress: {
+        ends: { ...ends, peer: { ...peer, ports: target.ports } },
+        at: { ...called, selectorPort: via.isShadowed ? 0 : at.port },
+      },
       ingress,
     }
   return { egress: { ends, at: called }, ingress: { ends: { ...ends, subject: peer, peer: source }, at: called } }

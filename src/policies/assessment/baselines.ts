@@ -1,0 +1,74 @@
+/** A baseline is one rule for every pod of each closed namespace, for a peer that most namespaces share. */
+
+import { type EndpointPair } from '#network/policy/audit/denials'
+import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
+import { hopsOfPair } from '#network/policy/audit/explain-pair'
+import { type AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { decideHop } from '#network/policy/evaluate/evaluate-direction'
+import { type Direction } from '#network/policy/rules/policy-rule'
+import { ownersByTitle } from '#policies/decisions/decided-needs'
+import { type DecidedConnection } from '#policies/decisions/decisions'
+import { itemId } from '#policies/decisions/ids'
+import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
+import { type PodOwner } from '#policies/record/pod-owners'
+import { type Judging } from '#policies/standing/judging'
+import { type ClusterAssessment } from './assess-cluster'
+
+/** `direction` is that of the namespaces' pods, so it is `ingress` for a peer that scrapes them. */
+export type Baseline = Pick<EndpointPair, 'protocol' | 'port'> & {
+  readonly direction: Direction
+  readonly peer: PodOwner
+}
+
+const everyPod = 'every pod'
+
+export function idOfBaseline({ direction, peer, port, protocol }: Baseline): string {
+  return itemId('fragile', '', `baseline ${direction} ${peer.key} ${port}/${protocol}`)
+}
+
+export function connectionOfBaseline({ direction, peer, port, protocol }: Baseline): DecidedConnection {
+  const { title } = workloadEnd(peer)
+  const [source, target] = direction === 'ingress' ? [title, everyPod] : [everyPod, title]
+  return { source, target, port, protocol, addresses: [] }
+}
+
+/** The baselines that the user has taken, which a namespace that starts later gets too. */
+export function takenBaselines({ decisions, inventory }: ClusterAssessment): readonly Baseline[] {
+  return [...decisions.byId.values()].flatMap(({ verb, id, subject }): readonly Baseline[] => {
+    if (verb !== 'accept' || typeof subject === 'string') return []
+    const { source, target, port, protocol } = subject
+    if (!hasPortNumbers(protocol) || (source !== everyPod && target !== everyPod)) return []
+    const direction = source === everyPod ? 'egress' : 'ingress'
+    return (ownersByTitle(inventory).get(direction === 'egress' ? target : source) ?? [])
+      .map((peer): Baseline => ({ direction, peer, port, protocol }))
+      .filter((baseline) => idOfBaseline(baseline) === id)
+  })
+}
+
+export function oppositeOf(direction: Direction): Direction {
+  return direction === 'ingress' ? 'egress' : 'ingress'
+}
+
+export function isOfBaseline({ direction, peer, port, protocol }: Baseline, need: Need): boolean {
+  return (
+    need.port === port &&
+    need.protocol === protocol &&
+    subjectOf(need, oppositeOf(direction)).owner === peer &&
+    subjectOf(need, direction).owner !== undefined
+  )
+}
+
+/** Whether one direction allows the baseline's connection for this pod. So the user's own baseline counts. */
+export function allowsBaseline(
+  { policyIndex, endpointOf }: Judging,
+  baseline: Baseline,
+  pod: AuditEndpoint,
+  direction: Direction,
+): boolean {
+  const { peer, protocol, port } = baseline
+  const [source, target] = baseline.direction === 'egress' ? [pod, endpointOf(peer)] : [endpointOf(peer), pod]
+  return (
+    decideHop(policyIndex, direction, hopsOfPair(policyIndex, { source, target, protocol, port })[direction]) ===
+    'allowed'
+  )
+}

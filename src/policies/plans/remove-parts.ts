@@ -1,0 +1,47 @@
+/** Removes rules, peers and ports from the text of policies. */
+
+import { isSeq } from 'yaml'
+import { printRef } from '#base/finding'
+import { badRequest } from '#diagnosis/context/query-error'
+import { type Assessed, isEditable } from '#policies/assessment/namespace-view'
+import { findNode, parseNode, parseYamlPath, removeItem } from '#policies/files/edit-yaml'
+import { type RulePart } from '#policies/items/item'
+import { type Edits, editPolicy } from './write-rules'
+
+/** An empty list of peers or ports allows everything, so the last one takes its rule with it. */
+export function removeParts(assessed: Assessed, parts: readonly RulePart[], edits: Edits): void {
+  // Later items go first, so that the paths of the others stay valid.
+  const order = ({ path }: RulePart): string => path.replace(/\d+/g, (digits) => digits.padStart(6, '0'))
+  const removed: RulePart[] = []
+  for (const part of parts.toSorted((a, b) => (order(a) < order(b) ? 1 : -1))) {
+    const { object } = part.policy.source
+    if (
+      removed.some(
+        ({ policy, path }) => printRef(policy.source.object) === printRef(object) && part.path.startsWith(path),
+      )
+    )
+      continue
+    if (!isEditable(assessed, part.policy))
+      throw badRequest(
+        `${printRef(object)} is not a policy of namespace ${assessed.namespace} that Portolan edits; change it where it is defined`,
+      )
+    const lock = assessed.parsed.locks.get(printRef(object))
+    if (lock !== undefined)
+      throw badRequest(`${printRef(object)} is not edited, because ${lock}; remove ${part.path} by hand`)
+    const isRemoved = editPolicy(assessed, edits, object, (text, root) => {
+      let path = part.path.slice(0, part.path.lastIndexOf(']') + 1)
+      const node = parseNode(text)
+      const isOnly = (): boolean => {
+        const list = findNode(node, [...root, ...parseYamlPath(path).slice(0, -1)])
+        return isSeq(list) && list.items.length === 1
+      }
+      while (!/\.(?:in|e)gress\[\d+\]$/.test(path) && isOnly()) path = path.replace(/\.\w+\[\d+\]$/, '')
+      removed.push({ ...part, path })
+      return removeItem(text, [...root, ...parseYamlPath(path)], object.kind === 'NetworkPolicy' ? '[]' : '[{}]')
+    })
+    if (!isRemoved)
+      throw badRequest(
+        `${part.path} of ${printRef(object)} has or is part of a YAML anchor, which other rules can share; remove it by hand`,
+      )
+  }
+}

@@ -1,0 +1,145 @@
+/** Writes the rules for every pod, and removes those of Portolan's rules for single workloads that they cover. */
+
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import { type Assessor, type ClusterAssessment } from '#policies/assessment/assess-cluster'
+import {
+  allowsBaseline,
+  type Baseline,
+  connectionOfBaseline,
+  idOfBaseline,
+  isOfBaseline,
+  oppositeOf,
+} from '#policies/assessment/baselines'
+import { type Assessed, hasDefaultDeny, isHeld, newcomerOf, viewOf } from '#policies/assessment/namespace-view'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { printDecision } from '#policies/decisions/decisions-text'
+import { lacksDnsProxy } from '#policies/items/baseline-items'
+import { type Acceptance, type Item, type RulePart } from '#policies/items/item'
+import { openItems } from '#policies/items/rule-items'
+import { narrowestParts } from '#policies/items/rule-parts'
+import { needTitle } from '#policies/needs/need'
+import { rulePeerOfOwner } from '#policies/rules/peer-rules'
+import {
+  addRule,
+  anyNamespace,
+  type RuleDraftAddition,
+  type RuleDrafts,
+  type RulePeer,
+} from '#policies/rules/rule-draft'
+import { type WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import { directions } from '#policies/standing/judge-need'
+import { rejectTemplates } from './apply-decisions'
+import { type Edited, editDecisions, editPolicies, joinPaths } from './edit-workspace'
+import { removeParts } from './remove-parts'
+import {
+  type Addition,
+  addDns,
+  type Edits,
+  isWrittenByPortolan,
+  writeAllowRules,
+  writeForEveryPod,
+} from './write-rules'
+
+export type Offer = NonNullable<Item['offer']>
+
+/** It edits only `namespaces`, and the peer's own if the files have that. It isolates nothing, because it adds a rule only where one is missing. */
+export function writeOffers(
+  before: ClusterAssessment,
+  offers: readonly Offer[],
+  namespaces: readonly string[],
+  { assess, reason }: { readonly assess: Assessor; readonly reason?: string | undefined },
+): Edited {
+  const baselines = offers.filter((offer) => offer !== 'dns-proxy')
+  const peers = baselines.map(({ peer }) => peer.namespace).filter((name) => isHeld(before, name))
+  const edited = editPolicies(before, new Set([...namespaces, ...peers]), (view, edits) => {
+    const own = namespaces.includes(view.namespace)
+      ? baselines.filter((one) => hasDefaultDeny(view, one.direction))
+      : []
+    const served = baselines.filter(
+      (one) =>
+        one.peer.namespace === view.namespace &&
+        !allowsBaseline(view, one, newcomerOf(view, 'any namespace'), oppositeOf(one.direction)),
+    )
+    removeParts(view, coveredParts(view, own, served), edits)
+    for (const [direction, same] of groupBy(
+      own.filter((one) => !allowsBaseline(view, one, view.newcomer, one.direction)),
+      (one) => one.direction,
+    )) {
+      const rules = same.flatMap((one) => ruleOf(one, rulePeerOfOwner(view.inventory, one.peer)?.peer))
+      writeForEveryPod(view, { direction, needsCilium: false }, (drafts) => addRules(drafts[direction], rules), edits)
+    }
+    if (offers.includes('dns-proxy') && namespaces.includes(view.namespace) && lacksDnsProxy(view))
+      writeDnsProxy(view, edits)
+    writeAllowRules(view, served.map(additionAtPeer), edits)
+    rejectTemplates(view, edits)
+  })
+  const after = assess(edited.workspace, before.judged)
+  const lost = [...before.clusterNeeds.all.values()].find(
+    (need) => before.verdictOf(need).kind === 'allowed' && ['denied', 'unknown'].includes(after.standingOf(need)),
+  )
+  if (lost !== undefined)
+    throw badRequest(`no file was changed, because the baseline would not replace the rule of ${needTitle(lost)}`)
+  const acceptances = [
+    ...baselines.flatMap((one) =>
+      namespaces.map((namespace) => ({ namespace, id: idOfBaseline(one), subject: connectionOfBaseline(one) })),
+    ),
+    ...peers.flatMap((name) => newOpenRules(viewOf(before, name), viewOf(after, name))),
+  ]
+  const lines = acceptances.map(({ namespace, ...rest }) => ({
+    namespace,
+    line: printDecision({ ...rest, verb: 'accept', reason }),
+  }))
+  const stored = editDecisions(edited.workspace, lines)
+  return { workspace: stored.workspace, paths: joinPaths(edited.paths, stored.paths) }
+}
+
+function addRules(drafts: RuleDrafts, rules: readonly RuleDraftAddition[]): void {
+  for (const rule of rules) addRule(drafts, rule)
+}
+
+function ruleOf(baseline: Baseline, peer: RulePeer | undefined): readonly RuleDraftAddition[] {
+  const { protocol, port } = baseline
+  const comments = [
+    `baseline: ${titleOfDecision({ subject: connectionOfBaseline(baseline) })} [review ${idOfBaseline(baseline)}]`,
+  ]
+  return peer === undefined ? [] : [{ peer, ports: [{ protocol, port }], comments, time: 0, isOwn: true }]
+}
+
+function additionAtPeer(baseline: Baseline): Addition {
+  const rules = ruleOf(baseline, { kind: 'pods', namespace: anyNamespace, labels: {}, expressions: [] })
+  return { owner: baseline.peer, direction: oppositeOf(baseline.direction), needsCilium: false, rules: () => rules }
+}
+
+function writeDnsProxy(view: Assessed, edits: Edits): void {
+  const draft = (drafts: WorkloadRuleDrafts): void => {
+    drafts.lookups = ['*']
+    addDns(view, drafts, 'ciliumnetworkpolicy')
+  }
+  writeForEveryPod(view, { direction: 'egress', needsCilium: true }, draft, edits)
+}
+
+/** `served` are the baselines whose peer is in the namespace, and gets its rule now. */
+function coveredParts(view: Assessed, own: readonly Baseline[], served: readonly Baseline[]): readonly RulePart[] {
+  const { policyIndex, newcomer } = view
+  return directions.flatMap((direction) => {
+    const covering = [
+      ...own.filter((one) => one.direction === direction),
+      ...served.filter((one) => one.direction !== direction),
+    ]
+    const needs = view.needs.filter((need) => covering.some((baseline) => isOfBaseline(baseline, need)))
+    return narrowestParts(view, needs).filter(
+      ({ policy, bystanders = [] }) =>
+        policy.direction === direction &&
+        bystanders.length === 0 &&
+        isWrittenByPortolan(view, policy) &&
+        !policyIndex.semantics.matchSubject(policy.subject, newcomer.of),
+    )
+  })
+}
+
+/** Whoever takes a baseline has accepted the peer's rule for every pod. */
+function newOpenRules(before: Assessed, after: Assessed): readonly Acceptance[] {
+  const known = new Set(openItems(before, directions).map(({ id }) => id))
+  return openItems(after, directions).flatMap(({ id, accepts = [] }) => (known.has(id) ? [] : accepts))
+}

@@ -1,0 +1,17 @@
+/** Leaves out the rules that a rule for everyone covers on the same port. */
+
+import { type PolicyKind } from '#policies/record/policy-name'
+import { type RuleDrafts, type RulePeer } from './rule-draft'
+
+export function dropCoveredRules(drafts: RuleDrafts, kind: PolicyKind): void {
+  const all = [...drafts.values()]
+  for (const wide of all.filter(({ peer }) => peer.kind === 'anywhere'))
+    for (const narrow of all.filter(({ peer }) => covers(wide.peer, peer, kind)))
+      for (const port of wide.ports.keys()) narrow.ports.delete(port)
+}
+
+/** A rule for pods stays, because it records a decision that outlasts the rule for everyone. */
+function covers(wide: RulePeer, narrow: RulePeer, kind: PolicyKind): boolean {
+  if (wide.kind !== 'anywhere' || !['world', 'address', 'ranges'].includes(narrow.kind)) return false
+  return kind === 'networkpolicy' || wide.entities.some((entity) => entity === 'all' || entity === 'world')
+}
