@@ -98,7 +98,7 @@ export async function runReview(
           namespace,
         )
   if (namespace !== undefined) store?.filesOf(namespace)
-  const source = await openFlowSource(io, unlimited, {
+  const source = await openFlowSource(io, namesRecord(flags) ? unlimited : { flows: [] }, {
     objects: flags.from ?? [],
     ...(namespace !== undefined && { namespace }),
     remembers: true,
@@ -119,15 +119,14 @@ export async function runReview(
   const review = query.finish(await source.read(query.add))
   await store?.write(review)
   const { printReviews } = await import('./print-reviews')
-  const command =
-    shellCommand`portolan policy review ${directory ?? 'DIR'} ` +
-    (namespace === undefined ? '-A' : `-n ${namespace}`) +
-    options
+  const commandFor = (scope: string): string =>
+    `${shellCommand`portolan policy review ${directory ?? 'DIR'}`} ${scope}${options}`
   return printReviews(io, review, {
     context,
     store,
     output,
-    command,
+    command: commandFor(namespace === undefined ? '-A' : `-n ${namespace}`),
+    clusterCommand: commandFor('-A'),
     flags,
     isCluster: namespace === undefined,
     isDeciding: [flags.allow, flags.deny, flags.remove].some((ids) => ids !== undefined),
@@ -147,6 +146,8 @@ function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
   if (namespace === undefined && !allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
   if (allNamespaces && directory !== undefined && directory !== '-' && start === undefined && !existsSync(directory))
     throw badArgument(`${directory} does not exist; correct the path, or add --start NAMESPACE to create it`)
+  if (directory !== undefined && !namesRecord(flags))
+    throw badArgument('--flows FILE or --broker URL is required; portolan policy review -A says how to record')
   if (reason !== undefined && !allow && !deny && !remove)
     throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
   const [flag] =
@@ -157,14 +158,18 @@ function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
     throw badArgument(`--${flag} needs DIR, the directory of the policy files; it may be new`)
 }
 
+function namesRecord({ flows, broker }: ReviewFlags): boolean {
+  return flows !== undefined || broker !== undefined
+}
+
 async function treeOf({ from: [path, other] = [] }: ReviewFlags): Promise<string | undefined> {
   return path !== undefined && other === undefined && (await kindOfPath(path)) === 'folder' ? path : undefined
 }
 
-/** As in `generate`, a kubeconfig is used only on request, because the flows may come from another cluster. */
+/** As in `generate`, flows are combined with a kubeconfig only on request, because they may come from another cluster. */
 async function readReviewObjects(io: Io, flags: ReviewFlags): Promise<LoadedObjects | undefined> {
   const own = (await treeOf(flags)) ? flags : { ...flags, charts: undefined, download: undefined, values: undefined }
-  if (flags.from !== undefined || selectsLiveCluster(flags))
+  if (flags.from !== undefined || selectsLiveCluster(flags) || !namesRecord(flags))
     return readQueryObjects(io, own, { command: 'check', settingsOf: 'all' })
   if (flags.flows !== undefined || flags.broker === undefined) return undefined
   const { readBrokerObjects } = await import('../input/broker-objects')

@@ -1,6 +1,5 @@
 /** Prints the review of a namespace for a terminal. */
 
-import { groupBy } from '#base/group-by'
 import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import { type ReviewItem } from '#policies/items/describe-item'
@@ -18,6 +17,7 @@ import {
   shownFindings,
   verdicts,
 } from './review-words'
+import { summarizeUsual } from './summarize-usual'
 
 /** More usual items than this are only counted. */
 const maxUsual = 8
@@ -29,6 +29,10 @@ export type Layout = {
   readonly style: TerminalStyle
   /** Repeats the review without its decisions. */
   readonly command: string
+  /** The same for all namespaces. */
+  readonly clusterCommand: string
+  /** Replaces the next decision if nothing was recorded. */
+  readonly recordingAdvice?: readonly string[]
   readonly isWide: boolean
   /** Lists the usual items however many there are. */
   readonly listsUsual: boolean
@@ -105,11 +109,22 @@ export function printItems({ style, isWide, listsUsual }: Layout, items: readonl
     const title = ['', `${heading} ${colorize(style, 'faint', `(${help})`)}`]
     const caution = 'An intruder who was there from the start looks usual too: -o wide lists them all.'
     if (name === 'usual' && own.length > maxUsual && !isWide && !listsUsual)
-      return [...title, ...printLabeledField(style, '  ', [summaryOf(own), caution])]
+      return [...title, ...printLabeledField(style, '  ', [...summarizeUsual(own), caution])]
     const rows = isWide || own.some(isBlocking) ? own : own.slice(0, maxHarmless)
     const more = own.length > rows.length ? [`  and ${own.length - rows.length} more; -o wide lists all`] : []
     return [...title, ...rows.flatMap(row), ...more]
   })
+}
+
+function printNext(layout: Layout, items: readonly ReviewItem[]): readonly string[] {
+  const { command, clusterCommand, recordingAdvice } = layout
+  if (recordingAdvice !== undefined) return printField(layout, 'Next', recordingAdvice)
+  const [first] = items
+  // Only the other end denies it, and this view cannot edit that namespace.
+  if (command !== clusterCommand && first?.isBlocked && !first.decisions.includes('allow'))
+    return printCommands('Next', [`${clusterCommand} --allow ${first.id}  # if this connection is wanted`])
+  const next = nextDecision(items)
+  return printCommands('Next', next === undefined ? [] : [`${command} ${next}`])
 }
 
 type Closing = Pick<PrintedReport, 'sentences' | 'commands'> &
@@ -119,10 +134,9 @@ export function printClosing(
   layout: Layout,
   { warnings, items, sentences, commands, trials }: Closing,
 ): readonly string[] {
-  const next = nextDecision(items)
   const advice = [
     ...warnings.flatMap((warning) => printField(layout, 'Warning', [warning])),
-    ...printCommands('Next', next === undefined ? [] : [`${layout.command} ${next}`]),
+    ...printNext(layout, items),
   ]
   return [
     ...(advice.length > 0 ? ['', ...advice] : []),
@@ -135,12 +149,4 @@ export function printClosing(
         ...printCommands('', command === undefined ? [] : [command]),
       ]),
   ]
-}
-
-/** A server outside the cluster is always named, because an intruder would call one. */
-function summaryOf(items: readonly ReviewItem[]): string {
-  const byClient = groupBy(items, ({ title }) => (/→ \S+\//.test(title) ? (title.split(' → ')[0] ?? '') : title))
-  return [...byClient]
-    .map(([client, own]) => (own.length === 1 ? own[0].title : `${client} → ${own.length} servers`))
-    .join(', ')
 }

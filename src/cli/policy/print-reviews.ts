@@ -12,6 +12,7 @@ import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { printReport } from '../print-report'
+import { howToRecord } from './how-to-record'
 import {
   enforcementOf,
   type Layout,
@@ -27,12 +28,20 @@ import { type DeploySetting, deployTogether, type PrintedReport, printedReports 
 import { countItems, reasonOfStatus, sentenceOf, shownFindings } from './review-words'
 
 type Setting = DeploySetting &
-  Pick<Layout, 'command' | 'listsUsual'> & { readonly output: string; readonly isDeciding: boolean }
+  Pick<Layout, 'command' | 'clusterCommand' | 'listsUsual'> & { readonly output: string; readonly isDeciding: boolean }
 
 export function printReviews(io: Io, review: ClusterReview, setting: Setting): ExitCode {
   const { output, command } = setting
-  const layout = { ...setting, style: terminalStyle(io), isWide: output === 'wide' }
   const reports = printedReports(review, setting)
+  const { cluster } = setting.context
+  // Manifests have no pods, and their declared connections can be reviewed without a record.
+  const lacksRecord = cluster.pods.size > 0 && reports.every(({ period }) => period === undefined)
+  const layout = {
+    ...setting,
+    style: terminalStyle(io),
+    isWide: output === 'wide',
+    ...(lacksRecord && { recordingAdvice: howToRecord(cluster) }),
+  }
   const [first] = reports
   if (!setting.isCluster && first !== undefined)
     return printReport(io, first, output, () =>
@@ -93,7 +102,9 @@ function printCluster(
           `${reason.charAt(0).toUpperCase()}${reason.slice(1)}. ${progressOf(reports)}`,
         )
       : printField(layout, 'OPEN', [
-          `${progressOf(reports)} No namespace is started: add --start NAMESPACE or --start all.`,
+          layout.recordingAdvice
+            ? progressOf(reports)
+            : `${progressOf(reports)} To close one, review a directory with --start NAMESPACE or --start all.`,
         ])),
     ...printWritten(layout, [...new Set(shown.flatMap(({ result }) => result.written))]),
     '',

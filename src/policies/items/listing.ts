@@ -35,7 +35,8 @@ export function isListedHere(assessed: Assessed, need: Need): boolean {
   if (!hasPassed(need)) return namespace === client
   if (denying.size === 1) return denying.has(namespace)
   const isFanOut = (fanOutsOf(assessed.clusterNeeds).get(fanOutKey(need))?.length ?? 0) >= minSharing
-  return namespace === (isFanOut ? server : client)
+  // An unusual connection stays with its client, where it can be part of a scan.
+  return namespace === (isFanOut && whyUnusual(assessed, need) === undefined ? server : client)
 }
 
 /** A namespace that is not being closed lists only the recorded connections that its present policies break. */
