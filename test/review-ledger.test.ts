@@ -136,7 +136,6 @@ describe('a decision changes only its item', () => {
 describe('a rule names what lasts', () => {
   test.each([
     ['lab/hostnet', 'every node', /(?:cidr: 192\.168\.77\.\d+\/32.*){3}/s],
-    ['outages/router', 'the same address of every node', /10\.244\.1\.2\/32.*10\.244\.2\.2\/32/s],
     ['lab/dynport', 'a range of ports', /port: 50000, endPort: 50999/],
     ['lab/rotate', 'a range of addresses', /203\.0\.113\.0\/24/],
     ['outages/addresses', 'the internet without the private ranges', /0\.0\.0\.0\/0.*10\.0\.0\.0\/8.*'::\/0'/s],
@@ -193,4 +192,14 @@ test('-o wide lists the id of each connection of an item', async () => {
   const { connections } = (await review()).items.find((item) => item.connections.length > 1)
   const { out } = await runWords(['policy', 'review', root, '-n', 'shop', '--flows', flows, ...from, '-o', 'wide'])
   for (const { id } of connections) expect(out).toContain(id)
+})
+
+test('a router on the host network gets the same address of every node, unless a wider rule covers them', async () => {
+  const narrow = open('outages/router')
+  const recorded = (await narrow.review()).blocking.filter(({ title }) => !title.startsWith('any node'))
+  await narrow.review(...recorded.flatMap(({ id }) => ['--allow', id]))
+  expect(narrow.text()).toMatch(/10\.244\.1\.2\/32.*10\.244\.2\.2\/32/s)
+  const wide = open('outages/router')
+  await wide.finish()
+  expect(wide.text()).not.toContain('/32')
 })

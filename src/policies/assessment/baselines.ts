@@ -1,5 +1,6 @@
 /** A baseline is one rule for every pod of each closed namespace, for a peer that most namespaces share. */
 
+import { memoize } from '#base/memoize'
 import { type EndpointPair } from '#network/policy/audit/denials'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
@@ -33,7 +34,7 @@ export function connectionOfBaseline({ direction, peer, port, protocol }: Baseli
 }
 
 /** The baselines that the user has taken, which a namespace that starts later gets too. */
-export function takenBaselines({ decisions, inventory }: ClusterAssessment): readonly Baseline[] {
+export const takenBaselines = memoize(({ decisions, inventory }: ClusterAssessment): readonly Baseline[] => {
   return [...decisions.byId.values()].flatMap(({ verb, id, subject }): readonly Baseline[] => {
     if (verb !== 'accept' || typeof subject === 'string') return []
     const { source, target, port, protocol } = subject
@@ -43,7 +44,7 @@ export function takenBaselines({ decisions, inventory }: ClusterAssessment): rea
       .map((peer): Baseline => ({ direction, peer, port, protocol }))
       .filter((baseline) => idOfBaseline(baseline) === id)
   })
-}
+})
 
 export function oppositeOf(direction: Direction): Direction {
   return direction === 'ingress' ? 'egress' : 'ingress'

@@ -18,10 +18,12 @@ import { classOf } from '#network/policy/evaluate/prepare-policies'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule, PortMatch } from '#network/policy/rules/policy-rule'
 import { printSelector } from '#network/policy/selector-text'
+import { takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, isEditable, ownDirections } from '#policies/assessment/namespace-view'
 import type { StoredDecision } from '#policies/decisions/decisions'
 import { digestOf, itemId } from '#policies/decisions/ids'
 import { anyAddress, type Need, privateAddresses } from '#policies/needs/need'
+import { isGone } from '#policies/needs/obsolete-needs'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Item } from './item'
 import { allowingRules, distinct, keyOfPart, pathOfRule, peerParts, prefixOf, strangerOf } from './rule-parts'
@@ -190,7 +192,15 @@ export function unusedItems(assessed: Assessed, silent: (owner: PodOwner) => boo
         policy.direction === 'ingress' &&
         subjects.get(printRef(policy.source.object))?.some((owner) => owner === target.owner) === true &&
         (ports === 'any' || ports.some((one) => one.kind === 'named' || one.range.from === port))
+      // A baseline is for future pods too.
+      const isBaseline = (peer: PeerMatch): boolean =>
+        policyIndex.semantics.matchSubject(policy.subject, assessed.newcomer.of) &&
+        takenBaselines(assessed.assessment).some(
+          (one) =>
+            one.direction === policy.direction && ownersAt(peer).includes(one.peer) && !isGone(assessed, one.peer),
+        )
       const mayWake = (peer: PeerMatch | undefined): boolean =>
+        (peer !== undefined && isBaseline(peer)) ||
         (peer === undefined ? owners : ownersAt(peer)).some(silent) ||
         (peer !== undefined && (isReplica(peer) || (isNode(assessed, peer) && calledFromOutside.some(isCalled))))
       const entry = (path: string, peer: string, own: PolicyRule['ports']) => ({

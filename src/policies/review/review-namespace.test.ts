@@ -406,7 +406,7 @@ describe('handwritten files', () => {
       files: { 'web.yaml': cnp },
     })
     expect(review.files.get('web.yaml')).toMatch(/matchName: cards\.example\.net.*dns:/s)
-    expect(review.list({ remove: [review.id('unused')] })).toEqual([])
+    expect(review.list({ remove: [review.id('unused')] })).toEqual([expect.stringContaining('DNS proxy')])
     expect(review.files.get('web.yaml')).toContain('  ingress: [{}]\n')
   })
 })

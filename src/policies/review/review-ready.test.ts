@@ -75,9 +75,8 @@ describe('a host without a port', () => {
       outside('web', 'EGRESS', '93.184.216.7', { detail: { dnsName: 'mail.corp.io' }, ...words })
     const flows = [...routine, ...daily((words) => mail({ ...words, port: 587 })), mail({ ...day(15), port: 22 })]
     const review = reviewer({ flows, objects: withEnv('{name: MAIL_HOST, value: mail.corp.io}') })
-    expect(review.list({ allow: ['usual'] }).filter((one) => /^denied.*mail/.test(one))).toEqual([
-      'denied pay/web → mail.corp.io:22',
-    ])
+    const declared = review.run().items.filter(({ evidence }) => evidence.join().includes('MAIL_HOST'))
+    expect(declared.map(({ title }) => title)).toEqual(['pay/web → mail.corp.io:587'])
   })
 })
 
