@@ -1,11 +1,11 @@
 /** A Hubble event as a flow of the pod at which it was observed. */
 
 import { parseIp } from '#base/ip'
-import { memoize } from '#base/memoize'
 import { classifyAddress, worldAddress } from '../address'
 import type { Direction, PeerResolutionOutcome } from '../flow'
+import { parseIdentity } from '../hubble/parse-identity'
 import type { HubbleEndpoint, HubbleEvent, HubbleVerdict } from '../hubble-event'
-import { clusterOfIdentity, namespaceLabelsOfIdentity, podLabelsOfIdentity, podOfIdentity } from '../identity-labels'
+import { podOfIdentity } from '../identity-labels'
 import type { Instant } from '../instant'
 import type { ObservedFlow, ObservedPeer, PeerEntity } from '../observed-flow'
 import { dnsDetail, protocolOf, type RowReporter, reportMissingField, reportMissingPort, skipRow } from './row'
@@ -65,6 +65,7 @@ function flowAt(
   const decision = decisions[event.verdict]
   if (own.pod === null || decision === undefined) return undefined
   const { namespace, uid, address, workload } = own
+  const { labels, namespaceLabels, cluster } = parseIdentity(own)
   const protocol = protocolOf(event.protocol, reading)
   reportMissingPort(destination.port, protocol, reading)
   return {
@@ -77,8 +78,8 @@ function flowAt(
       uid,
       address,
       workload,
-      labels: podLabelsOf(own.labels),
-      namespaceLabels: namespaceLabelsOf(own.labels),
+      labels,
+      namespaceLabels,
     },
     direction,
     protocol,
@@ -88,13 +89,9 @@ function flowAt(
     peerPort: peer.port,
     decision,
     isFromCilium: true,
-    ...peerOf(peer, clusterOfIdentity(own.labels)),
+    ...peerOf(peer, cluster),
   }
 }
-
-/** The events of a stream share the label list of each endpoint. */
-const podLabelsOf = memoize(podLabelsOfIdentity)
-const namespaceLabelsOf = memoize(namespaceLabelsOfIdentity)
 
 const transitPoints: readonly (string | undefined)[] = ['TO_OVERLAY', 'TO_NETWORK']
 const echoRequests = [8, 128]
@@ -146,7 +143,7 @@ function peerOf(
 } {
   const entity = entityOf(end.labels)
   const { uid, workload } = end
-  const cluster = clusterOfIdentity(end.labels)
+  const { labels, namespaceLabels, cluster } = parseIdentity(end)
   const remote = cluster !== undefined && ownCluster !== undefined && cluster !== ownCluster && { cluster }
   const [namespace, name] = [end.namespace ?? '', end.pod ?? '']
   if (entity !== undefined) {
@@ -162,7 +159,7 @@ function peerOf(
           ...pod,
           name: identity,
           isUnnamed: true,
-          namespaceLabels: namespaceLabelsOf(end.labels),
+          namespaceLabels,
           uid,
           workload,
           ...remote,
@@ -180,8 +177,8 @@ function peerOf(
       name,
       uid,
       workload,
-      labels: podLabelsOf(end.labels),
-      namespaceLabels: namespaceLabelsOf(end.labels),
+      labels,
+      namespaceLabels,
       ...remote,
       ...(end.isLocal && { isLocal: true }),
     },
