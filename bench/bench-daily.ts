@@ -19,9 +19,11 @@ export async function benchDailyJob(seeds: readonly number[], days: number, say:
   const rows: Row[] = []
   for (const seed of seeds) {
     const denied = new Set<string>()
+    const noticed = new Set<string>()
     let passed = 0
     const atSix = async (cluster, day: number): Promise<void> => {
       if (day === closingDay) await close(cluster, denied, say)
+      if (day === closingDay) collectNotices(cluster, noticed)
       if (day <= closingDay) return
       const review = await cluster.review(dailyJob)
       if (review.exit === 0) passed++
@@ -32,6 +34,8 @@ export async function benchDailyJob(seeds: readonly number[], days: number, say:
       for (const connection of denied) say(`seed ${seed} denied ${connection}`)
       rows.push(row(`seed ${seed}: days on which the daily job passes, of ${days}`, passed, `≥ ${days - 1}`))
       rows.push(row(`seed ${seed}: wanted connections that were denied`, denied.size, '0'))
+      for (const connection of noticed) say(`seed ${seed} raised an Event or an alert for ${connection}`)
+      rows.push(row(`seed ${seed}: connections with an Event or an alert`, noticed.size, '0'))
       for (const [fault, count] of await countItemsOfFaults(cluster, say))
         rows.push(row(`seed ${seed}: items for ${fault}`, count, '1'))
     } finally {
@@ -62,6 +66,16 @@ async function close(cluster, denied: Set<string>, say: Say): Promise<void> {
   for (const { metadata, spec } of policies)
     cluster.put('NetworkPolicy', metadata.namespace, metadata.name, { spec }, metadata)
   enforce(cluster, policies, denied)
+}
+
+/** Reads the broker's review after each report of the agents. */
+function collectNotices(cluster, noticed: Set<string>): void {
+  const report = cluster.report.bind(cluster)
+  cluster.report = async (isFull?: boolean) => {
+    await report(isFull)
+    const { blocked, notEnforced } = await cluster.request('/api/v1/applied-review')
+    for (const { title } of [...blocked, ...notEnforced]) noticed.add(title)
+  }
 }
 
 function enforce(cluster, policies, denied: Set<string>): void {
