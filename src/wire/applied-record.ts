@@ -61,7 +61,9 @@ export const AppliedReview = Type.Object({
   blocked: Type.Array(BlockedConnection, { description: 'Usual and declared connections come first' }),
   notEnforced: Type.Array(Connection, { description: 'The policies deny these, but they keep succeeding' }),
   trials: Type.Array(AppliedTrial),
-  notes: Type.Array(Type.String(), { description: 'Why the review may be incomplete' }),
+  notes: Type.Array(Type.Object({ text: Type.String(), namespace: nullableText('Null if it concerns all') }), {
+    description: 'Why the review may be incomplete',
+  }),
 })
 
 const dnsName = Type.String({ pattern: '^[a-z0-9][a-z0-9.-]{0,252}$' })

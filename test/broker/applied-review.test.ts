@@ -140,7 +140,10 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     }
     expect([names.size, lines.size]).toEqual([10, 1])
     expect((await events())[0].message).toContain((await outage()).id)
-    expect((await review()).notes).toEqual([expect.stringContaining('Only 50 failed connections of shop/web')])
+    expect((await review()).notes).toMatchObject([
+      { text: expect.stringContaining('50 failed connections of shop/web') },
+    ])
+    expect(restrictReview(await review(), ['open']).notes).toEqual([])
   })
 
   test('hours later, the outage still has its series, and the scan has none', async () => {

@@ -54,7 +54,7 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
         ...state,
         time: printInstant(now),
         namespaces: await withRecordStarts(state.namespaces),
-        notes: [...(warning === undefined ? [] : [warning]), ...suspects.notes],
+        notes: [...(warning === undefined ? [] : [{ text: warning, namespace: null }]), ...suspects.notes],
       },
     }
   }

@@ -1,5 +1,6 @@
 /** Keeps the record of the connections that the applied policies deny. Each update reads a bounded part of the store. */
 import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
 import {
   maxConnectionsOfRecorder,
@@ -9,13 +10,14 @@ import {
 } from '#broker/store/reads/suspect-store'
 import type { StoredFlow } from '#flows/flow'
 import { type Instant, microsPerSecond } from '#flows/instant'
+import type { AppliedReview } from '#wire/applied-record'
 
 /** Whether the applied policies deny each flow. */
 type Screen = (flows: readonly StoredFlow[]) => Promise<readonly boolean[]>
 
 type Round = { readonly now: Instant; readonly namespaces: readonly string[]; readonly screen: Screen }
 
-export type Suspects = { readonly flows: readonly StoredFlow[]; readonly notes: readonly string[] }
+export type Suspects = { readonly flows: readonly StoredFlow[]; readonly notes: AppliedReview['notes'] }
 
 type Suspect = {
   readonly recorder: Recorder
@@ -125,16 +127,16 @@ function flowsOf({ history }: Suspect): readonly StoredFlow[] {
   return history?.flows ?? []
 }
 
-function notesOf(denied: readonly Suspect[], unread: number): readonly string[] {
-  const notes: string[] = []
-  const truncated = denied
-    .filter(({ history }) => history?.isTruncated)
-    .map(({ recorder }) => `${recorder.namespace}/${recorder.name}`)
-  if (truncated.length > 0)
-    notes.push(
-      `Only ${maxConnectionsOfRecorder} failed connections of ${joinWithLimit(truncated, 3)} were evaluated. portolan policy review lists all.`,
-    )
-  if (unread > 0) notes.push(`The failures of ${pluralize(unread, 'workload')} have not been read yet.`)
+function notesOf(denied: readonly Suspect[], unread: number): AppliedReview['notes'] {
+  const truncated = denied.filter(({ history }) => history?.isTruncated).map(({ recorder }) => recorder)
+  const notes: AppliedReview['notes'] = []
+  for (const [namespace, recorders] of groupBy(truncated, (recorder) => recorder.namespace)) {
+    const names = recorders.map(({ name }) => `${namespace}/${name}`)
+    const text = `Only ${maxConnectionsOfRecorder} failed connections of ${joinWithLimit(names, 3)} were evaluated. portolan policy review lists all.`
+    notes.push({ namespace, text })
+  }
+  if (unread > 0)
+    notes.push({ namespace: null, text: `The failures of ${pluralize(unread, 'workload')} have not been read yet.` })
   return notes
 }
 

@@ -1,6 +1,8 @@
 /** The part of the applied review that a reader of only some namespaces may see. */
 import type { AppliedConnection, AppliedReview } from '#wire/applied-record'
 
+const generalNote = { text: 'This review may be incomplete. A cluster-wide token shows why.', namespace: null }
+
 /** As with flows, one end of a connection is enough. Without `visible`, the reader sees everything. */
 export function restrictReview(review: AppliedReview, visible: readonly string[] | undefined): AppliedReview {
   if (visible === undefined) return review
@@ -17,6 +19,9 @@ export function restrictReview(review: AppliedReview, visible: readonly string[]
     })),
     notEnforced: review.notEnforced.filter(hasVisibleEnd),
     trials: review.trials.filter(isVisible),
-    notes: review.notes.length === 0 ? [] : ['This review may be incomplete. A cluster-wide token shows why.'],
+    notes: [
+      ...review.notes.filter(isVisible),
+      ...(review.notes.some(({ namespace }) => namespace === null) ? [generalNote] : []),
+    ],
   }
 }

@@ -1,4 +1,5 @@
 /** The state of the applied policies: what is enforced, blocked and on trial. It needs only the flows of the denied connections. */
+import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
@@ -10,6 +11,7 @@ import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowEvaluator, evaluateFlow } from '#network/policy/audit/evaluate-flow'
 import type { Cluster } from '#objects/model/cluster'
+import { refOf } from '#objects/model/meta'
 import { type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { enforcedToday } from '#policies/assessment/denied-today'
@@ -31,11 +33,12 @@ const givenUpMicros = 26 * 3600 * microsPerSecond
 export function reviewApplied(context: Context, flows: readonly ObservedFlow[], now: Instant): AppliedState {
   const assessment = assess(context, flows, now)
   const { today, trials, workspace } = assessment
+  const ofTrials = new Set(trials.flatMap(({ policies }) => policies.map((meta) => printRef(refOf(meta)))))
   const recorded = [...assessment.clusterNeeds.all.values()].filter(({ facts }) => facts.length > 0)
   const blocked = recorded
     .flatMap((need) => {
       const found = blockedOf(today, need)
-      return found && isCurrent(need, found, now) ? { need, connection: describeBlocked(need, found) } : []
+      return found && isCurrent(need, found, now) ? { need, connection: describeBlocked(need, found, ofTrials) } : []
     })
     .sort((a, b) => compareUrgency(a.connection, b.connection))
   return {
@@ -124,7 +127,8 @@ function describeConnection(need: Need): AppliedConnection {
   }
 }
 
-function describeBlocked(need: Need, blocked: Blocked): BlockedConnection {
+/** The policies in `ofTrials` select a pod too, but only add access. */
+function describeBlocked(need: Need, blocked: Blocked, ofTrials: ReadonlySet<string>): BlockedConnection {
   const connection = describeConnection(need)
   const services = need.uses.flatMap(({ fact }) => {
     if (fact?.peer.identity.kind !== 'service' || fact.isAllowed) return []
@@ -139,7 +143,10 @@ function describeBlocked(need: Need, blocked: Blocked): BlockedConnection {
     attempts: blocked.attempts,
     workedDays: blocked.workedDays,
     isExpected: blocked.isExpected,
-    denials: blocked.denials.map(({ direction, policies }) => ({ direction, policies: [...policies] })),
+    denials: blocked.denials.map(({ direction, policies }) => ({
+      direction,
+      policies: policies.filter((policy) => !ofTrials.has(printRef(policy))),
+    })),
     command: `portolan policy review DIR -A --broker --allow ${connection.id}`,
   }
 }

@@ -7,7 +7,11 @@ export function CommandLine({ command }: { readonly command: string }): ReactNod
   const [copied, setCopied] = useState<string>()
   return (
     <div className="command-line">
-      <code>{command}</code>
+      <code>
+        {[...command.matchAll(/\S+\s*/g)].map((word) => (
+          <span key={word.index}>{word[0]}</span>
+        ))}
+      </code>
       {navigator.clipboard && (
         <IconButton
           label={`Copy ${command}`}

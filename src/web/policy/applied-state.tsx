@@ -14,9 +14,6 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
   return (
     <>
       <Headline review={review} />
-      {notes.map((note) => (
-        <Notice key={note}>{note}</Notice>
-      ))}
       <Section
         heading="Blocked now"
         help="Each command writes the missing rules into DIR, your policy directory. Apply those files to restore the connection."
@@ -36,6 +33,9 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
         help="Each command ends a trial. First run portolan policy review, and apply the rules that replace it."
         rows={trials.map((trial) => <TrialRow key={trial.id} trial={trial} />)}
       />
+      {notes.slice(0, maxRows).map(({ text }) => (
+        <Notice key={text}>{text}</Notice>
+      ))}
     </>
   )
 }

@@ -16,6 +16,7 @@ import {
 
 const maxRecorders = 2000
 const maxSuccesses = 2000
+const dayMicros = 86_400 * microsPerSecond
 const recentMicros = 600 * microsPerSecond
 
 export function createSuspectReads(session: Session): SuspectReads {
@@ -79,7 +80,8 @@ async function readRecorderHistory(
         select ${keySql} as key, ${peerSql} as peer, f.decision, ${sumsSql}
         from flows f ${on.where} group by 1, 2, 3, f.detail ->> 'failure'
       ), chosen as (
-        select key, count(*) over () as total from sums group by key, peer
+        select key, sum((max(last_seen) >= ${on.instant(now - dayMicros)})::int4) over () as total
+        from sums group by key, peer
         having bool_or(decision = 'DROP') or key = any(${on.parameter(arrayLiteral(keys))}::text[])
         order by bool_or(decision <> 'DROP') desc,
           coalesce(max(last_seen) filter (where decision = 'DROP') >= ${on.instant(now - recentMicros)}, false) desc,

@@ -10,6 +10,7 @@ export type FailingRecorder = Recorder & { readonly lastFailure: Instant; readon
 /** The latest flow of a connection, with the counts and times of all. `key` names the connection among those of its recorder. */
 export type SummedFlow = { readonly key: string; readonly flow: StoredFlow }
 
+/** `isTruncated` is set if the last day alone has more connections than the limit. */
 export type RecorderHistory = { readonly flows: readonly StoredFlow[]; readonly isTruncated: boolean }
 
 export type SuspectReads = {
