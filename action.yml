@@ -21,6 +21,9 @@ inputs:
   review:
     description: Also run `portolan policy review` with these arguments, such as `policies -n shop`. `true` reviews every namespace of `path`. Only READY passes.
     default: ""
+  review-changes:
+    description: Also judge what the change does to network access, with these arguments of `portolan policy review`. `true` judges every namespace of `path`.
+    default: ""
   upload-sarif:
     description: Upload the findings to code scanning. The job needs the permission `security-events` with write access.
     default: "false"
@@ -32,6 +35,9 @@ outputs:
   review-status:
     description: The exit status of `portolan policy review`
     value: ${{ steps.review.outputs.status }}
+  review-changes-status:
+    description: The exit status of `portolan policy review --base`
+    value: ${{ steps.review-changes.outputs.status }}
   sarif-file:
     description: The path of the SARIF file
     value: ${{ steps.check.outputs.sarif-file }}
@@ -63,7 +69,21 @@ runs:
       env:
         INPUT_PATH: ${{ inputs.path }}
         INPUT_REVIEW: ${{ inputs.review }}
+        INPUT_BASE: ${{ inputs.base }}
+        INPUT_DOWNLOAD: ${{ inputs.download }}
+        EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
       run: bash "$GITHUB_ACTION_PATH/scripts/action/review.sh"
+    - name: Review the change
+      id: review-changes
+      if: ${{ !cancelled() && inputs.review-changes != '' }}
+      shell: bash
+      env:
+        INPUT_PATH: ${{ inputs.path }}
+        INPUT_REVIEW: ${{ inputs.review-changes }}
+        INPUT_BASE: ${{ inputs.base }}
+        INPUT_DOWNLOAD: ${{ inputs.download }}
+        EVENT_BASE: ${{ github.event.pull_request.base.sha || github.event.merge_group.base_sha }}
+      run: bash "$GITHUB_ACTION_PATH/scripts/action/review.sh" changes
     - name: Upload the findings
       if: ${{ !cancelled() && inputs.upload-sarif == 'true' && steps.check.outputs.sarif-file != '' }}
       uses: github/codeql-action/upload-sarif@v4

@@ -59,7 +59,10 @@ describe('a plain directory', () => {
   test('has lost an applied policy of its own Flux Kustomization', async () => {
     change('applied.yaml', /^ {2}namespace: desk$/gm, '$&\n  labels: {kustomize.toolkit.fluxcd.io/name: desk}')
     const { status, deployment } = await review('deleted', ...applied)
-    expect([status, deployment.leftOut]).toEqual(['not-ready', [{ policy: 'NetworkPolicy desk/db', isPruned: true }]])
+    expect([status, deployment.leftOut]).toEqual([
+      'not-ready',
+      [{ policy: 'NetworkPolicy desk/db', isDropped: true, isPruned: false }],
+    ])
   })
 
   test('can have the default deny in a cluster-wide policy', async () => {
@@ -116,7 +119,7 @@ describe('a plain directory', () => {
   })
 
   test.each([
-    ['Helm', 'labels: {app.kubernetes.io/managed-by: Helm}'],
+    ['Helm', 'annotations: {meta.helm.sh/release-name: db}'],
     ['an operator', 'ownerReferences: [{apiVersion: v1, kind: Postgres, name: db, uid: a}]'],
   ])('counts an applied policy that %s owns', async (_, field) => {
     change('applied.yaml', '  name: db\n', `  name: db\n  ${field}\n`)

@@ -1,6 +1,12 @@
 #!/usr/bin/env bash
 # Runs `portolan policy review` on the workspace, and adds its Markdown to the job summary.
+# With the argument `changes`, it judges only the change from the base.
 set -euo pipefail
+
+fail() {
+  echo "::error::$1"
+  exit 2
+}
 
 read -r -d '' -a words <<<"$INPUT_REVIEW" || true
 case ${words[0]:-false} in
@@ -9,9 +15,11 @@ true) words=("$INPUT_PATH" "${words[@]:1}") ;;
 -*) words=("$INPUT_PATH" "${words[@]}") ;;
 esac
 scope=(-A)
+has_base=false
 for word in "${words[@]:1}"; do
   case $word in
   -n* | --namespace* | -A | --all-namespaces) scope=() ;;
+  --base | --base=*) has_base=true ;;
   # The pull request would choose the hosts of a download.
   --allow* | --deny* | --remove* | --download)
     echo "::error::review only reads the workspace, so it does not take $word"
@@ -20,7 +28,18 @@ for word in "${words[@]:1}"; do
   esac
 done
 
-# A pull request can change any file, so nothing outside the repository is read, and no plugin or download runs.
+if [ "${1:-}" = changes ] && [ "$has_base" = false ]; then
+  directory=$(mktemp -d "$RUNNER_TEMP/portolan.XXXXXX")
+  source "$GITHUB_ACTION_PATH/scripts/action/base.sh"
+  [ -n "$old" ] || fail "review-changes needs a pull request, a merge group or the input base"
+  words+=("--base=$directory/base")
+  # The settings of the base name the allowed hosts.
+  [ "$INPUT_DOWNLOAD" != true ] || words+=(--download)
+elif [ "$INPUT_DOWNLOAD" = true ] && [ -z "$EVENT_BASE$INPUT_BASE" ]; then
+  words+=(--download)
+fi
+
+# A pull request can change any file, so nothing outside the repository is read, and no plugin runs.
 export PORTOLAN_UNTRUSTED=1
 status=0
 errors=$(mktemp "$RUNNER_TEMP/portolan.XXXXXX")

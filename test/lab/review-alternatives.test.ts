@@ -1,7 +1,6 @@
 /** `policy review` of repositories that have more than the cluster runs: other overlays and directories. */
-import { cpSync } from 'node:fs'
 import { beforeEach, expect, test } from 'vitest'
-import { allowAll, applied, change, path, read, review, webToDb, write } from '../support/review-repositories'
+import { allowAll, applied, change, read, review, webToDb, write } from '../support/review-repositories'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 import { callsDb, flux, list, mark, service, startRepositories, workload } from './review-fixtures'
@@ -19,13 +18,13 @@ describeLab('a kustomization that may be deployed', () => {
     expect((await review('r/dev', ...applied)).status).toBe('ready')
   })
 
-  test('counts for a client in another namespace, unless an overlay has the name of the reviewed one', async () => {
+  test('counts for a client in another namespace, whatever the name of its overlay', async () => {
     list('envs/desk/dev', 'desk', '', '../../../desk')
     list('envs/finance/dev', 'finance', workload('export', ''))
     list('envs/finance/prod', 'finance', workload('export'))
+    expect((await review('r/envs/desk/dev', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
+    write('r/.portolan.yaml', 'exclude: [envs/finance/prod]\n')
     expect((await review('r/envs/desk/dev', ...applied)).status).toBe('ready')
-    cpSync(path('r/envs/desk/dev'), path('r/envs/desk/live'), { recursive: true })
-    expect((await review('r/envs/desk/live', ...applied)).titles).toEqual(['denied finance/export → desk/db:5432'])
   })
 
   test.each([

@@ -62,7 +62,8 @@ describeLab('an installed chart', () => {
       for (const name of ['prod', 'staging']) write(`r/${place}${name}.yaml`, 'worker: true\n')
       const input = [...applied, ...newClient, '--values', `r/${place}prod.yaml`]
       const [{ id }] = (await review('r', ...input)).items
-      expect((await review('r', ...input, '--allow', id)).status).toContain('only to desk in one cluster')
+      expect((await review('r', ...input, '--allow', id)).written[0]).toContain('r/portolan-policies/desk/')
+      rmSync(path('r/portolan-policies'), { recursive: true })
       expect((await review('r/policies', ...input, ...allowAll, '--allow', id)).written).toContain(
         'r/policies/desk.db-deployment.networkpolicy.yaml',
       )
@@ -139,7 +140,9 @@ describeLab('an installed chart', () => {
     )
     write('r/.portolan.yaml', `values: [${entries}]\n`)
     const [{ id }] = (await review('r', ...applied, ...newClient)).items
-    expect((await review('r', ...applied, ...newClient, '--allow', id)).status).toContain('values-staging.yaml')
+    expect((await review('r', ...applied, ...newClient, '--allow', id)).written[0]).toContain(
+      'r/portolan-policies/desk/',
+    )
   })
 
   test('counts although its name is that of a sample', async () => {
@@ -383,10 +386,11 @@ describeLab('an installed chart', () => {
     write('r/desk/values-staging.yaml', 'worker: true\n')
     const allow = async (file: string): Promise<string> => {
       const input = [...applied, ...newClient, '--values', `r/desk/${file}`]
-      return (await review('r', ...input, '--allow', (await review('r', ...input)).items[0].id)).status
+      return (await review('r', ...input, '--allow', (await review('r', ...input)).items[0].id)).written.join()
     }
-    expect(await allow('values.yaml')).toContain('values-staging.yaml')
-    expect(await allow('values-staging.yaml')).toBe('ready')
+    expect(await allow('values.yaml')).toContain('r/portolan-policies/desk/')
+    rmSync(path('r/portolan-policies'), { recursive: true })
+    expect(await allow('values-staging.yaml')).toContain('r/desk/templates/')
   })
 
   test('owns its policies although Flux deploys the rest of the namespace', async () => {
@@ -400,7 +404,7 @@ describeLab('an installed chart', () => {
 
   test.each([
     "}, annotations: {argocd.argoproj.io/tracking-id: 'desk-prod:a/b:c/d'",
-    ', app.kubernetes.io/instance: short',
+    ', app.kubernetes.io/instance: desk-prod',
   ])('has the release name of its pods under Argo CD, with %s', async (tracking) => {
     const instance = 'app.kubernetes.io/instance'
     change('r/desk/templates/all.yaml', /app: db/, `app: db, ${instance}: '{{ .Release.Name }}'`)

@@ -67,11 +67,15 @@ describeLab('a Kustomize tree', () => {
       expect((await review(directory, ...newClient)).status).toBe('ready')
   })
 
-  test('is not ready if two overlays deploy different policies to the namespace', async () => {
+  test('stops if two overlays deploy different policies to the namespace', async () => {
     await review('overlays/prod', ...newClient, ...allowAll)
     change('overlays/staging/kustomization.yaml', 'desk-staging', 'desk')
-    const { status, warnings } = await review('overlays', ...newClient)
-    expect([status, warnings]).toEqual(['unknown', expect.stringContaining('deploy different policies to desk')])
+    expect((await review('overlays', ...newClient)).status).toMatch(/which of prod.*staging.*exclude: \[staging\]/s)
+    write('applied.yaml', kustomize('overlays/prod'))
+    expect(await review('overlays', ...applied, ...newClient)).toMatchObject({
+      status: 'ready',
+      warnings: expect.stringContaining('another version matches the cluster: staging'),
+    })
     expect((await review('overlays/prod', ...newClient)).status).toBe('ready')
   })
 
@@ -81,16 +85,20 @@ describeLab('a Kustomize tree', () => {
     expect(kustomize('listed-above')).toContain('app: export')
   })
 
-  test('gets no file if its only place is shared', async () => {
+  test('gets a directory of its own if its only place is shared', async () => {
     rmSync(path('overlays/prod'), { recursive: true })
     for (const name of ['a', 'b'])
       write(
         `overlays/${name}.yaml`,
         read('flux/apps/desk/db/ks.yaml').replace('./apps/desk/db/app', './base').replace('name: db', `name: ${name}`),
       )
-    expect((await review('overlays', ...newClient, ...allowAll)).status).toMatch(
-      /no kustomization or chart .* only to desk.*app: export/s,
-    )
+    const { status, written, deployment } = await review('overlays', ...newClient, ...allowAll)
+    expect([status, written.filter((one) => !one.startsWith('overlays/portolan-policies/desk/'))]).toEqual([
+      'ready',
+      [],
+    ])
+    expect(deployment.apply.at(-1)).toContain(`-f ${path('overlays/portolan-policies/desk')}`)
+    expect((await review('overlays', ...newClient)).status).toBe('ready')
   })
 
   test('does not count the rules of another overlay', async () => {
@@ -216,7 +224,7 @@ describeLab('a chart', () => {
     )
   })
 
-  test('owns the applied policies that have its label', async () => {
+  test('does not count an applied policy for its labels alone', async () => {
     await review('chart', ...allowAll)
     rmSync(path('chart/templates/policy.yaml'))
     change(
@@ -397,7 +405,8 @@ describeLab('a deployment that the repository does not define', () => {
       `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db, namespace: ${namespace}, ${justCreated}, ${labels}, annotations: {meta.helm.sh/release-name: ${name}}}, spec: {podSelector: {matchLabels: {app: db}}}}`
     const input = [...applied, ...allowAll, '--values', 'chart/values.yaml']
     write('applied.yaml', `${release('prod', 'desk')}\n---\n${release('staging', 'desk-staging')}\n`)
-    expect((await review('chart', ...input)).status).toMatch(/no kustomization or chart .* only to desk/)
+    expect((await review('chart', ...input)).written[0]).toContain('chart/portolan-policies/desk/')
+    rmSync(path('chart/portolan-policies'), { recursive: true })
     write('applied.yaml', release('prod', 'desk'))
     expect((await review('chart', ...input)).status).toBe('ready')
   })

@@ -1,7 +1,7 @@
 /** Runs the GitHub Action on repositories that have only manifests. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { join, resolve } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { buildProgram } from '../broker/broker-process'
 import { application, git, openPullRequest, runAction } from './run-action'
@@ -75,4 +75,32 @@ test('with the input review, a pull request that drops a needed policy fails, an
   const quoted = await run({}, ' --flows token-of-the-test')
   expect([quoted.code, quoted.log.includes('token-of-the-test')]).toEqual([2, false])
   expect(await run({}, ' --allow all')).toMatchObject({ code: 2, log: expect.stringContaining('only reads') })
+})
+
+test('with review-changes, only the change is judged, and it cannot allow a host for a download', async () => {
+  const text = (name: string): string => readFileSync(`test/review-files/repos/${name}`, 'utf8')
+  const record = ['--flows', 'flows.jsonl', '--flows', 'new-client.jsonl', '--from', 'cluster.yaml']
+  const words = record.map((word) => (word.startsWith('-') ? word : resolve('test/review-files/repos', word)))
+  const run = (change: Record<string, string>, download = 'false') =>
+    runAction(
+      openPullRequest(directory, {
+        base: {
+          'p/all.yaml': text('applied.yaml'),
+          'app/web.yaml': application('web'),
+          'app/.portolan.yaml': 'allowedHosts: []\n',
+        },
+        change,
+      }),
+      {
+        inputs: { path: 'app', 'review-changes': `p ${words.join(' ')}`, download },
+      },
+    )
+  expect(await run({ 'README.md': 'text' })).toMatchObject({
+    code: 0,
+    summary: expect.stringMatching(/### READY: [^\n]+\n$/),
+  })
+  const cut = await run({ 'p/all.yaml': text('applied.yaml').replace('5432', '5433') })
+  expect(cut).toMatchObject({ code: 1, summary: expect.stringContaining('desk/web → desk/db:5432') })
+  const hosts = await run({ '.portolan.yaml': 'allowedHosts: [localhost]\n' }, 'true')
+  expect(hosts).toMatchObject({ code: 2, log: expect.stringContaining('requires allowedHosts') })
 })

@@ -15,6 +15,7 @@ import { trialIdOf, trialLabel } from '#policies/trial/trial-marks'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { Piece } from '#sources/policies/trace-policies'
+import { isWithin } from '#sources/repository/boundary'
 import type { ObjectFlags } from '../input/read-inputs-objects'
 
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */
@@ -25,6 +26,8 @@ export type Deployment = {
   readonly apply: readonly string[]
   /** Replaces the commands if a chart has values: all directories with policies, the default deny's last. */
   readonly pipeline?: readonly string[]
+  /** The directory with policies that nothing in the repository deploys. */
+  readonly separate?: string
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
   /** Set if no policy works without the others. `opens` are the workloads that are protected today, and not during the trial. */
@@ -89,9 +92,14 @@ export function describeDeployment(
   }
   const applyAll = (isPlain: boolean, directory: string): readonly string[] =>
     steps(shellCommand` ${isPlain ? '-f' : '-k'} ${directory}`)
+  const applySeparate = (directory: string): readonly string[] => {
+    const allows = others.some(({ origin }) => isWithin(directory, origin.file))
+    return steps(shellCommand` -f ${directory}`, allows ? undefined : '')
+  }
   const closes = ({ policies }: Piece): number =>
     Number(policies.some(({ object }) => closing.some(({ origin }) => origin.file === object.origin.file)))
   const tops = view.pieces
+    .filter(({ isOwn }) => !isOwn)
     .toSorted((a, b) => closes(a) - closes(b))
     .flatMap((piece) => (piece.slots[0] ? { ...piece.slots[0], piece } : []))
   const sources = tops.filter(({ piece }) => piece.policies.length > 0)
@@ -103,6 +111,10 @@ export function describeDeployment(
             kind === 'chart' ? upgrade(piece, directory) : applyAll(kind === 'plain', directory),
           )
         : applyAll(isListed, view.directory)
+  // Nothing in the repository deploys Portolan's own directory.
+  const separate = view.pieces.find(
+    ({ isOwn, entry }) => isOwn && own.some(({ origin }) => isWithin(entry, origin.file)),
+  )?.entry
   const owners = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
   const by = [...new Set(owners)].filter((owner) => !owner.startsWith('Release '))
   // Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).
@@ -120,8 +132,11 @@ export function describeDeployment(
     leftOut,
     by,
     ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),
-    apply:
-      by.length > 0 || needsPipeline || own.length === 0 ? [] : underTrial(apply, isOnTrial ? [namespace] : [], flags),
+    ...(separate !== undefined && { separate }),
+    apply: underTrial([
+      ...(by.length > 0 || needsPipeline || own.length === 0 ? [] : apply),
+      ...(separate === undefined ? [] : applySeparate(separate)),
+], isOnTrial ? [namespace] : [], flags),
     ...(isOnTrial && { trial: { namespace, opens: rollout.protectedWorkloads } }),
     ...(isBaselineFirst && { isBaselineFirst }),
   }
@@ -129,15 +144,19 @@ export function describeDeployment(
 
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply, pipeline, closesEarly, trial, isBaselineFirst }: Deployment,
+  { unapplied, leftOut, by, apply, pipeline, separate, closesEarly, trial, isBaselineFirst }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
-  const namesOf = (isPruned: boolean): readonly string[] =>
-    leftOut.flatMap((one) => (one.isPruned === isPruned ? one.policy : []))
+  const namesOf = (isWanted: (policy: LeftOutPolicy) => boolean): readonly string[] =>
+    leftOut.filter(isWanted).map(({ policy }) => policy)
   const differences = [
     [isReady ? (unapplied ?? []) : [], 'Not applied as in the files:'] as const,
-    [namesOf(true), 'Applied, but no longer in the files:'] as const,
-    [namesOf(false), 'Applied by an unknown owner, and not counted:'] as const,
+    [namesOf(({ isPruned }) => isPruned), 'Applied, but no longer in the files:'] as const,
+    [
+      namesOf((one) => one.isDropped && !one.isPruned),
+      'No longer in the files, and nothing prunes it, so delete it from the cluster:',
+    ] as const,
+    [namesOf(({ isDropped }) => !isDropped), 'Applied by an unknown owner, and not counted:'] as const,
   ].flatMap(([names, text]) => (names.length === 0 ? [] : `${text} ${joinWithLimit(names, 3)}.`))
   const isDue = isReady && unapplied?.length !== 0
   const sentences = [
@@ -153,6 +172,9 @@ export function printDeployment(
       : []),
     ...(isDue && isBaselineFirst && apply.length === 0
       ? ['Deploy the baseline in a commit of its own, before the other changes.']
+      : []),
+    ...(isDue && separate
+      ? [`Nothing deploys ${separate} yet: apply it last, or add it to the deployment of this cluster.`]
       : []),
     ...(isDue && closesEarly
       ? ['Helm may not apply the default deny last. If it is new, upgrade without it first.']

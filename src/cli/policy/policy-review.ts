@@ -1,13 +1,17 @@
 /** `portolan policy review`: takes a namespace to default deny by editing the policy files in a directory. */
 
 import { existsSync } from 'node:fs'
+import { relative } from 'node:path'
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, Failure } from '#base/failure'
+import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Cluster } from '#objects/model/cluster'
 import type { Choices } from '#policies/plans/choose-items'
 import { type ReviewOptions } from '#policies/review/close-namespaces'
 import { kindOfPath } from '#sources/read-text'
+import { isBlocking } from '#wire/review-sections'
 import { parseBrokerUrl } from '../broker/broker-address'
 import type { CommandContext, ExitCode } from '../command'
 import { addFlowSourceOptions, type FlowSourceFlags, openFlowSource } from '../input/flow-source'
@@ -17,11 +21,13 @@ import type { Io } from '../io'
 import { addObjectOptions, addRepositoryOptions, asNamespace, asText, repeatableOption } from '../options'
 import { outputOption } from '../output'
 import { addEngineOptions } from './engine-options'
+import { candidatesIn, judgeEach } from './judge-candidates'
 
 type ReviewFlags = FlowSourceFlags &
   ContextFlags &
   Choices & {
     readonly namespace?: string
+    readonly base?: string
     readonly allNamespaces?: boolean
     readonly failOn?: ReviewOptions['failOn']
     readonly start?: readonly string[]
@@ -40,6 +46,11 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .argument('[DIR]', 'A repository, or the policies in it; may be empty or new. Default: the applied policies')
     .option('-n, --namespace <name>', 'The namespace to review', asNamespace)
     .addOption(new Option('-A, --all-namespaces', 'Review every namespace in one pass').conflicts('namespace'))
+    .addOption(
+      new Option('--base <dir>', 'Judge only the change from this checkout or render to DIR')
+        .argParser(asText)
+        .conflicts(['start', 'deny', 'remove', 'failOn']),
+    )
     .addOption(decision('--start <name|all>', 'With -A, close this namespace too').conflicts('namespace'))
     .addOption(
       new Option('--fail-on <what>', 'Also exit with status 1 for this; may repeat')
@@ -70,34 +81,84 @@ export async function runReview(
   flags: ReviewFlags,
   options = '',
 ): Promise<ExitCode> {
-  const { namespace, charts, download, values, output } = flags
+  const { namespace, charts, download, values, output, base } = flags
   rejectMisuse(directory, flags)
   // Import lazily, because no other command needs the YAML editor.
-  const [{ openPolicies }, { readMarks }, { parseFlowQuery }] = await Promise.all([
+  const [{ openPolicies }, { readMarks }] = await Promise.all([
     import('#sources/policies/open-policies'),
     import('#sources/policies/applied-marks'),
-    import('#wire/flow-query'),
   ])
-  const { since: _, ...unlimited } = flags
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
   const objects = await readReviewObjects(io, flags)
   if (directory === undefined && objects === undefined)
     throw badArgument('without DIR, the review needs the applied policies; add --context or --from')
-  const store =
-    directory === undefined
-      ? undefined
-      : await openPolicies(
-          directory,
-          {
-            charts,
-            download,
-            values,
-            ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),
-          },
-          namespace,
-        )
+  const context = await buildQueryContext(io, flags, { objects })
+  const reading = {
+    charts,
+    download,
+    values,
+    snapshots: snapshotsIn(context.cluster, directory, flags),
+    ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),
+  }
+  const commandFor = (scope: string): string =>
+    `${shellCommand`portolan policy review ${directory ?? 'DIR'}`} ${scope}${options}`
+  const command = commandFor(namespace === undefined ? '-A' : `-n ${namespace}`)
+  if (base !== undefined && directory !== undefined) {
+    const { reviewChange } = await import('./review-change')
+    return reviewChange(io, {
+      base,
+      directory,
+      namespace,
+      output,
+      command,
+      context,
+      reading,
+      openRecord: () => openRecord(io, flags),
+    })
+  }
+  const store = directory === undefined ? undefined : await openPolicies(directory, reading, namespace)
   if (namespace !== undefined) store?.filesOf(namespace)
+  const { source, request } = await openRecord(io, flags)
+  const { queryClusterReview } = await import('#policies/review/review-cluster')
+  const { appliedInput } = await import('#policies/assessment/workspace')
+  const running = [...context.cluster.namespaces.keys(), ...source.directory.pods.flatMap((pod) => pod.namespace || [])]
+  const query = judgeEach(
+    candidatesIn(store ? [store] : [], namespace === undefined ? running : [namespace]),
+    (candidate) =>
+      queryClusterReview(
+        context,
+        { ...request, inputOf: (name) => store?.candidateOf(name, candidate) ?? appliedInput() },
+        source.directory,
+      ),
+    ({ reports }) => reports.map(({ result }) => [result.status, result.items.filter(isBlocking).map(({ id }) => id)]),
+  )
+  const [review] = query.finish(await source.read(query.add))
+  await store?.write(review)
+  const { printReviews } = await import('./print-reviews')
+  return printReviews(io, review, {
+    context,
+    store,
+    output,
+    command,
+    clusterCommand: commandFor('-A'),
+    flags,
+    isDeciding: [flags.allow, flags.deny, flags.remove].some((ids) => ids !== undefined),
+    isCluster: namespace === undefined,
+    listsUsual: flags.listsUsual === true,
+  })
+}
+
+async function openRecord(
+  io: Io,
+  flags: ReviewFlags,
+): Promise<{
+  readonly source: Awaited<ReturnType<typeof openFlowSource>>
+  readonly request: Omit<ReviewFlags, 'since'> & ReviewOptions
+}> {
+  const { parseFlowQuery } = await import('#wire/flow-query')
+  const { namespace, output } = flags
+  const { since: _, ...unlimited } = flags
   const source = await openFlowSource(io, namesRecord(flags) ? unlimited : { flows: [] }, {
     objects: flags.from ?? [],
     ...(namespace !== undefined && { namespace }),
@@ -111,27 +172,23 @@ export async function runReview(
   } = parseFlowQuery(flags.since === undefined ? {} : { since: flags.since }, source.now ?? Date.now() * 1000)
   if (error !== undefined) throw badArgument(`--since ${error.message}`)
   const now = flags.until === undefined ? source.now : undefined
-  const context = await buildQueryContext(io, flags, { objects })
   const request = { ...flags, since: filter.since, now, clock: Date.now() * 1000, listsAccess: output === 'markdown' }
-  const { queryClusterReview } = await import('#policies/review/review-cluster')
-  const { appliedInput } = await import('#policies/assessment/workspace')
-  const query = queryClusterReview(context, { ...request, inputOf: store?.filesOf ?? appliedInput }, source.directory)
-  const review = query.finish(await source.read(query.add))
-  await store?.write(review)
-  const { printReviews } = await import('./print-reviews')
-  const commandFor = (scope: string): string =>
-    `${shellCommand`portolan policy review ${directory ?? 'DIR'}`} ${scope}${options}`
-  return printReviews(io, review, {
-    context,
-    store,
-    output,
-    command: commandFor(namespace === undefined ? '-A' : `-n ${namespace}`),
-    clusterCommand: commandFor('-A'),
-    flags,
-    isCluster: namespace === undefined,
-    isDeciding: [flags.allow, flags.deny, flags.remove].some((ids) => ids !== undefined),
-    listsUsual: flags.listsUsual === true,
-  })
+  return { source, request }
+}
+
+/** The files of --from that are not also manifests of the repository. Only an export of a cluster has pods with UIDs. */
+function snapshotsIn(
+  { pods, workloads, networkPolicies }: Cluster,
+  directory: string | undefined,
+  flags: ReviewFlags,
+): readonly string[] {
+  const objects = [...pods.values(), ...workloads.values(), ...networkPolicies.values()]
+  const files = groupBy(objects, ({ meta }) => meta.origin.file)
+  const isOutside = (file: string): boolean =>
+    flags.base === undefined && relative(directory ?? '.', file).startsWith('..')
+  return (flags.from ?? []).filter((file) =>
+    files.get(file)?.some(({ meta }) => isOutside(file) || (meta.kind === 'Pod' && meta.uid)),
+  )
 }
 
 const failures = ['unused', 'unapplied']
@@ -142,16 +199,23 @@ function asFailure(text: string): string {
 }
 
 function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
-  const { namespace, allNamespaces, allow, deny, remove, reason, start, direction, failOn } = flags
-  if (namespace === undefined && !allNamespaces) throw badArgument('-n NAMESPACE or -A is required')
-  if (allNamespaces && directory !== undefined && directory !== '-' && start === undefined && !existsSync(directory))
+  const { namespace, allNamespaces, allow, deny, remove, reason, start, direction, failOn, base } = flags
+  if (namespace === undefined && !allNamespaces && base === undefined)
+    throw badArgument('-n NAMESPACE or -A is required')
+  if (
+    allNamespaces &&
+    directory !== undefined &&
+    directory !== '-' &&
+    (start ?? base) === undefined &&
+    !existsSync(directory)
+  )
     throw badArgument(`${directory} does not exist; correct the path, or add --start NAMESPACE to create it`)
   if (directory !== undefined && !namesRecord(flags))
     throw badArgument('--flows FILE or --broker URL is required; portolan policy review -A says how to record')
   if (reason !== undefined && !allow && !deny && !remove)
     throw badArgument('--reason needs a decision: add --allow, --deny or --remove')
   const [flag] =
-    Object.entries({ allow, deny, remove, start, direction, 'fail-on': failOn }).find(
+    Object.entries({ allow, deny, remove, start, direction, base, 'fail-on': failOn }).find(
       ([, value]) => value !== undefined,
     ) ?? []
   if (directory === undefined && flag !== undefined)
@@ -187,7 +251,7 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:allow|deny|remove|reason|output|namespace|allNamespaces)$/.test(name)
+      /^(?:base|allow|deny|remove|reason|output|namespace|allNamespaces)$/.test(name)
     )
       return []
     if (!option.required) return ` ${option.long}`

@@ -64,9 +64,9 @@ export function leftOutAllowing(assessed: Assessed, need: Need): readonly string
     const names = policies.map(printRef)
     return names.every((name) => leftOut.some(({ policy }) => policy === name)) ? names : []
   })
-  const pruned = leftOut.flatMap(({ policy, isPruned }) =>
+  const pruned = leftOut.flatMap(({ policy, isDropped }) =>
     allowing.some(({ name }) => name === policy) || denying.includes(policy)
-      ? `the applied ${policy} ${denying.includes(policy) ? 'denies' : 'allows'} it, but ${isPruned ? 'the files no longer have that' : 'is not in the files, and its owner is unknown or was not rendered'}`
+      ? `the applied ${policy} ${denying.includes(policy) ? 'denies' : 'allows'} it, but ${isDropped ? 'the files no longer have that' : 'is not in the files, and its owner is unknown or was not rendered'}`
       : [],
   )
   return [...pruned, ...edited.map(({ name }) => `the applied ${name} allows it, but its file does not`)]

@@ -8,9 +8,11 @@ import { emptyCluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
 import { trialLabel } from '#policies/trial/trial-marks'
+import { type Fate, fateOf, isPruned, type Ownership, ownerMarkOf, type Policy } from './policy-fate'
 import type { ParsedFiles } from './policy-files'
+import type { Owner } from './rendering'
 
-const kinds = [
+export const policyKinds = [
   'networkPolicies',
   'ciliumPolicies',
   'tierPolicies',
@@ -19,13 +21,13 @@ const kinds = [
   'cidrGroups',
 ] as const
 
-type Policy = { readonly meta: Meta; readonly kind?: string }
-/** The fate of a `likely` policy is unknown too, but the rules are written as if it stayed. */
-type Fate = 'stays' | 'likely' | 'unknown' | 'pruned'
-const managedBy = 'app.kubernetes.io/managed-by'
-
 /** An applied policy that the files lack. Unless `isPruned`, nothing shows whether the deployment deletes it. */
-export type LeftOutPolicy = { readonly policy: string; readonly isPruned: boolean }
+export type LeftOutPolicy = {
+  readonly policy: string
+  readonly isPruned: boolean
+  /** Set if it came from these files. */
+  readonly isDropped: boolean
+}
 
 export type DeployedState = {
   readonly cluster: Cluster
@@ -44,62 +46,53 @@ export type ClusterFiles = {
   readonly deployed: Deployed | undefined
 }
 
-const policiesOf = (cluster: Cluster, kind: (typeof kinds)[number]): ReadonlyMap<string, Policy> => cluster[kind]
+export const policiesOf = (cluster: Cluster, kind: (typeof policyKinds)[number]): ReadonlyMap<string, Policy> =>
+  cluster[kind]
 
 /** A file replaces the applied policy of the same name. */
 export function deployedState(applied: Cluster, { parsed, judged, deployed }: ClusterFiles): DeployedState {
   const views = [...parsed.values()]
-  const joined = kinds.map((kind) => [kind, new Map(views.flatMap(({ cluster }) => [...policiesOf(cluster, kind)]))])
+  const joined = policyKinds.map((kind) => [
+    kind,
+    new Map(views.flatMap(({ cluster }) => [...policiesOf(cluster, kind)])),
+  ])
   const files: Cluster = { ...emptyCluster, ...Object.fromEntries(joined) }
-  const anyRendering = [...judged].map((name) => parsed.get(name)?.rendering).find((one) => one !== undefined)
-  const renderingOf = ({ namespace }: Meta): ParsedFiles['rendering'] =>
-    judged.has(namespace) ? parsed.get(namespace)?.rendering : anyRendering
+  const judgedViews = [...judged].flatMap((name) => parsed.get(name) ?? [])
+  const anyView = judgedViews.find(({ rendering }) => rendering) ?? judgedViews[0]
   const isJudged = ({ namespace }: Meta): boolean => namespace === '' || judged.has(namespace)
-  const kept = kinds.flatMap((kind) => [...files[kind].keys()].flatMap((key) => applied[kind].get(key)?.meta ?? []))
-  const ours = new Set(kept.map(ownerOf))
-  const fateOf = (policy: Policy, kind: (typeof kinds)[number]): Fate => {
-    const { meta } = policy
-    const isWide = meta.namespace === ''
-    if (meta.ownerReferences.length > 0 || (kind === 'calicoObjects' && policy.kind !== 'set')) return 'stays'
-    if (trialLabel in meta.labels) return 'stays'
-    const owner = ownerOf(meta)
-    const rendering = renderingOf(meta)
-    const chart = `Chart ${chartOf(meta)}`
-    const isRendered = rendering?.owners.get(owner ?? chart) ?? rendering?.owners.get(chart)
-    if (isRendered ?? (owner !== undefined && ours.has(owner))) return 'pruned'
-    const manager = meta.labels[managedBy]
-    if (manager === 'portolan') return 'pruned'
-    if (manager !== undefined && !/^(?:kustomize|flux|argo-?cd)/i.test(manager)) {
-      // The repository can have changed the values of a remote chart, dropped a release, or set the label itself.
-      const isGitOps = /fluxcd\.io|argoproj\.io/.test(Object.keys({ ...meta.labels, ...meta.annotations }).join())
-      const isAlike = !owner?.startsWith('Release') && kept.some(({ labels }) => labels[managedBy] === manager)
-      return isRendered === false || (isGitOps && rendering) || isAlike ? 'likely' : 'stays'
-    }
-    // Files without a cluster-wide policy hardly owned one.
-    return canDeny(policy) || (isWide && !kept.some((one) => one.namespace === '')) ? 'likely' : 'unknown'
+  const kept = policyKinds.flatMap((kind) =>
+    [...files[kind].keys()].flatMap((key) => applied[kind].get(key)?.meta ?? []),
+  )
+  const keptMarks = new Set(kept.map(ownerMarkOf))
+  const hasClusterWide = kept.some(({ namespace }) => namespace === '')
+  const ownershipOf = ({ namespace }: Meta): Ownership => {
+    const view = judged.has(namespace) ? parsed.get(namespace) : anyView
+    return { ...view?.sources, keptMarks, hasClusterWide, isRendered: view?.rendering !== undefined }
   }
-  const neighbors = kinds.flatMap((kind) =>
+  const ownerOf = (meta: Meta): Owner | undefined => ownershipOf(meta).owners?.get(ownerMarkOf(meta) ?? '')
+  const neighbors = policyKinds.flatMap((kind) =>
     (deployed?.neighbors ?? []).flatMap((one) =>
       [...policiesOf(one, kind)].flatMap(([key, policy]) => (isJudged(policy.meta) ? [] : { kind, key, policy })),
     ),
   )
   const listed = new Set<Policy | undefined>(neighbors.map(({ kind, key }) => applied[kind].get(key)))
   const written = [
-    ...kinds.flatMap((kind) => [...policiesOf(files, kind).values()]),
+    ...policyKinds.flatMap((kind) => [...policiesOf(files, kind).values()]),
     ...neighbors.map(({ policy }) => policy),
   ].flatMap(({ meta }) => (onlyAddsAccess(meta) ? [] : meta))
   const served = new Set([...written, ...(deployed?.workloads ?? [])].map((one) => one.namespace))
   /** The other end of a need can lose its policy too. One without rules only closes, so the worst case keeps it. */
-  const fateAnywhere: typeof fateOf = (policy, kind) => {
-    const [{ meta }, fate] = [policy, fateOf(policy, kind)]
+  const fateAnywhere = (policy: Policy, kind: (typeof policyKinds)[number]): Fate => {
+    if (kind === 'calicoObjects' && policy.kind !== 'set') return 'stays'
+    const { meta } = policy
+    const fate = fateOf(policy, ownershipOf(meta))
     if (fate === 'stays' || isJudged(meta)) return fate
-    const owner = ownerOf(meta)
     // The name of a release is unique only in its namespace.
-    if (owner && !owner.startsWith('Release') && anyRendering?.owners.get(owner)) return 'likely'
+    if (!ownerMarkOf(meta)?.startsWith('Release') && ownerOf(meta)?.isRead) return 'likely'
     return served.has(meta.namespace) && hasRules(policy) ? 'likely' : 'stays'
   }
   const fates = new Map(
-    kinds.flatMap((kind) =>
+    policyKinds.flatMap((kind) =>
       [...policiesOf(applied, kind)].map(([key, one]) => [
         one,
         files[kind].has(key) || listed.has(one) ? 'stays' : fateAnywhere(one, kind),
@@ -107,14 +100,21 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     ),
   )
   const leftOut = [...fates].flatMap(([{ meta }, fate]) =>
-    fate === 'stays' ? [] : { policy: printRef(refOf(meta)), isPruned: fate === 'pruned', namespace: meta.namespace },
+    fate === 'stays'
+      ? []
+      : {
+          policy: printRef(refOf(meta)),
+          isDropped: fate === 'dropped',
+          isPruned: fate === 'dropped' && isPruned(meta, ownerOf(meta)?.prunes),
+          namespace: meta.namespace,
+        },
   )
   const edited = neighbors.filter(
-    ({ kind, key, policy }) => !files[kind].has(key) && contentOf(policy) !== contentOf(applied[kind].get(key)),
+    ({ kind, key, policy }) => !files[kind].has(key) && meaningOf(policy) !== meaningOf(applied[kind].get(key)),
   )
   /** `wanted` has fates and single policies. With `edited`, the other directories are deployed too. */
   const keeping = (...wanted: readonly unknown[]): Cluster => {
-    const entries = kinds.map((kind) => {
+    const entries = policyKinds.map((kind) => {
       const staying = [...policiesOf(applied, kind)].filter(
         ([, policy]) => wanted.includes(fates.get(policy)) || wanted.includes(policy),
       )
@@ -136,7 +136,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     changed.length === 0
       ? ''
       : sortedJson(
-          kinds.map((kind) => [...cluster[kind].values()]),
+          policyKinds.map((kind) => [...cluster[kind].values()]),
           ['meta'],
         )
   // Any policy of another namespace can outlast the rest, and keep its pods isolated.
@@ -151,7 +151,7 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
     ...(found.has('likely') || edited.length > 0 ? [keeping('stays', edited)] : []),
     ...(found.has('unknown') ? [keeping('stays', 'likely', 'unknown')] : []),
   ]
-  const early = kinds.map((kind) => {
+  const early = policyKinds.map((kind) => {
     const hooks = [...policiesOf(files, kind)].filter(([, { meta }]) => hookPhaseOf(meta.annotations) === 'before')
     return [kind, new Map([...policiesOf(applied, kind), ...hooks])] as const
   })
@@ -164,13 +164,13 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
 /** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
 export function unappliedPolicies(
   applied: Cluster,
-  { cluster: files }: ParsedFiles,
+  { cluster: files }: Pick<ParsedFiles, 'cluster'>,
   namespace: string,
 ): readonly string[] {
-  return kinds.flatMap((kind) =>
+  return policyKinds.flatMap((kind) =>
     [...policiesOf(files, kind)]
       .filter(([, { meta }]) => [namespace, ''].includes(meta.namespace))
-      .filter(([key, policy]) => contentOf(policy) !== contentOf(applied[kind].get(key)))
+      .filter(([key, policy]) => meaningOf(policy) !== meaningOf(applied[kind].get(key)))
       .map(([, { meta }]) => printRef(refOf(meta))),
   )
 }
@@ -191,27 +191,8 @@ export function hookPhaseOf(annotations: Readonly<Record<string, unknown>>): 'be
 }
 
 /** The API server fills in the defaults, and sorts the labels. */
-function contentOf(policy: Policy | undefined): string {
+export function meaningOf(policy: Policy | undefined): string {
   return sortedJson({ ...policy, meta: undefined }, ['assumesProtocol', 'hasPolicyTypes'])
-}
-
-export const chartOf = ({ labels }: Meta): string | undefined => labels['helm.sh/chart']?.replace(/-v?\d+\.\d+.*/, '')
-
-/** The release, Flux Kustomization or Application that applied an object. */
-export function ownerOf({ labels, annotations }: Meta): string | undefined {
-  const [release, flux] = [annotations['meta.helm.sh/release-name'], labels['kustomize.toolkit.fluxcd.io/name']]
-  if (release !== undefined || flux !== undefined)
-    return release === undefined ? `Kustomization ${flux}` : `Release ${release}`
-  const application =
-    annotations['argocd.argoproj.io/tracking-id'] ??
-    labels['argocd.argoproj.io/instance'] ??
-    labels['app.kubernetes.io/instance']
-  // Argo CD puts NAMESPACE_ before the name of an Application outside its own namespace.
-  return application && `Application ${application.replace(/^[^:]*_|:.*/g, '')}`
-}
-
-function canDeny(policy: Policy): boolean {
-  return /"action":"(?:deny|pass)"|"(?:in|e)gressDeny":/i.test(JSON.stringify({ ...policy, meta: undefined }))
 }
 
 function hasRules(policy: Policy): boolean {

@@ -3,6 +3,7 @@
 import { isMap, isSeq, LineCounter, type Node } from 'yaml'
 import { type Finding, type ObjectRef, printOrigin, printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
+import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import { buildCluster } from '#objects/manifests/build-cluster'
@@ -25,6 +26,7 @@ export type ParsedFiles = {
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly rendering: Rendering | undefined
+  readonly sources: Pick<Rendering, 'owners' | 'unread'>
   readonly deployed: Rendering['deployed']
   /** Reasons why the files can differ from the policies that they become. */
   readonly doubts: readonly Finding[]
@@ -63,8 +65,33 @@ export function parsePolicyFiles(
   const [gap] = cluster.gaps.values()
   rejectErrors(findings, root, gap === undefined ? 'error' : 'warning')
   if (gap !== undefined) throw badRequest(`${gap.message}; ${gap.hint}`)
-  const notes = doubts.map((message) => reviewFinding('review.not-evaluated', { message }))
-  return { cluster, manifests, locks, templated, homes, rendering, deployed: given.deployed, doubts: notes }
+  const own = [...manifests.values()].filter((object) => (namespaceOf(object) ?? namespace) === namespace)
+  const notes = [...doubts, ...own.flatMap((object) => doubtNullLists(object, root))].map((message) =>
+    reviewFinding('review.not-evaluated', { message }),
+  )
+  return {
+    cluster,
+    manifests,
+    locks,
+    templated,
+    homes,
+    rendering,
+    sources: given,
+    deployed: given.deployed,
+    doubts: notes,
+  }
+}
+
+/** A key with only comments below it is null. A custom resource has no nullable list, so a server-side apply can reject it. */
+function doubtNullLists(object: RawObject, root: string): readonly string[] {
+  if (object.apiVersion === 'networking.k8s.io/v1') return []
+  const specs = [object.value.spec, object.value.specs].flat().map(recordOf)
+  return ['ingress', 'egress', 'ingressDeny', 'egressDeny']
+    .filter((key) => specs.some((spec) => spec[key] === null))
+    .map(
+      (key) =>
+        `${printRef(refOfManifest(object))} in ${root}${object.origin.file} has a null ${key} list, so the API server can reject it; delete the key, or add a rule`,
+    )
 }
 
 /** The YAML document that has a policy. `root` is the policy's path in it, which is not empty in a List. */

@@ -22,6 +22,23 @@ export type RenderedPolicy = {
   readonly object: RawObject
   readonly source?: RawObject | undefined
   readonly lock?: string | undefined
+  /** Set if what deploys it would also delete it. */
+  readonly isPrunable?: boolean
+}
+
+/** A Flux Kustomization, an Application or a release. `isRead` is set if it was rendered in full. */
+export type Owner = { readonly isRead: boolean; readonly prunes: boolean }
+
+/** A source that can have workloads or policies, such as a remote chart. */
+export type UnreadSource = {
+  readonly name: string
+  readonly digest: string
+  /** The mark of its applied objects. */
+  readonly mark?: string | undefined
+  /** Set for a release of which the cluster has nothing. */
+  readonly isNew?: boolean
+  /** The names that its policies can have. */
+  readonly policyNames?: readonly string[]
 }
 
 export type Rendering = {
@@ -32,12 +49,17 @@ export type Rendering = {
   readonly homes: Homes
   readonly doubts: readonly string[]
   readonly parse?: typeof parseManifestText
-  /** The repository's Flux Kustomizations, Applications, releases and charts, with whether each was rendered in full. */
-  readonly owners: ReadonlyMap<string, boolean>
+  /** By the mark that they leave on applied objects. */
+  readonly owners?: ReadonlyMap<string, Owner>
+  readonly unread?: readonly UnreadSource[]
+  /** The other versions of the namespace, which the cluster has ruled out. */
+  readonly outvoted?: readonly string[]
 }
 
 /** A directory that needs no rendering. Unless `isOnly`, it is reviewed for every namespace. */
-export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse' | 'deployed'> & { readonly isOnly?: boolean }
+export type PlainDirectory = Pick<Rendering, 'doubts' | 'parse' | 'deployed' | 'owners' | 'unread' | 'outvoted'> & {
+  readonly isOnly?: boolean
+}
 
 /** Only a prediction. The caller that writes the files renders them first, and compares. */
 export function predictRendering(

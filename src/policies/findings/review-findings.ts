@@ -7,6 +7,21 @@ export const reviewFindings = {
     meaning: 'A policy file or a connection cannot be evaluated, so the namespace is not known to be ready.',
     fix: 'Review the rendered policies, or add the missing objects.',
   },
+  'review.not-read': {
+    severity: 'warning',
+    meaning: 'A source was not read, or a needed policy was taken from the cluster, so a change there is not checked.',
+    fix: 'Add --download or --charts, or review the output of your own pipeline.',
+  },
+  'review.cluster-differs': {
+    severity: 'warning',
+    meaning: 'The cluster lacks a policy as the base of a change has it, or will keep one that the change deletes.',
+    fix: 'Deploy the base first, or delete the policy from the cluster after the merge.',
+  },
+  'review.needs-trial': {
+    severity: 'warning',
+    meaning: 'After a change, only a trial allows a connection.',
+    fix: 'Add its rule before the trial ends.',
+  },
   'review.weak-evidence': {
     severity: 'warning',
     meaning: 'The record is short, or lacks the objects, a direction or a kind of traffic.',

@@ -20,6 +20,7 @@ import { openItems, unusedItems } from './rule-items'
 import { keyOfPart } from './rule-parts'
 import { deniedItemsWithTrials, forgottenTrialItems } from './trial-items'
 import { unknownItems } from './unknown-items'
+import { newReleaseItems } from './unread-items'
 import { unseenItems } from './unseen-items'
 import { workloadItem } from './workload-items'
 
@@ -69,7 +70,7 @@ function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): rea
     ...withLeftOpenItems(assessed, [...open, ...unusedBeside(assessed, open).filter(isUndecided)]),
     ...stayingOpenItems(assessed, closed),
     ...bypassItems(assessed, closed),
-    ...[...workloads, ...fragileItems(assessed)].filter(isUndecided),
+    ...[...workloads, ...newReleaseItems(assessed), ...fragileItems(assessed)].filter(isUndecided),
   ]
 }
 

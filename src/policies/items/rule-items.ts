@@ -113,7 +113,10 @@ const addressedPodsOf = memoize(({ policyIndex, index }: FlowEvaluator) => {
 })
 
 /** An accepted rule is reviewed again if its policy selects other pods. */
-function selectorText({ context: { cluster } }: Assessed, { source: { object }, subject }: CompiledPolicy): string {
+export function selectorText(
+  { context: { cluster } }: Assessed,
+  { source: { object }, subject }: CompiledPolicy,
+): string {
   const own =
     object.kind === 'NetworkPolicy' ? cluster.networkPolicies.get(`${object.namespace}/${object.name}`) : undefined
   return own === undefined
@@ -121,7 +124,12 @@ function selectorText({ context: { cluster } }: Assessed, { source: { object }, 
     : printSelector(own.podSelector)
 }
 
-function ruleTitle({ direction }: CompiledPolicy, subject: string, peer: string, ports: PolicyRule['ports']): string {
+export function ruleTitle(
+  { direction }: CompiledPolicy,
+  subject: string,
+  peer: string,
+  ports: PolicyRule['ports'],
+): string {
   const [source, target] = direction === 'ingress' ? [peer, subject] : [subject, peer]
   return `${source} → ${target}${ports === 'any' ? ', every port' : `:${ports.map(portTitle).sort(compareText).join()}`}`
 }
@@ -130,7 +138,7 @@ function portTitle(port: PortMatch): string {
   return `${port.kind === 'named' ? port.name : printPortRange(port.range, '-')}${port.protocol === 'TCP' ? '' : `/${port.protocol ?? 'any'}`}`
 }
 
-function subjectTitle({ subjects, namespace, policyIndex, newcomer }: Assessed, policy: CompiledPolicy): string {
+export function subjectTitle({ subjects, namespace, policyIndex, newcomer }: Assessed, policy: CompiledPolicy): string {
   const { subject, source, direction } = policy
   if (policiesSelecting(policyIndex, direction, newcomer.of).policies.includes(policy))
     return `every pod of ${namespace}`
@@ -207,11 +215,20 @@ export function unusedItems(assessed: Assessed, silent: (owner: PodOwner) => boo
         title: ruleTitle(policy, subjectTitle(assessed, policy), peer, own),
         part: { policy, path },
       })
-      const idlePorts = ports === 'any' || peers.every(isIdle) ? [] : ports.filter((port) => !isUsed(port))
+      const idlePorts =
+        ports === 'any' || peers.every(isIdle)
+          ? []
+          : ports.filter((port) => !isUsed(port) && peers.some((peer) => isApplied(assessed, policy, peer, [port])))
       // A rule for the internet has a range for each IP family, of which one is often idle.
       return [
         ...peers
-          .filter((peer) => isIdle(peer) && !mayWake(peer) && (prefixOf(peer)?.length !== 0 || peers.every(isIdle)))
+          .filter(
+            (peer) =>
+              isIdle(peer) &&
+              isApplied(assessed, policy, peer, ports) &&
+              !mayWake(peer) &&
+              (prefixOf(peer)?.length !== 0 || peers.every(isIdle)),
+          )
           .map((peer) => entry(peer?.path ?? pathOfRule(rule), peerTitle(peer), ports)),
         ...(idlePorts.length === 0 || peers.some(mayWake) ? [] : idlePorts).map((port) =>
           entry(port.path, [...new Set(peers.map(peerTitle))].join(', '), [port]),
@@ -241,6 +258,26 @@ export function unusedItems(assessed: Assessed, silent: (owner: PodOwner) => boo
     return parts.every(({ policy }) => isEditable(assessed, policy)) ? item : { ...item, verbs: ['allow'] }
   })
 }
+
+/** Nothing can have used a rule that the cluster lacks. Objects without any policy do not show which are applied. */
+function isApplied(
+  { today }: Assessed,
+  { source, direction }: CompiledPolicy,
+  peer: PeerMatch | undefined,
+  ports: PolicyRule['ports'],
+): boolean {
+  if (today.policyIndex.policies.length === 0) return true
+  const titlesOf = (some: PolicyRule['ports']): readonly string[] => (some === 'any' ? [some] : some.map(portTitle))
+  const hasPeer = ({ peers }: PolicyRule): boolean =>
+    peers === 'any' || (peer !== undefined && peers.map(textOfPeer).includes(textOfPeer(peer)))
+  return (policiesByName(today.policyIndex).get(printRef(source.object)) ?? [])
+    .flatMap((applied) => (applied.direction === direction ? applied.rules : []))
+    .some((rule) => hasPeer(rule) && titlesOf(ports).some((title) => titlesOf(rule.ports).includes(title)))
+}
+
+const policiesByName = memoize(({ policies }: Assessed['policyIndex']) =>
+  groupBy(policies, ({ source }) => printRef(source.object)),
+)
 
 function isNode({ inventory }: Assessed, peer: PeerMatch): boolean {
   const prefix = prefixOf(peer)

@@ -77,7 +77,7 @@ export function unseenItems(views: readonly Assessed[]): readonly ListedItem[] {
   })
 }
 
-function unseenItem(kind: LackKind, lacks: readonly [Found, ...Found[]]): ListedItem {
+export function unseenItem(kind: LackKind, lacks: readonly [Found, ...Found[]]): ListedItem {
   const { title, advice } = wordings[kind]
   const { namespace } = lacks[0].view
   const details = [...new Set(lacks.flatMap((lack) => lack.details))]

@@ -178,7 +178,7 @@ function createPolicy(assessment: Assessed, edits: Edits, policy: NewPolicy): vo
   const taken = kind === 'networkpolicy' ? context.cluster.networkPolicies : context.cluster.ciliumPolicies
   const isTaken = (name: string): boolean =>
     taken.has(`${namespace}/${name}`) ||
-    leftOut.some((one) => !one.isPruned && one.policy.endsWith(` ${namespace}/${name}`))
+    leftOut.some((one) => !one.isDropped && one.policy.endsWith(` ${namespace}/${name}`))
   let name = policy.name
   for (let count = 2; files.has(fileOf(name)) || edits.has(fileOf(name)) || isTaken(name); count++)
     name = `${policy.name}-${count}`

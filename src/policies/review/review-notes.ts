@@ -17,6 +17,7 @@ import { needsWith } from '#policies/items/listing'
 import { pluginNotes } from '#policies/items/plugin-notes'
 import { weekMicros } from '#policies/items/record-lacks'
 import { openItems } from '#policies/items/rule-items'
+import { unreadNotes } from '#policies/items/unread-items'
 import { needTitle } from '#policies/needs/need'
 import { isTooShort } from '#policies/needs/routine'
 import { flowGaps } from '#policies/record/flow-query'
@@ -42,6 +43,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
   const assumed = outcome.assumed.get(namespace)
   return [
     ...stillBlocked(assessed),
+    ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),
     ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
       own === namespace ? reviewFinding('review.left-out', { message }) : [],

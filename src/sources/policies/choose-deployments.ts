@@ -1,263 +1,192 @@
-/** Chooses the parts of a repository that deploy a namespace together with a directory. */
+/** Chooses the entry points that deploy a namespace. Each step removes candidates for a fact of the repository or of the cluster. */
 
-import { basename, dirname, relative } from 'node:path'
-import { printRef } from '#base/finding'
+import { relative } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { joinWithLimit } from '#base/text'
-import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
-import { markOfPiece } from './applied-marks'
-import { environment } from './find-value-files'
-import {
-  type Deployment,
-  holds,
-  isUnplaced,
-  namesService,
-  place,
-  type Repository,
-  ranks,
-  type Scope,
-  slotsIn,
-} from './group-pieces'
-import type { Piece } from './trace-policies'
+import { compareWithCluster, equalsCluster, keyOfObject, type Presence } from './compare-with-cluster'
+import { type EntryPoint, holds, isUnplaced, type Repository, type Scope, slotsIn } from './group-pieces'
 
-const exclusiveKind = /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Kustomization|HelmRelease|Application)$/
+type Entries = readonly EntryPoint[]
 
-/** Two deployments that define the same object are alternatives, such as those of two clusters. */
-const keysOf = memoize(({ pieces }: Deployment) => [
-  ...new Set(
-    pieces.flatMap(({ objects }) =>
-      objects.flatMap((one) =>
-        (exclusiveKind.test(one.kind) || /^(?:Rollout|CronJob|Job)$/.test(one.kind)) && !isUnplaced(one)
-          ? printRef(refOfManifest(one))
-          : [],
-      ),
-    ),
-  ),
-])
-
-type State = 'shown' | 'applied' | 'foreign' | 'absent' | 'loose' | undefined
-
-/**
- * What the cluster shows of each deployment. It is `shown` by a mark, or `applied` without one. Its objects are `foreign` if something
- * else has applied them, and an application can be `absent`. A mark whose owner is not in the repository shows the deployment with the
- * most of its objects. Beside a deployment that is shown, policies are `loose` unless the cluster shows what deploys them.
- */
-function compareWithCluster(
-  repository: Repository,
-  deployments: readonly Deployment[],
-  scope: Scope,
-): ReadonlyMap<Deployment, State> {
-  const applied = repository.marks.get(scope.namespace)
-  if (applied === undefined) return new Map()
-  const marksIn = ({ pieces }: Deployment): readonly string[] =>
-    pieces.flatMap((piece) => (holds(repository, piece, scope) && markOfPiece(piece)) || [])
-  const [known, found] = [new Set(deployments.flatMap(marksIn)), new Set(applied.values())]
-  const keysIn = memoize(({ pieces }: Deployment) =>
-    pieces
-      .flatMap((piece) =>
-        piece.objects.flatMap(
-          (object) => (exclusiveKind.test(object.kind) && place(repository, piece, object, scope)) || [],
-        ),
-      )
-      .flatMap((object) => (namespaceOf(object) === scope.namespace ? printRef(refOfManifest(object)) : [])),
-  )
-  const marksOf = (one: Deployment): readonly string[] =>
-    keysIn(one).flatMap((key) => (applied.has(key) ? (applied.get(key) ?? '') : []))
-  const hasWorkload = (one: Deployment): boolean => keysIn(one).some((key) => /^(?:Deployment|\w+Set) /.test(key))
-  const stateOf = memoize((one: Deployment): State => {
-    if (marksIn(one).some((mark) => found.has(mark))) return 'shown'
-    const [marks, isChart] = [marksOf(one), slotsIn(one).some(({ kind }) => kind === 'chart')]
-    const isDeclared = one.rank === ranks.gitOps || one.pieces.some(({ installed }) => installed)
-    if (marks.length === 0) return !isDeclared && (isChart || hasWorkload(one)) ? 'absent' : undefined
-    const own = marks.filter((mark) => !known.has(mark) && (isChart || !mark.startsWith('Release')))
-    return own.length === 0 ? 'foreign' : own.some(Boolean) ? 'shown' : 'applied'
-  })
-  const isLoose = (one: Deployment): boolean => {
-    const others = deployments.filter((other) => other !== one && stateOf(other) === 'shown')
-    if (
-      one.rank === ranks.gitOps ||
-      one.pieces.some(({ installed }) => installed) ||
-      hasWorkload(one) ||
-      keysIn(one).length === 0 ||
-      others.length === 0
-    )
-      return false
-    // An Application can deploy a whole tree of plain files, but hardly the whole repository.
-    const isTree = (other: Deployment): boolean =>
-      [one, other].every(({ isPlain, isRelated }) => isPlain && isRelated) &&
-      relative(repository.root, repository.directory) !== ''
-    const outweighs = (other: Deployment): boolean =>
-      !isTree(other) &&
-      !keysOf(other).some((key) => keysIn(one).includes(key)) &&
-      (hasWorkload(other) || marksOf(other).length >= marksOf(one).length) &&
-      marksOf(one).every((mark) => marksOf(other).includes(mark))
-    return /^(?:shown|undefined)$/.test(`${stateOf(one)}`) && others.some(outweighs)
-  }
-  return new Map(deployments.map((one) => [one, isLoose(one) ? 'loose' : stateOf(one)]))
+export type Choice = {
+  readonly considered: Entries
+  /** Those with objects of the namespace. */
+  readonly holding: Entries
+  /** Those of them that belong to the directory. */
+  readonly near: Entries
+  readonly presenceOf: (entry: EntryPoint) => Presence
+  /** The sets that remain, each of which could be deployed together. */
+  readonly candidates: readonly Entries[]
+  /** The rivals that the cluster has ruled out. */
+  readonly outvoted: Entries
+  /** The candidate that is judged. It is empty if the directory has no entry point of its own. */
+  readonly chosen: Entries
+  /** That candidate, and what is certain to be deployed with it. These supply the policies. */
+  readonly taken: Entries
+  /** The other plain directories, the nearest first. */
+  readonly beside: Entries
+  /** All whose workloads can be this cluster's. An object of an earlier group hides that of a later one. */
+  readonly possible: readonly Entries[]
 }
 
-/**
- * `taken` is empty if the directory has no deployment of its own. `beside` are the other plain directories, the nearest first.
- * `possible` has all whose workloads can be this cluster's, in groups of equal likelihood, the most likely first.
- * `obstacle` is the doubt that forbids an edit, because the edit might never be deployed.
- */
-export function chooseDeployments(
-  repository: Repository,
-  scope: Scope,
-): Readonly<Record<'taken' | 'beside' | 'shown', readonly Deployment[]>> & {
-  readonly possible: readonly (readonly Deployment[])[]
-  readonly doubts: readonly string[]
-  readonly obstacle: string | undefined
-} {
-  const { deployments, directory, root } = repository
-  const isAside = isSideline(relative(root, directory))
-  const candidates = deployments.filter(({ rank, isRelated }) => (isAside ? isRelated : rank !== ranks.sample))
-  const holding = candidates.filter(({ pieces }) => pieces.some((piece) => holds(repository, piece, scope)))
-  // A new directory belongs to the kustomization around it.
-  const surrounds = (one: Deployment): boolean =>
-    !one.isPlain &&
-    slotsIn(one).some(
-      (slot) => isWithin(slot.directory, directory) && (slot.namespace ?? scope.namespace) === scope.namespace,
-    )
-  const near = holding.filter(candidates.some(({ isRelated }) => isRelated) ? ({ isRelated }) => isRelated : surrounds)
-  const states = compareWithCluster(repository, holding, scope)
-  const shown = holding.filter((one) => states.get(one) === 'shown')
-  const isRefuted = (one: Deployment): boolean => /foreign|absent/.test(states.get(one) ?? '')
-  const isDecided = near.some((one) => /shown|applied/.test(states.get(one) ?? ''))
-  const all = candidates.filter((one) => !isRefuted(one) || (near.includes(one) && !isDecided))
-  const own = near.filter((one) => all.includes(one))
-  const rank = Math.min(...own.map((one) => one.rank), own.length === 0 ? ranks.standalone : ranks.sample)
-  const best = all.find((one) => one.rank < rank && (one.rank === ranks.gitOps || rank === ranks.unlisted))
-  const first = own.filter((one) => one.rank === rank)
-  const isShown = first.some((one) => shown.includes(one))
-  const shownPath = [...first, ...shown].filter((one) => shown.includes(one)).flatMap(slotsIn)[0]?.directory
-  const doubts =
-    best === undefined || isAside
-      ? []
-      : [
-          `${best.rank === ranks.gitOps ? 'no Flux Kustomization or Application of the repository deploys' : 'the kustomization above does not list'} ${(isShown ? shownPath : first[0]?.name) ?? directory}; if something else deploys it, name only it under paths in .portolan.yaml`,
-        ]
-  // From the root, the review chooses the place. Any other directory is the user's choice.
-  const obstacles = relative(root, directory) === '' && first.length > 0 && !isShown ? [...doubts] : []
-  // What the cluster lacks is either an alternative that nobody installs, or new.
-  const isOverlay = (one: Deployment): boolean =>
-    environment.test(basename(one.name)) &&
-    holding.some(
-      (other) =>
-        !isRefuted(other) &&
-        dirname(other.name) === dirname(one.name) &&
-        slotsIn(other).some((slot) => slotsIn(one).some(({ directory }) => directory === slot.directory)),
-    )
-  for (const one of holding)
-    if (
-      states.get(one) === 'absent' &&
-      one.rank <= Math.max(rank, near.includes(one) ? ranks.standalone : 0) &&
-      (near.includes(one) ? near.length > 1 : !one.isPlain && !isOverlay(one) && slotsIn(one).length > 0)
-    )
-      doubts.push(
-        `the cluster has nothing of ${one.name}; if it is new, add it to a deployed kustomization or pass it with --from beside a copy of the cluster's objects, and otherwise list it under exclude in .portolan.yaml`,
-      )
-  const owning = [...new Set(repository.marks.get(scope.namespace)?.values())].flatMap((mark) => mark ?? [])
-  const hasHelm = owning.some((mark) => mark.startsWith('Release'))
-  // A chart without a release can be about to join one that is installed here, or to call it. One that fails can be any release.
-  const hasRelease = holding.some(({ pieces }) => pieces.some(({ installed }) => installed))
-  const mayJoin = (piece: Piece): boolean =>
-    piece.values !== undefined &&
-    !piece.installed &&
-    !piece.isSample &&
-    (piece.objects.some(isUnplaced) || piece.failures.length > 0) &&
-    (hasRelease || (hasHelm && piece.failures.length > 0) || namesService(repository, piece, scope))
-  for (const one of repository.marks.has(scope.namespace) ? candidates : [])
-    if (!holding.includes(one) && one.pieces.some(mayJoin))
-      doubts.push(
-        `the cluster has no release of ${one.name}; give its namespace under values in .portolan.yaml, or list it under exclude`,
-      )
-  const hasOtherSource =
-    shown.length > 0 ||
-    (hasHelm &&
-      candidates.some(
-        (one) => !holding.includes(one) && one.pieces.some(({ by, slots }) => !by && slots[0]?.kind === 'chart'),
-      ))
-  const refuted = first.find((one) => states.get(one) === 'foreign' || (isRefuted(one) && hasOtherSource))
-  if (refuted !== undefined)
-    obstacles.push(
-      `in the cluster, ${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and not from ${refuted.name}; review ${shownPath ?? 'the directory that is deployed'}, or a directory with only policies`,
-    )
-  const contentsOf = ({ pieces }: Deployment): string =>
-    pieces
-      .flatMap((piece) => piece.policies.flatMap(({ object }) => place(repository, piece, object, scope) ?? []))
-      .flatMap((object) => ((namespaceOf(object) ?? scope.namespace) === scope.namespace ? contentOf(object) : []))
-      .sort()
-      .join()
-  // Beside Flux or Argo CD, a pipeline can install a chart.
-  const isReleased = (one: Deployment): boolean =>
-    one.rank === ranks.standalone && one.pieces.some(({ installed }) => installed?.owner.startsWith('Release'))
-  const peers = all.filter((one) => (one.rank === rank || isReleased(one)) && (one.isRelated || !one.isPlain))
-  const owners = groupBy(peers.flatMap(keysOf), (key) => key)
-  const [taken, keys] = [[] as Deployment[], new Set<string>()]
-  for (const one of [...first, ...peers.filter((peer) => first.length > 0 && !first.includes(peer))]) {
-    const common = keysOf(one).filter((key) =>
-      first.includes(one) ? keys.has(key) : (owners.get(key)?.length ?? 0) > 1,
-    )
-    // Two large deployments can have a few objects of other namespaces in common by mistake.
-    const isRival =
-      common.length * 5 > keysOf(one).length ||
-      common.some((key) => key.includes(` ${scope.namespace}/`) || /^(?:Kustomization|Application) /.test(key))
-    if (!isRival && (isReleased(one) || one.cluster === (taken[0] ?? one).cluster)) {
-      taken.push(one)
-      for (const key of keysOf(one)) keys.add(key)
-    } else if (first.includes(one) && !taken.some((other) => contentsOf(other) === contentsOf(one))) {
-      const names = joinWithLimit(
-        [...first.filter((other) => taken.includes(other)), one].map(({ name }) => name),
-        4,
-      )
-      obstacles.push(`${names} deploy different policies to ${scope.namespace}; review the directory of one of them`)
-    }
-  }
-  // A directory with only policies is the user's choice, and its commands are printed.
-  for (const one of taken)
-    if (states.get(one) === 'loose' && (near.length > 1 || !near.includes(one)))
-      obstacles.push(
-        `${scope.namespace} is deployed by ${joinWithLimit(owning, 3)}, and nothing shows that this includes ${one.name}; review the directory that is deployed, add it to a kustomization, or list it under exclude in .portolan.yaml`,
-      )
-  const distance = (one: Deployment): number =>
-    relative(directory, slotsIn(one)[0]?.directory ?? root).lastIndexOf('..')
-  const beside = candidates.filter(
-    (one) =>
-      one.isPlain &&
-      one.rank <= rank &&
-      !taken.includes(one) &&
-      (all.includes(one) || !near.includes(one)) &&
-      states.get(one) !== 'foreign',
+export function chooseDeployments(repository: Repository, scope: Scope): Choice {
+  const considered = withoutSamples(repository)
+  const holding = considered.filter(({ pieces }) => pieces.some((piece) => holds(repository, piece, scope)))
+  const near = nearDirectory(repository, holding, scope)
+  const presenceOf = compareWithCluster(repository, holding, scope)
+  const unrefuted = withoutRefuted(considered, near, presenceOf)
+  const listed = preferring(
+    near.filter((entry) => unrefuted.includes(entry)),
+    ({ isOmitted }) => !isOmitted,
   )
-  const isRunning = (one: Deployment): boolean =>
-    one.pieces.some(({ installed }) => installed) ||
-    keysOf(one).some((key) => repository.marks.get(/ (.*)\//.exec(key)?.[1] ?? '')?.has(key))
-  const others = all.filter(
-    (one) =>
-      !taken.includes(one) &&
-      !beside.includes(one) &&
-      (first.includes(one) ||
-        (!keysOf(one).some((key) => keys.has(key)) &&
-          (peers.includes(one)
-            ? one.cluster === (taken[0] ?? one).cluster
-            : one.rank === ranks.standalone && isRunning(one)))),
+  const declared = preferring(listed, ({ isDeclared }) => isDeclared)
+  const marked = withoutOutvoted(declared, scope, (entry) => presenceOf(entry) === 'marked')
+  const remaining = withoutOutvoted(marked, scope, (entry, rivals) => equalsCluster(repository, entry, rivals, scope))
+  const outvoted = declared.filter((entry) => !remaining.includes(entry))
+  const candidates = combine(remaining, scope)
+  const chosen = candidates[scope.candidate ?? 0] ?? candidates[0] ?? []
+  const rest = unrefuted.filter((entry) => !declared.includes(entry))
+  const peers = rest.filter((entry) => isDeployedLike(entry, chosen[0]) && (entry.isRelated || !entry.isPlain))
+  const taken = chosen.length === 0 ? [] : [...chosen, ...undisputed(peers, declared, scope)]
+  const beside = considered.filter(
+    (entry) =>
+      entry.isPlain &&
+      isDeployedLike(entry, chosen[0]) &&
+      !taken.includes(entry) &&
+      !near.includes(entry) &&
+      presenceOf(entry) !== 'foreign',
   )
-  // The overlays of one environment usually have the same name.
-  const isNamed = (one: Deployment): boolean => first.some(({ name }) => basename(name) === basename(one.name))
-  const settled = new Set(others.filter((one) => !first.includes(one) && isNamed(one)).flatMap(keysOf))
-  const rivals = others.filter((one) => isNamed(one) || !keysOf(one).some((key) => settled.has(key)))
-  const remoteness = (one: Deployment): number => (first.includes(one) ? -3 : isNamed(one) ? -2 : distance(one))
-  const possible = [...taken, ...beside, ...rivals].sort((a, b) => remoteness(a) - remoteness(b))
+  const others = rest.filter(
+    (entry) =>
+      !taken.includes(entry) &&
+      !beside.includes(entry) &&
+      (peers.includes(entry) || isRunning(repository, entry)) &&
+      !taken.some((other) => commonKeys(entry, other).length > 0),
+  )
+  const possible = [remaining, ...byDistance(repository, [...taken.slice(chosen.length), ...beside, ...others])]
   return {
+    considered,
+    holding,
+    near,
+    presenceOf,
+    candidates,
+    outvoted,
+    chosen,
     taken,
-    beside: beside.sort((a, b) => distance(a) - distance(b)),
-    possible: [...groupBy(possible, remoteness).values()],
-    shown,
-    doubts: [...new Set([...doubts, ...obstacles])],
-    obstacle: obstacles.at(-1),
+    beside: byDistance(repository, beside).flat(),
+    possible,
   }
+}
+
+/** Examples and tests count only if the user has named their directory. */
+function withoutSamples({ entryPoints, root, directory }: Repository): Entries {
+  const isAside = isSideline(relative(root, directory))
+  return entryPoints.filter(({ isSample, isRelated }) => (isAside ? isRelated : !isSample))
+}
+
+/** A new directory belongs to the kustomization around it. */
+function nearDirectory(repository: Repository, holding: Entries, { namespace }: Scope): Entries {
+  if (withoutSamples(repository).some(({ isRelated }) => isRelated)) return holding.filter(({ isRelated }) => isRelated)
+  return holding.filter(
+    (entry) =>
+      !entry.isPlain &&
+      slotsIn(entry).some(
+        (slot) => isWithin(slot.directory, repository.directory) && (slot.namespace ?? namespace) === namespace,
+      ),
+  )
+}
+
+export const isRefuted = (presence: Presence): boolean => presence === 'foreign' || presence === 'absent'
+
+/** If the cluster has nothing of the directory, its entry points stay, because they can be new. */
+function withoutRefuted(entries: Entries, near: Entries, presenceOf: Choice['presenceOf']): Entries {
+  const isFound = near.some((entry) => ['marked', 'unmarked'].includes(presenceOf(entry)))
+  return entries.filter((entry) => !isRefuted(presenceOf(entry)) || (near.includes(entry) && !isFound))
+}
+
+function preferring(entries: Entries, hasEvidence: (entry: EntryPoint) => boolean): Entries {
+  return entries.some(hasEvidence) ? entries.filter(hasEvidence) : entries
+}
+
+/** Removes each entry point that lacks the evidence which one of its rivals has. */
+function withoutOutvoted(
+  entries: Entries,
+  scope: Scope,
+  hasEvidence: (entry: EntryPoint, rivals: Entries) => boolean,
+): Entries {
+  const rivalsOf = memoize((entry: EntryPoint) => entries.filter((other) => areRivals(entry, other, scope)))
+  const proven = new Set(entries.filter((entry) => rivalsOf(entry).length > 0 && hasEvidence(entry, rivalsOf(entry))))
+  return entries.filter((entry) => proven.has(entry) || !rivalsOf(entry).some((rival) => proven.has(rival)))
+}
+
+/** Sets without rivals, until each entry point is in one. */
+function combine(entries: Entries, scope: Scope): readonly Entries[] {
+  const sets: Entries[] = []
+  const waiting = new Set(entries)
+  while (waiting.size > 0) {
+    const together: EntryPoint[] = []
+    for (const entry of new Set([...waiting, ...entries]))
+      if (!together.some((other) => areRivals(entry, other, scope))) together.push(entry)
+    for (const entry of together) waiting.delete(entry)
+    sets.push(together)
+  }
+  return sets
+}
+
+/** Beside Flux or Argo CD, a pipeline can install a chart. */
+function isDeployedLike(entry: EntryPoint, chosen: EntryPoint | undefined): boolean {
+  if (entry.isOmitted && !chosen?.isOmitted) return false
+  if (entry.pieces.some(({ installed }) => installed?.owner.startsWith('Release'))) return true
+  return entry.isDeclared === (chosen?.isDeclared ?? false) && entry.cluster === (chosen ?? entry).cluster
+}
+
+function undisputed(peers: Entries, others: Entries, scope: Scope): Entries {
+  const all = [...peers, ...others]
+  return peers.filter((entry) => !all.some((other) => isVersionOf(entry, other, scope)))
+}
+
+function isRunning({ marks }: Repository, entry: EntryPoint): boolean {
+  if (entry.isDeclared || entry.isOmitted) return false
+  return (
+    entry.pieces.some(({ installed }) => installed) ||
+    [...marks.values()].some((applied) => [...keysOf(entry)].some((key) => applied.has(key)))
+  )
+}
+
+function byDistance({ directory, root }: Repository, entries: Entries): readonly Entries[] {
+  const groups = groupBy(entries, (entry) =>
+    relative(directory, slotsIn(entry)[0]?.directory ?? root).lastIndexOf('..'),
+  )
+  return [...groups].sort(([first], [second]) => first - second).map(([, group]) => group)
+}
+
+function areRivals(first: EntryPoint, second: EntryPoint, scope: Scope): boolean {
+  return first.cluster !== second.cluster || isVersionOf(first, second, scope) || isVersionOf(second, first, scope)
+}
+
+/** Two entry points that define the same objects are alternatives. Large ones can share a few of other namespaces by mistake. */
+function isVersionOf(entry: EntryPoint, other: EntryPoint, { namespace }: Scope): boolean {
+  const common = commonKeys(entry, other)
+  return (
+    common.length * 5 > keysOf(entry).size ||
+    common.some((key) => key.includes(` ${namespace}/`) || /^(?:Kustomization|Application) /.test(key))
+  )
+}
+
+const exclusiveKind =
+  /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Rollout|CronJob|Job|Kustomization|HelmRelease|Application)$/
+
+const keysOf = memoize(({ pieces }: EntryPoint) => {
+  const objects = pieces.flatMap((piece) => piece.objects)
+  return new Set(objects.filter((one) => exclusiveKind.test(one.kind) && !isUnplaced(one)).map(keyOfObject))
+})
+
+const overlapsOf = memoize((entry: EntryPoint) =>
+  memoize((other: EntryPoint) => [...keysOf(entry)].filter((key) => keysOf(other).has(key))),
+)
+
+function commonKeys(entry: EntryPoint, other: EntryPoint): readonly string[] {
+  return entry === other ? [] : overlapsOf(entry)(other)
 }

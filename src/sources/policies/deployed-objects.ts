@@ -2,6 +2,7 @@
 
 import { basename, dirname } from 'node:path'
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
@@ -13,14 +14,53 @@ import { inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-
 import type { Deployed, DeployedObjects } from '#policies/needs/deployed-objects'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
-import { type Deployment, isUnplaced, place, type Repository, type Scope } from './group-pieces'
+import { claims, type EntryPoint, isUnplaced, place, type Repository, type Scope } from './group-pieces'
 import type { Piece, TracedPolicy } from './trace-policies'
 
-/** The first group that defines an object counts. Each further version of it in that group is in a variant. */
+const results = memoize((_repository: Repository) => new Map<string, Deployed>())
+const indexesOf = memoize(({ entryPoints }: Repository) => new Map(entryPoints.map((entry, at) => [entry, at])))
+const hasUnplaced = memoize(({ objects }: Piece) =>
+  objects.some((one) => deployedKind.test(one.kind) && one.kind !== 'Namespace' && isUnplaced(one)),
+)
+
+/** The entry points that define an object which another defines too. Only their order matters. */
+const disputedOf = memoize(({ entryPoints }: Repository) => {
+  const definitions = entryPoints.flatMap((entry) =>
+    entry.pieces.flatMap(({ objects }) => objects.map((object) => ({ entry, name: nameOf(object) }))),
+  )
+  const repeated = [...groupBy(definitions, ({ name }) => name).values()].filter(({ length }) => length > 1)
+  return new Set(repeated.flat().map(({ entry }) => entry))
+})
+
+/** Namespaces that are deployed together get the same object, so a review of all of them reads each manifest once. */
 export function deployedBy(
   repository: Repository,
-  possible: readonly (readonly Deployment[])[],
-  certain: readonly Deployment[],
+  possible: readonly (readonly EntryPoint[])[],
+  certain: readonly EntryPoint[],
+  scope: Scope,
+): Deployed {
+  const idsOf = (entries: readonly EntryPoint[]): string =>
+    entries
+      .map((entry) => indexesOf(repository).get(entry))
+      .sort()
+      .join()
+  const hasOwnObjects = possible
+    .flat()
+    .some(({ pieces }) => pieces.some((one) => hasUnplaced(one) && claims(repository, one, scope)))
+  const key = JSON.stringify([
+    hasOwnObjects && scope,
+    idsOf(possible.flat()),
+    idsOf(certain),
+    possible.map((group) => idsOf(group.filter((entry) => disputedOf(repository).has(entry)))).filter(Boolean),
+  ])
+  return getOrAdd(results(repository), key, () => collectVersions(repository, possible, certain, scope))
+}
+
+/** The first group that defines an object counts. Each further version of it in that group is in a variant. */
+function collectVersions(
+  repository: Repository,
+  possible: readonly (readonly EntryPoint[])[],
+  certain: readonly EntryPoint[],
   scope: Scope,
 ): Deployed {
   const versions = new Map<string, readonly RawObject[]>()
@@ -47,13 +87,12 @@ export function deployedBy(
     neighbors: neighborsOf(
       repository,
       certain.flatMap(({ pieces }) => pieces),
-      scope,
     ),
     variants: Array.from({ length: count - 1 }, (_, at) => version(at + 1)),
   }
 }
 
-const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
+const nameOf = memoize((object: RawObject): string => printRef(refOfManifest(object)))
 const textOf = memoize(({ value }: RawObject) => JSON.stringify(value))
 const firstOf = (all: readonly RawObject[], keyOf = nameOf): readonly RawObject[] =>
   [...groupBy(all, keyOf).values()].map(([one]) => one)
@@ -70,9 +109,9 @@ function objectsOf(objects: readonly RawObject[]): DeployedObjects {
   }
 }
 
-function neighborsOf(repository: Repository, pieces: readonly Piece[], scope: Scope): Deployed['neighbors'] {
+function neighborsOf(repository: Repository, pieces: readonly Piece[]): Deployed['neighbors'] {
   const isNeighbor = (one: RawObject): boolean =>
-    (namespaceOf(one) ?? scope.namespace) !== scope.namespace && !isWithin(repository.directory, one.origin.file)
+    namespaceOf(one) !== undefined && !isWithin(repository.directory, one.origin.file)
   // A policy without a namespace goes to the one that its folder names.
   const placed = ({ object }: TracedPolicy): RawObject =>
     isUnplaced(object) ? inNamespace(object, basename(dirname(object.origin.file))) : object

@@ -4,7 +4,7 @@ import { printRef } from '#base/finding'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy, refOfManifest } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
-import { type Deployment, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
+import { type EntryPoint, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
 
 const settings = 'under values in .portolan.yaml'
@@ -14,8 +14,8 @@ const workloadKind = /(?:^|[{,]\s*)["']?kind["']?: *["']?(?:Deployment|StatefulS
 /** `taken` supply the policies. A piece of another namespace matters only if it names a Service of this one. */
 export function doubtRendering(
   repository: Repository,
-  possible: readonly Deployment[],
-  taken: readonly Deployment[],
+  possible: readonly EntryPoint[],
+  taken: readonly EntryPoint[],
   scope: Scope,
 ): readonly string[] {
   const { root, textOf, marks, isExcluded } = repository
@@ -39,12 +39,16 @@ export function doubtRendering(
     return failures.flatMap(({ reason, file, isRemote }) => {
       const files = file === undefined ? sources : [file]
       const doubt = `${file ?? by?.owner ?? entry} cannot be rendered: ${reason}`
-      if (files.some(hasPolicy) || (file === undefined && (isSource || values))) return doubt
       const path = file ?? slots[0]?.directory ?? root
+      const setting = `list ${relative(root, path) || '.'} under exclude in .portolan.yaml`
+      if (files.some(hasPolicy) || (file === undefined && (isSource || values))) {
+        if (by?.blocker === undefined) return doubt
+        return isExcluded(path) ? [] : `${doubt}; to take its policies from the cluster, ${setting}`
+      }
       // A chart can have its workloads in a dependency or a helper.
       const isChart = !file && !isRemote && slots[0]?.kind === 'chart'
       return !isExcluded(path) && (isChart || files.some(hasWorkload))
-        ? `${doubt}; to review without its workloads, list ${relative(root, path) || '.'} under exclude in .portolan.yaml`
+        ? `${doubt}; to review without its workloads, ${setting}`
         : []
     })
   }

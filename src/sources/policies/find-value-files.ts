@@ -1,6 +1,6 @@
 /** Finds the files of a repository that can be the values of a chart's releases. */
 
-import { basename, join, resolve, sep } from 'node:path'
+import { basename, join, parse, resolve, sep } from 'node:path'
 import { getOrAdd } from '#base/get-or-add'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy } from '#policies/files/policy-manifest'
@@ -19,10 +19,18 @@ export type ValueFiles = Readonly<Record<'files' | 'unused' | 'unreleased' | 'ow
   readonly policy: string | undefined
 }
 
-export const environment =
-  /\b(?:dev(?:elop\w*)?|sta?g(?:e|ing)?|test(?:ing)?|qa|uat|(?:pre)?pro?d(?:uction)?|local|sandbox)(?![a-z])/
-
-const anyEnvironment = (path: string): string => path.replaceAll('_', '-').replace(new RegExp(environment, 'g'), '*')
+/**
+ * Whether a file could take the place of the only used one whose path differs in one part.
+ * If several do, or if that part names the chart, the files are those of several releases.
+ */
+function isVersion(file: string, used: readonly string[], chart: string): boolean {
+  const parts = resolve(file).split(sep)
+  const [replaced, second] = [...new Set(used)].flatMap((path) => {
+    const differing = path.split(sep).filter((part, at) => part !== parts[at])
+    return path.split(sep).length === parts.length && differing.length === 1 ? differing : []
+  })
+  return replaced !== undefined && second === undefined && !['values', basename(chart)].includes(parse(replaced).name)
+}
 
 /** A file that is not named as a value file is one if the chart knows most of its keys. */
 export function findValueFiles(
@@ -72,11 +80,11 @@ export function findValueFiles(
     const twins = listed.filter((set) =>
       active.some((one) => one.release === set.release && one.namespace === set.namespace),
     )
-    const versions = new Set([...used, ...twins.flatMap(pathsIn)].map(anyEnvironment))
+    const versions = new Set(twins.flatMap(pathsIn))
     return {
       files,
       unused,
-      unreleased: unused.filter((file) => !versions.has(anyEnvironment(resolve(file)))),
+      unreleased: unused.filter((file) => !versions.has(resolve(file)) && !isVersion(file, used, chart)),
       own: pathsOf(/(?:^|\/)(?:templates\/|values\.yaml$)/),
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??

@@ -1,23 +1,26 @@
 /** Groups the pieces of a repository by what deploys them, and finds the namespaces of their objects. */
 import { join, relative, resolve, sep } from 'node:path'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Cluster } from '#objects/model/cluster'
 import { inNamespace, isClusterWide, namespaceOf } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Marks, markOfPiece } from './applied-marks'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
-/** How sure it is that something deploys an entry point. An `unlisted` one is below a kustomization that omits it. */
-export const ranks = { gitOps: 0, standalone: 1, unlisted: 2, sample: 3 } as const
-
 /** What one entry point deploys to one cluster. */
-export type Deployment = {
+export type EntryPoint = {
   readonly name: string
   readonly cluster: string
   readonly pieces: readonly Piece[]
-  readonly rank: number
+  /** A Flux Kustomization or an Application names its paths. */
+  readonly isDeclared: boolean
+  /** It is below a kustomization that does not list it. */
+  readonly isOmitted: boolean
+  readonly isSample: boolean
   readonly isPlain: boolean
   /** Whether it uses a file of the directory. */
   readonly isRelated: boolean
@@ -26,67 +29,96 @@ export type Deployment = {
 export type Repository = Traced & {
   readonly root: string
   readonly directory: string
-  readonly deployments: readonly Deployment[]
+  readonly entryPoints: readonly EntryPoint[]
   readonly marks: Marks
+  readonly applied: Cluster
+  /** The repository before a change or an edit. */
+  readonly base?: Repository | undefined
 }
 
-/** With `isOnly`, the user has named the namespace, so objects without one can belong to it. */
-export type Scope = { readonly namespace: string; readonly isOnly: boolean }
+/** With `isOnly`, the user has named the namespace, so objects without one can belong to it. `candidate` picks one of several deployments. */
+export type Scope = { readonly namespace: string; readonly isOnly: boolean; readonly candidate?: number }
 
-export const slotsIn = ({ pieces }: Deployment): readonly Slot[] => pieces.flatMap(({ slots }) => slots)
+export const slotsIn = ({ pieces }: EntryPoint): readonly Slot[] => pieces.flatMap(({ slots }) => slots)
 const isRendered = ({ slots }: Piece): boolean => slots.some(({ kind }) => kind !== 'plain')
 
-export function groupPieces(traced: Traced, root: string, directory: string, marks: Marks): Repository {
+export type Surroundings = Omit<Repository, keyof Traced | 'entryPoints'>
+
+export function groupPieces(traced: Traced, surroundings: Surroundings): Repository {
+  const { root } = surroundings
   const isAside = ({ entry, slots: [top] }: Pick<Piece, 'entry' | 'slots'>): boolean =>
     isSideline(top ? relative(root, top.directory) : entry)
   const releaseOf = ({ installed }: Piece): string => `${installed?.namespace} ${installed?.owner}`
-  // A sample counts if nothing else explains its release.
   const regular = new Set(traced.pieces.filter((one) => !isAside(one)).map(releaseOf))
-  const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, together]) => {
-    const start = together.find(({ by }) => by === undefined)
-    // Targets in plain files have no entry point with a path.
-    const title = (start === undefined && relative(root, together[0].slots[0]?.directory ?? root)) || entry
-    const isGitOps = together.some(({ by, objects }) => by?.path !== undefined && objects.length > 0)
+  const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, pieces]) => {
+    const start = startOf(pieces)
+    // A sample counts if nothing else explains its release.
     const isSample =
       (!start?.installed || regular.has(releaseOf(start))) &&
       (start?.isSample === true || isAside(start ?? { entry, slots: [] }))
-    // A kustomization that includes what its own targets deploy only collects them, such as for a test.
-    const targets = new Set(
-      together.flatMap(({ by, slots, objects }) => (by && objects.length > 0 && slots[0]?.kustomization) || []),
-    )
-    const isCollection = start?.slots.slice(1).some(({ kustomization = '' }) => targets.has(kustomization))
-    return [...groupBy(together, ({ by }) => by?.cluster ?? (isCollection ? undefined : ''))].map(
-      ([cluster, pieces]) => ({
-        name: cluster ? `${title} on ${cluster}` : title,
-        cluster: cluster ?? '',
-        pieces,
-        start: start?.slots[0]?.directory,
-        rank: isSample ? ranks.sample : isGitOps && cluster !== undefined ? ranks.gitOps : ranks.standalone,
-        isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
-        isRelated: pieces.some(({ slots }) =>
-          slots.some((slot) => [slot.directory, ...slot.files].some((one) => isWithin(directory, one))),
-        ),
-      }),
-    )
+    return splitByCluster(pieces, isSample, surroundings)
   })
-  const listers = all
-    .filter(({ pieces }) => pieces.some(({ policies }) => policies.length > 0))
-    .map((one) => ({
-      ...one,
-      directories: new Set(
-        slotsIn(one).flatMap((slot) => (slot.kind === 'kustomization' ? `${resolve(slot.directory)}${sep}` : [])),
-      ),
-    }))
-  const deployments = all.map(({ start, ...one }) => {
-    const path = resolve(start ?? '/')
-    const isUnlisted = listers.some(
-      ({ name, rank, directories }) =>
-        name !== one.name && rank <= one.rank && [...directories].some((above) => path.startsWith(above)),
-    )
-    return { ...one, rank: isUnlisted ? Math.max(ranks.unlisted, one.rank) : one.rank }
-  })
-  return { ...traced, root, directory, deployments, marks }
+  return {
+    ...traced,
+    ...surroundings,
+    entryPoints: all.map((entry) => ({ ...entry, isOmitted: isOmitted(entry, all) })),
+  }
 }
+
+const startOf = (pieces: readonly Piece[]): Piece | undefined => pieces.find(({ by }) => by === undefined)
+
+function splitByCluster(
+  together: readonly [Piece, ...Piece[]],
+  isSample: boolean,
+  { root, directory }: Surroundings,
+): readonly EntryPoint[] {
+  const [
+    {
+      entry,
+      slots: [top],
+    },
+  ] = together
+  const start = startOf(together)
+  // Targets in plain files have no entry point with a path.
+  const title = (start === undefined && relative(root, top?.directory ?? root)) || entry
+  const targets = together.filter(
+    ({ by, objects, slots }) => by?.path !== undefined && (objects.length > 0 || (by.path !== '.' && slots.length > 0)),
+  )
+  // A kustomization that includes what its own targets deploy only collects them, such as for a test.
+  const deployed = new Set(targets.flatMap(({ slots }) => slots[0]?.kustomization ?? []))
+  const isCollection = start?.slots.slice(1).some(({ kustomization = '' }) => deployed.has(kustomization))
+  const isInDirectory = (slot: Slot): boolean =>
+    [slot.directory, ...slot.files].some((path) => isWithin(directory, path))
+  return [...groupBy(together, ({ by }) => by?.cluster ?? (isCollection ? undefined : ''))].map(
+    ([cluster, pieces]) => ({
+      name: cluster ? `${title} on ${cluster}` : title,
+      cluster: cluster ?? '',
+      pieces,
+      isSample,
+      isDeclared: !isSample && targets.length > 0 && cluster !== undefined,
+      isOmitted: false,
+      isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
+      isRelated: pieces.some(({ slots }) => slots.some(isInDirectory)),
+    }),
+  )
+}
+
+function isOmitted(entry: EntryPoint, all: readonly EntryPoint[]): boolean {
+  const path = resolve(startOf(entry.pieces)?.slots[0]?.directory ?? '/')
+  return all.some(
+    (other) =>
+      other.name !== entry.name &&
+      !other.isSample &&
+      (other.isDeclared || !entry.isDeclared) &&
+      listingDirectoriesOf(other).some((above) => path.startsWith(above)),
+  )
+}
+
+const listingDirectoriesOf = memoize((entry: EntryPoint): readonly string[] =>
+  entry.pieces.some(({ policies }) => policies.length > 0)
+    ? slotsIn(entry).flatMap((slot) => (slot.kind === 'kustomization' ? `${resolve(slot.directory)}${sep}` : []))
+    : [],
+)
 
 const namespacesIn = memoize(({ objects }: Piece) => new Set(objects.flatMap((one) => namespaceOf(one) ?? [])))
 export const isUnplaced = (object: RawObject): boolean =>
@@ -146,7 +178,14 @@ export function hasApplied({ marks }: Repository, piece: Piece, { namespace }: S
   return [...(marks.get(namespace) ?? [])].some(([key, mark]) => mark && mark === own && key.includes('Policy '))
 }
 
+const holdings = memoize((_scope: Scope) => new Map<Piece, boolean>())
+
+/** Whether a piece has objects of the namespace, or could have if it were rendered. */
 export function holds(repository: Repository, piece: Piece, scope: Scope): boolean {
+  return getOrAdd(holdings(scope), piece, () => mayHold(repository, piece, scope))
+}
+
+function mayHold(repository: Repository, piece: Piece, scope: Scope): boolean {
   const { namespace } = scope
   if (namespacesIn(piece).has(namespace) || piece.slots.some((slot) => slot.namespace === namespace)) return true
   if (piece.failures.length === 0) return claims(repository, piece, scope)
@@ -171,4 +210,10 @@ export function place(repository: Repository, piece: Piece, object: RawObject, s
     { ...object, value: JSON.parse(JSON.stringify(object.value).replaceAll(unplaced, scope.namespace)) },
     scope.namespace,
   )
+}
+
+/** The namespaces to which the repository deploys anything, whether the cluster has them or not. */
+export function namespacesOfRepository({ pieces, ownPieces }: Repository): readonly string[] {
+  const names = [...pieces, ...ownPieces].flatMap((piece) => [...namespacesIn(piece), piece.by?.namespace ?? unplaced])
+  return [...new Set(names)].filter((name) => name !== unplaced && /^[a-z\d-]+$/.test(name))
 }

@@ -1,279 +1,210 @@
 /** What a repository deploys to one namespace, which of its files may be edited, and where new files take effect. */
 
 import { dirname, join, relative } from 'node:path'
-import { printRef } from '#base/finding'
-import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
-import { joinWithLimit } from '#base/text'
-import type { RawObject } from '#objects/manifests/text/raw-object'
 import { hookPhaseOf } from '#policies/files/deployed-state'
-import { contentOf, inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { contentOf, inNamespace, namespaceOf } from '#policies/files/policy-manifest'
 import {
-  type Home,
   isRenderedAsWritten,
+  type Owner,
   type PlainDirectory,
   type RenderedPolicy,
   type Rendering,
 } from '#policies/files/rendering'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
-import { parseDocuments } from '../repository/read-kustomizations'
-import { markOfPiece } from './applied-marks'
-import { chooseDeployments } from './choose-deployments'
+import { markOfPiece, prunes } from './applied-marks'
+import { type Choice, chooseDeployments } from './choose-deployments'
+import { chooseSlot, fittingSlots, homeOf } from './choose-home'
+import { keyOfObject, objectsIn } from './compare-with-cluster'
 import { deployedBy, validCluster } from './deployed-objects'
+import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
-import { claims, type Deployment, holds, place, type Repository, type Scope } from './group-pieces'
-import type { Piece, Slot } from './trace-policies'
+import { findSharer } from './find-sharer'
+import { holds, place, type Repository, type Scope } from './group-pieces'
+import { listUnread } from './list-unread'
+import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
-export type RenderedNamespace = {
+type RenderedNamespace = {
   readonly rendering: Rendering
   readonly places: readonly string[]
   readonly pieces: readonly Piece[]
-  readonly hasHome: boolean
-  /** What else uses the best place. */
-  readonly sharer: string | undefined
 }
+
+type Found = RenderedPolicy & { readonly slot?: Slot | undefined; readonly piece: Piece }
+type SharerOf = (path: string) => string | undefined
 
 /** Returns no policies if kubectl can apply the directory as it is. */
 export function renderNamespace(
   repository: Repository,
   scope: Scope,
-): (RenderedNamespace | PlainDirectory) & { readonly obstacle: string | undefined } {
-  const { directory, textOf } = repository
-  const { namespace } = scope
-  const { taken, beside, possible, shown, obstacle, doubts: choices } = chooseDeployments(repository, scope)
-  const pieces = taken.flatMap((one) => one.pieces)
-  const own = pieces.filter((piece) => holds(repository, piece, scope))
-  const unsure = [...choices, ...doubtRendering(repository, possible.flat(), taken, scope)]
-  const related = repository.deployments.filter(({ isRelated }) => isRelated)
-  const isSimple = (piece: Piece): boolean =>
-    piece.by === undefined && piece.slots.every((slot) => slot.kind === 'plain' || isFlatList(slot, directory))
-  const deployed = deployedBy(repository, possible, [...taken, ...beside], scope)
-  if ([...own, ...related.flatMap((one) => one.pieces)].every(isSimple)) return { doubts: unsure, deployed, obstacle }
-  const doubts = [...unsure]
-  const sharerOf = (path: string): string | undefined => findSharer(repository, path, taken[0]?.rank ?? 0)
-  const policies = new Map<string, RenderedPolicy & { readonly slot?: Slot | undefined; readonly piece: Piece }>()
+): (RenderedNamespace | PlainDirectory) & Omit<ChoiceDoubts, 'doubts'> {
+  const choice = chooseDeployments(repository, scope)
+  const { taken, beside, possible } = choice
+  const { doubts, ...limits } = doubtChoice(repository, choice, scope)
+  const isHolding = (piece: Piece): boolean => holds(repository, piece, scope)
+  const pieces = taken.flatMap((entry) => entry.pieces)
+  const holding = pieces.filter(isHolding)
+  const common: PlainDirectory = {
+    doubts: [...doubts, ...doubtRendering(repository, possible.flat(), taken, scope)],
+    deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
+    unread: listUnread(
+      repository,
+      possible.flat().flatMap((entry) => entry.pieces.filter(isHolding)),
+      scope,
+    ),
+    outvoted: choice.outvoted.map(({ name }) => name),
+    owners: ownersOf(repository, pieces, scope),
+  }
+  const hasRivals = choice.candidates.length > 1 || choice.outvoted.length > 0
+  const isPlain = !hasRivals && isAppliedAsItIs(repository) && holding.every((piece) => isSimple(repository, piece))
+  if (isPlain || (isWithin(ownDirectoryOf(repository.root), repository.directory) && holding.length === 0))
+    return { ...common, ...limits }
+  return { ...renderPieces(repository, choice, scope, common), ...limits }
+}
+
+function renderPieces(repository: Repository, choice: Choice, scope: Scope, common: PlainDirectory): RenderedNamespace {
+  const sharerOf: SharerOf = (path) => findSharer(repository, path, choice.chosen[0])
+  const pieces = choice.taken.flatMap((entry) => entry.pieces)
+  const { policies, doubts } = collectPolicies(repository, [...pieces, ...repository.ownPieces], scope, sharerOf)
+  const ours = policies.filter(({ object }) => namespaceOf(object) === scope.namespace)
+  const contents = { pieces: writablePieces(repository, choice, scope), policies: ours }
+  const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
+  const existing = repository.ownPieces.find(({ slots: [top] }) => top.namespace === scope.namespace)
+  const ownPiece = existing ?? ownPieceOf(repository.root, scope.namespace)
+  const slot = existing?.slots[0] ?? chooseSlot(repository, slots, contents, scope) ?? ownPiece.slots[0]
+  const home = homeOf(repository, slot, ours)
+  const files = new Map<string, string>()
+  for (const path of [...policies.map(({ object }) => object.origin.file), slot.kustomization ?? []].flat()) {
+    const text = repository.textOf(path)
+    if (text !== undefined) files.set(path, text)
+  }
+  const editable = ours.filter((policy) => policy.slot?.kind !== 'chart' && !sharerOf(policy.object.origin.file))
+  const withHome = [...contents.pieces, ownPiece].filter((piece) => piece.slots.includes(slot))
+  return {
+    rendering: {
+      ...common,
+      policies,
+      files,
+      homes: { namespace: home, workloads: home },
+      doubts: [...common.doubts, ...doubts],
+    },
+    places: [
+      slot.kind === 'chart' ? slot.directory : home.directory,
+      ...slots.map(({ directory }) => directory),
+      ...editable.map(({ object }) => dirname(object.origin.file)),
+    ],
+    pieces: [...new Set([...ours.map(({ piece }) => piece), ...withHome])],
+  }
+}
+
+/** If the marks prove that a part of the directory is deployed, only such a part gets new files. */
+function writablePieces(repository: Repository, { taken, presenceOf }: Choice, scope: Scope): readonly Piece[] {
+  const holdingIn = (entries: Choice['taken']): readonly Piece[] =>
+    entries.flatMap(({ pieces }) => pieces.filter((piece) => holds(repository, piece, scope)))
+  const proven = holdingIn(taken.filter((entry) => presenceOf(entry) === 'marked'))
+  const isProven = proven.some(({ slots }) => slots.some((slot) => isWithin(repository.directory, slot.directory)))
+  return isProven ? proven : holdingIn(taken)
+}
+
+function collectPolicies(
+  repository: Repository,
+  pieces: readonly Piece[],
+  scope: Scope,
+  sharerOf: SharerOf,
+): { readonly policies: readonly Found[]; readonly doubts: readonly string[] } {
+  const policies = new Map<string, Found>()
+  const doubts: string[] = []
   for (const piece of pieces)
-    for (const { object: written, source, slot } of piece.policies) {
-      const object = place(repository, piece, written, scope)
-      const annotations = recordOf(recordOf(written.value.metadata).annotations)
-      // An upgrade leaves the hooks of other events as they are.
-      const isSkipped =
-        piece.by?.owner.startsWith('Application') !== true &&
-        !/upgrade/.test(String(annotations['helm.sh/hook'] ?? 'upgrade'))
-      if (object === undefined || isSkipped) continue
-      const [key, isOurs] = [printRef(refOfManifest(object)), (namespaceOf(object) ?? namespace) === namespace]
+    for (const traced of piece.policies) {
+      const object = place(repository, piece, traced.object, scope)
+      if (object === undefined) continue
+      const namespace = namespaceOf(object) ?? scope.namespace
+      const isOurs = namespace === scope.namespace || (namespace.includes('${') && holds(repository, piece, scope))
+      if ((!isOurs && !scope.isOnly) || !isUpgraded(piece, traced)) continue
+      const key = keyOfObject(object)
       const first = policies.get(key)?.object
       if (isTemplate(object)) {
-        if (isOurs || (namespaceOf(object)?.includes('${') && own.includes(piece)))
-          doubts.push(`${key} in ${object.origin.file} has a variable whose value is not in the repository`)
+        if (isOurs) doubts.push(`${key} in ${object.origin.file} has a variable whose value is not in the repository`)
       } else if (first !== undefined) {
         if (isOurs && contentOf(first) !== contentOf(object))
           doubts.push(`${first.origin.file} and ${object.origin.file} both define ${key}`)
       } else if (isOurs || validCluster(object)) {
-        const { file } = object.origin
-        const sharer = sharerOf(file)
-        const lock =
-          source === undefined
-            ? `${file} renders it`
-            : sharer !== undefined
-              ? `${sharer} shares ${file}`
-              : !isAsWritten(written, source)
-                ? `a kustomization changes what ${file} has`
-                : hookPhaseOf(annotations) && `${file} has a hook`
-        policies.set(key, { object: inNamespace(object, namespaceOf(object) ?? ''), source, lock, slot, piece })
+        const lock = lockOf(traced, sharerOf)
+        policies.set(key, {
+          ...traced,
+          object: inNamespace(object, namespaceOf(object) ?? ''),
+          lock,
+          piece,
+          isPrunable: prunes(piece),
+        })
       }
     }
-  const ours = [...policies.values()].filter(({ object }) => namespaceOf(object) === namespace)
-  const proven = own.filter((piece) => shown.some((one) => one.pieces.includes(piece)))
-  const isProven = proven.some(({ slots }) => slots.some((slot) => isWithin(directory, slot.directory)))
-  const ranked = rankSlots(repository, isProven ? proven : own, ours, scope)
-  const sharers = ranked.map((slot) => sharerOf(slot.kustomization ?? slot.directory))
-  const slots = ranked.filter((_, at) => sharers[at] === undefined)
-  const [best] = slots
-  // The default deny belongs to the namespace, and not to one of its applications.
-  const top =
-    slots
-      .filter((slot) => slot.namespace === namespace && isWithin(slot.directory, best?.directory ?? ''))
-      .sort((a, b) => a.directory.length - b.directory.length)[0] ?? best
-  const homeOf = (slot: Slot | undefined): Home => {
-    const neighbor = ours.find((one) => one.slot === slot)?.object.origin.file
-    const wanted = [neighbor && dirname(neighbor), related.length === 0 && directory]
-    const inside =
-      wanted.find((one) => one && slot?.kind === 'kustomization' && isWithin(slot.directory, one)) || undefined
-    const path = slot?.kind === 'chart' ? join(slot.directory, 'templates') : (inside ?? slot?.directory ?? directory)
-    return {
-      directory: join(path, 'x').slice(0, -1),
-      kustomization: slot?.kustomization,
-      addsLabels: addsLabels(slot),
-      affixes: affixesOf(slot),
-    }
-  }
-  const homes = { namespace: homeOf(top), workloads: homeOf(best) }
-  const paths = [
-    ...[...policies.values()].map(({ object }) => object.origin.file),
-    top?.kustomization,
-    best?.kustomization,
-  ]
-  const files = new Map(
-    paths.flatMap((path = '') => (textOf(path) === undefined ? [] : [[path, textOf(path) ?? ''] as const])),
-  )
-  const places = [
-    top?.kind === 'chart' ? top.directory : homes.namespace.directory,
-    ...slots.map((slot) => slot.directory),
-    ...ours.flatMap(({ object, slot }) =>
-      slot?.kind === 'chart' || sharerOf(object.origin.file) ? [] : dirname(object.origin.file),
-    ),
-  ]
-  const rendering = {
-    policies: [...policies.values()],
-    files,
-    homes,
-    doubts,
-    deployed,
-    owners: ownersOf(pieces, own, textOf),
-  }
-  return {
-    rendering,
-    obstacle,
-    places,
-    hasHome: best !== undefined,
-    sharer: sharers[0],
-    pieces: [
-      ...new Set([
-        ...ours.map(({ piece }) => piece),
-        ...own.filter((piece) => piece.slots.some((slot) => slot === top || slot === best)),
-      ]),
-    ],
-  }
+  return { policies: [...policies.values()], doubts }
 }
 
-function addsLabels(slot: Slot | undefined): boolean {
-  const { commonLabels, labels } = slot?.spec ?? {}
-  const isOwn = commonLabels !== undefined || [labels].flat().some((one) => recordOf(one).includeSelectors === true)
-  return isOwn || (slot?.parent !== undefined && addsLabels(slot.parent))
-}
+const annotationsOf = ({ object }: TracedPolicy): Readonly<Record<string, unknown>> =>
+  recordOf(recordOf(object.value.metadata).annotations)
 
-function affixesOf(slot: Slot | undefined): readonly [string, string] {
-  const [prefix, suffix] = slot?.parent ? affixesOf(slot.parent) : ['', '']
-  return [`${prefix}${slot?.spec?.namePrefix ?? ''}`, `${slot?.spec?.nameSuffix ?? ''}${suffix}`]
-}
-
-function isFlatList({ kind, spec = {}, directory }: Slot, reviewed: string): boolean {
-  const isPlainKey = (key: string): boolean => /^(?:apiVersion|kind|resources|namespace)$/.test(key)
+/** An upgrade with Helm leaves the hooks of other events as they are. */
+function isUpgraded({ by }: Piece, policy: TracedPolicy): boolean {
   return (
+    by?.owner.startsWith('Application') === true ||
+    /upgrade/.test(String(annotationsOf(policy)['helm.sh/hook'] ?? 'upgrade'))
+  )
+}
+
+/** The reason why the text of a policy must not be edited. */
+function lockOf(policy: TracedPolicy, sharerOf: SharerOf): string | undefined {
+  const { file } = policy.object.origin
+  if (policy.source === undefined) return `${file} renders it`
+  const sharer = sharerOf(file)
+  if (sharer !== undefined) return `${sharer} shares ${file}`
+  if (!isAsWritten(policy)) return `a kustomization changes what ${file} has`
+  return hookPhaseOf(annotationsOf(policy)) && `${file} has a hook`
+}
+
+const isAsWritten = memoize(
+  ({ source, object }: TracedPolicy) => source !== undefined && isRenderedAsWritten(source, object),
+)
+
+const isAppliedAsItIs = memoize((repository: Repository) =>
+  repository.entryPoints.every(
+    ({ isRelated, pieces }) => !isRelated || pieces.every((piece) => isSimple(repository, piece)),
+  ),
+)
+
+function isSimple({ directory, excludedUsers }: Repository, { by, slots }: Piece): boolean {
+  const isFlatList = ({ kind, spec = {}, ...slot }: Slot): boolean =>
     kind === 'kustomization' &&
-    relative(directory, reviewed) === '' &&
-    Object.keys(spec).every(isPlainKey) &&
+    relative(slot.directory, directory) === '' &&
+    !excludedUsers.has(join(slot.kustomization ?? '')) &&
+    Object.keys(spec).every((key) => /^(?:apiVersion|kind|resources|namespace)$/.test(key)) &&
     !/\.\.\//.test(String(spec.resources))
-  )
+  return by === undefined && slots.every((slot) => slot.kind === 'plain' || isFlatList(slot))
 }
 
-const comparisons = memoize((_object: RawObject) => new Map<RawObject, boolean>())
+const isRead = memoize(
+  ({ failures, omitted, policies }: Piece) =>
+    failures.length + omitted.length === 0 &&
+    policies.every(({ object }) => !isTemplate(object) && validCluster(object)),
+)
 
-function isAsWritten(object: RawObject, source: RawObject): boolean {
-  const known = comparisons(object)
-  if (!known.has(source)) known.set(source, isRenderedAsWritten(source, object))
-  return known.get(source) === true
-}
-
-type Use = {
-  readonly path: string
-  readonly namespace: string | undefined
-  readonly deployment: Deployment
-  readonly piece: Piece
-}
-
-const usesOf = memoize(({ deployments }: Repository) => {
-  const uses = deployments.flatMap((deployment) =>
-    deployment.pieces.flatMap((piece) =>
-      piece.slots.flatMap((slot) =>
-        piece.isSample
-          ? []
-          : [slot.kustomization ?? slot.directory, ...slot.files].map(
-              (path): Use => ({ path, namespace: slot.namespace ?? piece.by?.namespace, deployment, piece }),
-            ),
-      ),
-    ),
-  )
-  return groupBy(uses, ({ path }) => path)
-})
-
-/** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
-function findSharer(repository: Repository, path: string, rank: number): string | undefined {
-  const uses = usesOf(repository).get(path) ?? []
-  const environments = uses.find(({ piece }) => piece.values)?.piece.values?.unused ?? []
-  if (environments.length > 0)
-    return `the release of ${joinWithLimit(environments, 3)}; pass that file with --values if this release uses it, or exclude it if none does`
-  const [first, second] = uses.filter(({ deployment }) => deployment.rank <= rank)
-  const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
-  return (
-    first &&
-    other &&
-    [first, other]
-      .map(({ piece, deployment }) => (first.deployment === other.deployment && piece.by?.owner) || deployment.name)
-      .join(' with ')
-  )
-}
-
-/** The places that can take a policy of the namespace: in the directory first, and then by how much of the namespace they have. */
-function rankSlots(
-  repository: Repository,
-  pieces: readonly Piece[],
-  policies: readonly { readonly slot?: Slot | undefined }[],
-  scope: Scope,
-): readonly Slot[] {
-  const isBelow = (slot: Slot | undefined, above: Slot): boolean =>
-    slot !== undefined && (slot === above || isBelow(slot.parent, above))
-  const scored = pieces.flatMap((piece) => {
-    const used = new Set(piece.objects.flatMap((one) => (namespaceOf(one) === scope.namespace ? one.origin.file : [])))
-    const users = [
-      ...piece.slots.filter(({ files }) => files.some((file) => used.has(file))),
-      ...policies.map(({ slot }) => slot),
-    ]
-    const isClaimed = claims(repository, piece, scope)
-    return piece.slots.flatMap((slot) => {
-      const [direct, below] = [
-        policies.filter((one) => one.slot === slot).length,
-        users.filter((one) => isBelow(one, slot)).length,
-      ]
-      const fits = slot.namespace === undefined ? below > 0 || isClaimed : slot.namespace === scope.namespace
-      const isInside = isWithin(repository.directory, slot.directory)
-      return fits && slot.kind !== 'component'
-        ? { slot, score: [Number(isInside), direct, below, slot.directory.length] }
-        : []
-    })
-  })
-  return scored
-    .sort((a, b) => b.score.map((one, at) => one - (a.score[at] ?? 0)).find((one) => one !== 0) ?? 0)
-    .map(({ slot }) => slot)
-}
-
-/** The keys are those of `ownerOf` in deployed-state.ts. */
-function ownersOf(
-  pieces: readonly Piece[],
-  own: readonly Piece[],
-  textOf: Repository['textOf'],
-): ReadonlyMap<string, boolean> {
-  const owners = new Map<string, boolean>()
+/** The owners that the repository defines, and those that have applied the workloads of its other pieces. */
+function ownersOf(repository: Repository, pieces: readonly Piece[], scope: Scope): ReadonlyMap<string, Owner> {
+  const owners = new Map<string, Owner>()
+  const applied = repository.marks.get(scope.namespace)
   for (const piece of pieces) {
-    const {
-      by,
-      slots: [slot],
-      isWhole,
-    } = piece
-    const chart =
-      slot?.kind === 'chart' && own.includes(piece)
-        ? parseDocuments(textOf(join(slot.directory, 'Chart.yaml')) ?? '')[0]?.name
-        : undefined
-    const keys = [
-      markOfPiece(piece) ?? '',
-      ...(chart && by === undefined ? [`Chart ${chart}`, `Release ${chart}`] : []),
-    ]
-    const isRead = piece.policies.every(({ object }) => !isTemplate(object) && validCluster(object))
-    for (const key of keys) owners.set(key, isWhole && isRead && owners.get(key) !== false)
+    const marks =
+      markOfPiece(piece) ??
+      objectsIn(repository, { pieces: [piece] }, scope).flatMap((one) => applied?.get(keyOfObject(one)) ?? [])
+    for (const mark of [marks].flat())
+      owners.set(mark, {
+        isRead: isRead(piece) && owners.get(mark)?.isRead !== false,
+        prunes: prunes(piece),
+      })
   }
   return owners
 }

@@ -1,10 +1,11 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
-import { existsSync, readFileSync, statSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { dirname, join, relative } from 'node:path'
 import { groupBy } from '#base/group-by'
 import { parseManifestText } from '#objects/manifests/parse-text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
+import { parsePolicies } from '#policies/files/parse-policies'
 import {
   inNamespace,
   isNetworkPolicy,
@@ -13,13 +14,16 @@ import {
   refOfManifest,
 } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
+import { isDirectory } from '../optional-files'
 import type { InstalledRelease, ReadOptions } from '../read-text'
-import type { Delivery, RepositoryLayout } from '../repository/find-units'
+import { isWithin } from '../repository/boundary'
+import type { Delivery, RepositoryLayout, SkippedUnit } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
+import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
 /** The namespace of a chart that no release deploys. */
@@ -50,22 +54,47 @@ export type Piece = Pick<Delivery, 'entry' | 'by'> & {
     readonly reason: string
     readonly file?: string | undefined
     readonly isRemote?: boolean
+    readonly digest?: string | undefined
   }[]
-  readonly isWhole: boolean
+  /** The remote bases and chart dependencies that it was rendered without. */
+  readonly omitted: readonly SkippedUnit[]
   readonly isSample: boolean
+  /** Set for the directory that Portolan adds where the repository has no place for a policy. The user applies it. */
+  readonly isOwn?: true
+}
+
+type OwnPiece = Piece & { readonly slots: readonly [Slot] }
+
+/** `settingsFrom` is the base of a change, and `without` has the paths in the repository that do not belong to it. */
+export type TraceOptions = ReadOptions & {
+  readonly settingsFrom?: string | undefined
+  readonly without?: readonly string[]
 }
 
 /** `textOf` returns a file as it was when it was first read, and nothing for one that is absent or outside the repository. */
 export type Traced = {
   readonly pieces: readonly Piece[]
+  readonly ownPieces: readonly OwnPiece[]
+  readonly excludedUsers: ReadonlyMap<string, string>
   readonly textOf: (file: string) => string | undefined
   readonly isExcluded: (path: string) => boolean
 }
 
 const maxSlots = 5000
 
-export async function tracePolicies(root: string, options: ReadOptions): Promise<Traced> {
-  const repository = await (await openRepository(root, { ...options, namespace: unplaced })).read(root)
+export const ownDirectoryOf = (root: string): string => join(root, 'portolan-policies')
+
+type Tracer = Pick<Traced, 'textOf'> & {
+  readonly layout: RepositoryLayout
+  readonly valueFilesOf: ReturnType<typeof findValueFiles>
+  readonly parse: ReadOptions['parse']
+}
+
+export async function tracePolicies(root: string, options: TraceOptions): Promise<Traced> {
+  if (!existsSync(root))
+    return { pieces: [], ownPieces: [], excludedUsers: new Map(), textOf: () => undefined, isExcluded: () => false }
+  const reader = await openRepository(root, { ...options, namespace: unplaced }, options.settingsFrom)
+  const repository = await reader.read(root, options.without)
   const { layout, deliveries } = repository
   const texts = new Map<string, string | undefined>()
   const textOf = (file: string): string | undefined => {
@@ -73,53 +102,112 @@ export async function tracePolicies(root: string, options: ReadOptions): Promise
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
-  const settings = await readSettings(root)
+  const settings = await readSettings(options.settingsFrom ?? root)
   const valueFilesOf = findValueFiles(repository, settings, options.values ?? [], textOf)
-  const pieces = deliveries.flatMap((delivery) => {
-    const { entry, by, parts } = delivery
-    const slots = slotsOf(delivery, layout)
-    const units = parts.filter((part) => 'text' in part)
-    const piece = (own: readonly Slot[], has: (file: string | undefined) => boolean): Piece => {
-      const objects = units
-        .flatMap(({ text, installed }) =>
-          text.value.map((one) =>
-            installed && !namespaceOf(one) && one.kind !== 'Namespace' ? inNamespace(one, installed.namespace) : one,
-          ),
-        )
-        .filter(({ origin }) => has(origin.file))
-      const failures = [
-        ...parts.flatMap((part) =>
-          'reason' in part ? { reason: part.reason, isRemote: 'hosts' in part || 'pull' in part } : [],
-        ),
-        ...units
-          .flatMap(({ text }) => text.findings)
-          .filter(({ code, origin }) => has(origin?.file) && /^(?:source\.un|manifest\.(?:broken|dupl))/.test(code))
-          .map(({ message, origin }) => ({ reason: message, file: origin?.file })),
-      ]
-      const isWhole = failures.length === 0 && units.every(({ omitted = [] }) => omitted.length === 0)
-      const isSample = units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined)
-      const chart = !by && own[0]?.kind === 'chart' ? own[0].directory : undefined
-      return {
-        entry,
-        ...(by && { by }),
-        installed: parts[0]?.installed,
-        values: chart === undefined ? undefined : { ...valueFilesOf(chart, objects), given: parts[0]?.given },
-        slots: own,
-        objects,
-        policies: trace(objects, own, textOf, options.parse),
-        failures,
-        isWhole,
-        isSample,
-      }
-    }
-    if (by !== undefined || slots.some(({ kind }) => kind !== 'plain')) return piece(slots, () => true)
-    // Nothing shows that the plain files of two directories are applied together.
-    return slots.map((slot) => ({
-      ...piece([slot], (file = '') => slot.files.includes(file)),
-      entry: `${slot.directory}/`,
+  const tracer = { layout, textOf, valueFilesOf, parse: options.parse }
+  const pieces = deliveries.flatMap((delivery) => piecesOf(delivery, tracer))
+  const slots = pieces.flatMap((piece) => piece.slots)
+  const used = new Set(slots.flatMap(({ files, kustomization }) => [kustomization, ...files]))
+  return {
+    pieces,
+    textOf,
+    ownPieces: readOwnPieces(root, used, tracer),
+    excludedUsers: await findExcludedUsers(root, settings, used, textOf),
+    isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)),
+  }
+}
+
+function piecesOf(delivery: Delivery, tracer: Tracer): readonly Piece[] {
+  const root = tracer.layout.boundary.directory
+  const slots = slotsOf(delivery, tracer.layout)
+  if (delivery.by !== undefined || slots.some(({ kind }) => kind !== 'plain')) return [pieceOf(delivery, slots, tracer)]
+  // Nothing shows that the plain files of two directories are applied together.
+  return slots
+    .filter(({ directory }) => !isWithin(ownDirectoryOf(root), directory))
+    .map((slot) => ({
+      ...pieceOf(delivery, [slot], tracer, new Set(slot.files)),
+      entry: `${relative(root, slot.directory) || '.'}/`,
     }))
+}
+
+/** With `files`, the piece has only their objects. */
+function pieceOf(
+  { entry, by, parts }: Delivery,
+  slots: readonly Slot[],
+  tracer: Tracer,
+  files?: ReadonlySet<string | undefined>,
+): Piece {
+  const units = parts.filter((part) => 'text' in part)
+  const objects = units.flatMap(({ text, installed }) =>
+    text.value
+      .filter(({ origin }) => files?.has(origin.file) ?? true)
+      .map((one) =>
+        installed && !namespaceOf(one) && one.kind !== 'Namespace' ? inNamespace(one, installed.namespace) : one,
+      ),
+  )
+  const unrendered = parts.flatMap((part) =>
+    'reason' in part ? { reason: part.reason, digest: part.digest, isRemote: 'hosts' in part || 'pull' in part } : [],
+  )
+  const unreadable = units
+    .flatMap(({ text }) => text.findings)
+    .filter(
+      ({ code, origin }) =>
+        (files?.has(origin?.file) ?? true) && /^(?:source\.un|manifest\.(?:broken|dupl))/.test(code),
+    )
+    .map(({ message, origin }) => ({ reason: message, file: origin?.file }))
+  const chart = !by && slots[0]?.kind === 'chart' ? slots[0].directory : undefined
+  return {
+    entry,
+    ...(by && { by }),
+    installed: parts[0]?.installed,
+    values: chart === undefined ? undefined : { ...tracer.valueFilesOf(chart, objects), given: parts[0]?.given },
+    slots,
+    objects,
+    policies: trace(objects, slots, tracer.textOf, tracer.parse),
+    failures: [...unrendered, ...unreadable],
+    omitted: units.flatMap(({ omitted = [] }) => omitted),
+    isSample: units.some(({ undeployed, values }) => undeployed === 'all' && values !== undefined),
+  }
+}
+
+/** These are read whatever the settings select. Once the repository deploys such a file, it is like any other. */
+function readOwnPieces(
+  root: string,
+  used: ReadonlySet<string | undefined>,
+  { layout, textOf }: Tracer,
+): readonly OwnPiece[] {
+  const namesIn = (path: string): readonly string[] =>
+    layout.boundary.contains(path) && isDirectory(path) ? readdirSync(path) : []
+  return namesIn(ownDirectoryOf(root)).flatMap((namespace) => {
+    const directory = join(ownDirectoryOf(root), namespace)
+    const files = namesIn(directory)
+      .map((name) => join(directory, name))
+      .filter((file) => /\.ya?ml$/.test(file) && !used.has(file))
+    if (files.length === 0 || layout.fileAt(directory) !== undefined) return []
+    const texts = new Map(files.map((file) => [file, textOf(file) ?? '']))
+    return ownPieceOf(
+      root,
+      namespace,
+      files.flatMap((file) => parsePolicies(texts, file, '', { doubts: [] })),
+    )
   })
-  return { pieces, textOf, isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)) }
+}
+
+export function ownPieceOf(root: string, namespace: string, objects: readonly RawObject[] = []): OwnPiece {
+  const directory = join(ownDirectoryOf(root), namespace)
+  const slot: Slot = { kind: 'plain', directory, namespace, files: objects.map(({ origin }) => origin.file) }
+  const policies = objects.map((object) => ({ object, source: object, slot }))
+  return {
+    entry: directory,
+    values: undefined,
+    slots: [slot],
+    objects,
+    policies,
+    failures: [],
+    omitted: [],
+    isSample: false,
+    isOwn: true,
+  }
 }
 
 export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()

@@ -111,12 +111,14 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         if (own.length === 1 && own[0] === entry) continue
         const resolved = await resolve(parts, target, own)
         if (resolved.length > 0 && resolved.every((part) => 'text' in part)) followed.add(target.owner)
-        const delivered = resolved.flatMap((part) =>
-          part === entry ? [] : 'reason' in part ? part : deployUnit(part, target),
-        )
+        const delivered = resolved
+          .filter((part) => part !== entry)
+          .map((part): Part => {
+            if ('text' in part) return deployUnit(part, target)
+            return part.name === target.owner ? withDigest(parts, part, target, { own, by }) : part
+          })
         for (const part of delivered) {
-          if ('reason' in part)
-            skipped.push(part.name === target.owner ? withDigest(parts, part, target, { own, by }) : part)
+          if ('reason' in part) skipped.push(part)
           else deployed.push({ cluster: target.cluster, unit: part, source: key, by: target })
         }
         const names = own.flatMap((part) => (part === entry ? [] : part.name))

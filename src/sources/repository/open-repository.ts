@@ -9,8 +9,8 @@ import { readRepository } from './read-repository'
 import { readSettings, settingsFileName } from './settings'
 
 export type RepositoryReader = {
-  /** Reads the tree or its base: a directory, a kustomization or a Chart.yaml. */
-  readonly read: (root: string) => Promise<TracedRepository>
+  /** Reads the tree or its base: a directory, a kustomization or a Chart.yaml. It leaves out the paths in `without`. */
+  readonly read: (root: string, without?: readonly string[]) => Promise<TracedRepository>
   /** The suppressions of the settings. */
   readonly ignore: readonly string[]
 }
@@ -24,9 +24,11 @@ export async function openRepository(path: string, options: ReadOptions, base?: 
       `in CI, --download requires allowedHosts in ${join(base ?? path, settingsFileName)}; check without --download lists the hosts`,
     )
   const download = options.download ? { allowedHosts, timeoutSeconds, silentHosts: new Set<string>() } : undefined
-  const read = async (root: string): Promise<TracedRepository> => {
+  const read = async (root: string, without?: readonly string[]): Promise<TracedRepository> => {
     const layout =
-      (await kindOfPath(root)) === 'folder' ? await findUnits(root, settings.exclude) : await findUnitAt(root)
+      (await kindOfPath(root)) === 'folder'
+        ? await findUnits(root, settings.exclude.concat(without ?? []))
+        : await findUnitAt(root)
     const given = await readValueFlags(options.values ?? [], layout, path)
     return readRepository(layout, {
       options,

@@ -19,6 +19,8 @@ export type GitOpsTarget = {
    * missing namespace.
    */
   readonly isFluxKustomization: boolean
+  /** Whether the controller deletes the objects that the source no longer has. */
+  readonly prunes?: boolean
   readonly variables?: unknown
   /** The variables that an unreadable Secret or ConfigMap can set. */
   readonly hiddenVariables?: readonly string[] | 'any'
@@ -208,6 +210,7 @@ function kustomization({ owner, namespace, spec, lookUp }: Source): GitOpsTarget
     cluster: textAt(spec, 'kubeConfig', 'secretRef', 'name') ?? '',
     namespace: textAt(spec, 'targetNamespace'),
     isFluxKustomization: true,
+    prunes: valueAtPath(spec, 'prune') === true,
     variables: Object.fromEntries(variables.filter(isRecord).flatMap(Object.entries)),
     isRecursive: true,
   }
@@ -286,6 +289,7 @@ const ownCluster = ['in-cluster', 'https://kubernetes.default.svc']
 
 function application({ owner, name, spec, origin }: Source): readonly GitOpsTarget[] {
   const cluster = textAt(spec, 'destination', 'server') ?? textAt(spec, 'destination', 'name') ?? ''
+  const automated = valueAtPath(spec, 'syncPolicy', 'automated')
   return [valueAtPath(spec, 'source'), ...listAt(spec, 'sources')].flatMap((source) => {
     const path = textAt(source, 'path')
     const chart = textAt(source, 'chart')
@@ -310,6 +314,7 @@ function application({ owner, name, spec, origin }: Source): readonly GitOpsTarg
       overlays: overlaysOf(valueAtPath(source, 'kustomize'), path ?? '.'),
       files: { include: textAt(source, 'directory', 'include'), exclude: textAt(source, 'directory', 'exclude') },
       definition: source,
+      prunes: valueAtPath(automated, 'prune') === true && valueAtPath(automated, 'enabled') !== false,
       isFluxKustomization: false,
       isRecursive: valueAtPath(source, 'directory', 'recurse') === true,
       release: {

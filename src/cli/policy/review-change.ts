@@ -1,0 +1,117 @@
+/** `portolan policy review --base`: reads both sides of a change, and the record only if they differ. */
+
+import { join, resolve } from 'node:path'
+import { badArgument } from '#base/failure'
+import { getOrAdd } from '#base/get-or-add'
+import type { Context } from '#diagnosis/context/context'
+import { isCaptureGap } from '#flows/capture-gaps'
+import { type Directory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
+import { noChange, queryChange } from '#policies/change/review-change'
+import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { createPolicyParser } from '#policies/files/policy-parser'
+import { reviewFinding } from '#policies/findings/review-findings'
+import type { ReviewOptions } from '#policies/review/close-namespaces'
+import { namespacesOfRepository } from '#sources/policies/group-pieces'
+import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
+import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
+import type { ExitCode } from '../command'
+import type { openFlowSource } from '../input/flow-source'
+import type { Io } from '../io'
+import { candidatesIn, judgeEach } from './judge-candidates'
+import { printChange } from './print-change'
+
+type ChangeSetting = {
+  readonly base: string
+  readonly directory: string
+  readonly namespace: string | undefined
+  readonly output: string
+  /** Repeats the review without its base and its decisions. */
+  readonly command: string
+  readonly context: Context
+  readonly reading: OpenOptions
+  readonly openRecord: () => Promise<{
+    readonly source: Awaited<ReturnType<typeof openFlowSource>>
+    readonly request: ReviewOptions
+  }>
+}
+
+export async function reviewChange(io: Io, setting: ChangeSetting): Promise<ExitCode> {
+  const { context, namespace } = setting
+  const stores = await openSides(setting)
+  const [base, head] = stores
+  const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
+    const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
+    const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))
+    const all = [...new Set([...running, ...written])].sort()
+    if (namespace === undefined) return all
+    return all.includes(namespace) ? [namespace] : []
+  }
+  const errors = new Set<string>()
+  const differences = new Map<string, Difference>()
+  const compare = (names: readonly string[], candidate: number): Difference =>
+    getOrAdd(differences, `${candidate} ${names}`, () =>
+      compareSides(
+        sideOf(toleratingErrors(filesOf(base, candidate), errors), names),
+        sideOf(filesOf(head, candidate), names),
+      ),
+    )
+  const ofObjects = directoryOfCluster(context.cluster)
+  const listed = context.hasObjects ? namesIn(ofObjects) : []
+  if (
+    listed.length > 0 &&
+    candidatesIn(stores, listed).indexes.every((at) => isEmpty(compare(listed, at))) &&
+    errors.size === 0
+  )
+    return printChange(io, { ...noChange, written: [] }, [], setting)
+
+  const { source, request } = await setting.openRecord()
+  const known = joinDirectories(ofObjects, source.directory)
+  const names = namesIn(known)
+  if (names.length === 0)
+    throw badArgument(
+      `neither the files nor the cluster have ${namespace === undefined ? 'a namespace' : `the namespace ${namespace}`}`,
+    )
+  const query = judgeEach(
+    candidatesIn(stores, names),
+    (candidate) => queryChange(context, compare(names, candidate), { ...request, namespace }, known),
+    ({ result }) => result.items.map(({ id }) => id),
+  )
+  const ofFlows = await source.read(query.add)
+  const reviews = query.finish(ofFlows)
+  const [{ edited }] = reviews
+  const { result } = reviews.find((one) => one.result.policies.length > 0) ?? reviews[0]
+  if (edited !== undefined) await head.write(edited)
+  const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisions.path))]
+  const ofBase = [...errors].map((error) =>
+    reviewFinding('review.not-read', {
+      message: `the base is broken, so a policy that the change deletes is not noticed: ${error}`,
+    }),
+  )
+  const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
+  const status = ofBase.length > 0 && result.status === 'ready' ? 'unknown' : result.status
+  return printChange(io, { ...result, status, findings: [...ofBase, ...result.findings], written }, warnings, setting)
+}
+
+async function openSides({
+  base,
+  directory,
+  reading,
+  namespace,
+}: ChangeSetting): Promise<readonly [PolicyStore, PolicyStore]> {
+  const trees = await pairTrees(base, directory)
+  const common = { ...reading, parse: createPolicyParser() }
+  const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
+    pathsInBase(paths, trees.base, trees.head)
+  const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
+  const before = await openPolicies(trees.base.directory, ofBase, namespace)
+  return [before, await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)]
+}
+
+function filesOf({ candidateOf, repository: { root } }: PolicyStore, candidate: number): SideFiles {
+  return {
+    inputOf: (namespace) => candidateOf(namespace, candidate),
+    prefixes: [join(resolve(root), '/'), join(root, '/')],
+  }
+}

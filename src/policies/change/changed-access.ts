@@ -1,0 +1,106 @@
+/** The access that a change gains and loses, as `policy diff` computes it, with the last use of what is lost. */
+
+import { groupBy } from '#base/group-by'
+import { ipToBigint, parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { printInstant } from '#flows/instant'
+import { ownerOf } from '#network/policy/evaluate/pod-owner'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { streamMatrix } from '#network/policy/matrix/build-matrix'
+import { diffMatrices, type MatrixChange } from '#network/policy/matrix/diff-matrices'
+import type { ConnectivityMatrix } from '#network/policy/matrix/matrix'
+import { podsListedSeparately } from '#network/policy/matrix/workload-endpoints'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { hasPassed, type Need, type Side } from '#policies/needs/need'
+import { ownerOfPod, printOwner } from '#policies/record/pod-owners'
+import { type Change, withPolicies } from './assess-change'
+import { isRetired, isWorse } from './cut-items'
+
+export type ChangedAccess = MatrixChange & {
+  /** The last recorded connection that no longer passes. */
+  readonly lastUsed?: string
+  /** Set if it takes effect only once someone deletes a policy from the cluster. */
+  readonly awaitsDeletion?: true
+}
+
+/** The policies over the pods as they are after the rollout. */
+export const rolledOut = memoize(({ context, later, policyIndex }: ClusterAssessment): PolicyIndex => {
+  const [objects] = later ?? []
+  return objects === undefined
+    ? policyIndex
+    : preparedPoliciesOf({ ...context, cluster: withPolicies(objects, context.cluster) }).base
+})
+
+/** A trial is reported as such, and not as all the connections that it opens. */
+export function changedAccess(change: Change): readonly ChangedAccess[] {
+  const { before, after, lingering, touched, states } = change
+  if (touched.length === 0) return []
+  const stages = [before, after].map(({ lasting }) => rolledOut(lasting))
+  const separatePods = podsListedSeparately(stages.flatMap((index) => streamMatrix(index, {}).workloads))
+  const matrixOf = (assessment: ClusterAssessment, retired: ReadonlySet<string>): ConnectivityMatrix => {
+    const index = rolledOut(assessment)
+    const { workloads, batches } = streamMatrix(index, {
+      separatePods,
+      involving: (end) => touched.includes(end.namespace),
+    })
+    const gone = new Set<unknown>(
+      workloads.filter(
+        ({ members: [first] }) => first.kind === 'pod' && retired.has(printOwner(ownerOf(index.cluster, first.pod))),
+      ),
+    )
+    return { workloads, rows: [...batches].flat().filter(({ src, dst }) => !gone.has(src) && !gone.has(dst)) }
+  }
+  const old = matrixOf(before.lasting, new Set())
+  const pairOf = ({ src, dst }: MatrixChange): string => `${src} ${dst}`
+  const certain = lingering && new Set(diffMatrices(old, matrixOf(lingering.lasting, states.retired)).map(pairOf))
+  const lastUseOf = indexLastUses(change, old)
+  return diffMatrices(old, matrixOf(after.lasting, states.retired)).map((row) => {
+    const lastUse = row.change === 'added' ? 0 : lastUseOf(row)
+    return {
+      ...row,
+      ...(lastUse > 0 && { lastUsed: printInstant(lastUse) }),
+      ...(certain?.has(pairOf(row)) === false && { awaitsDeletion: true }),
+    }
+  })
+}
+
+function indexLastUses(change: Change, { workloads }: ConnectivityMatrix): (row: MatrixChange) => number {
+  const { clusterNeeds, inventory } = change.after.lasting
+  const { cluster } = rolledOut(change.before.lasting)
+  const lost = [...clusterNeeds.all.values()].filter(
+    (need) => need.lastSeen > 0 && hasPassed(need) && (isRetired(change, need) || isWorse(change, need, 'lasting')),
+  )
+  const byOwners = groupBy(lost, ({ source, target }) => `${source.owner?.key} ${target.owner?.key}`)
+  const owners = new Map<string, string>()
+  for (const {
+    name,
+    members: [first],
+  } of workloads) {
+    if (first.kind !== 'pod') continue
+    const workload = ownerOf(cluster, first.pod)
+    owners.set(
+      name,
+      ownerOfPod(inventory, { ...first.pod.meta, workload: workload.kind === 'Pod' ? null : workload }).key,
+    )
+  }
+  return ({ src, dst }) =>
+    (byOwners.get(`${owners.get(src)} ${owners.get(dst)}`) ?? [])
+      .filter(
+        (need) =>
+          (owners.has(src) || isInRange(need, 'source', src)) && (owners.has(dst) || isInRange(need, 'target', dst)),
+      )
+      .reduce((time, { lastSeen }) => Math.max(time, lastSeen), 0)
+}
+
+/** `name` is `FIRST-LAST[External]`. */
+function isInRange({ uses }: Need, side: Side, name: string): boolean {
+  const [first = 0n, last = first] = name
+    .split(/[-[]/)
+    .flatMap((text) => parseIp(text) ?? [])
+    .map(ipToBigint)
+  return uses.some(({ pair }) => {
+    const { endpoint } = pair[side]
+    return endpoint.kind === 'address' && ipToBigint(endpoint.ip) >= first && ipToBigint(endpoint.ip) <= last
+  })
+}

@@ -1,0 +1,141 @@
+/** What differs between the files of a change, and the cluster's policies before and after it. */
+
+import type { Cluster } from '#objects/model/cluster'
+import type { Decision } from '#policies/decisions/decisions'
+import { printDecision } from '#policies/decisions/decisions-text'
+import { hookPhaseOf, meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
+import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
+import { workloadsOf } from '#policies/needs/deployed-objects'
+import { printOwner } from '#policies/record/pod-owners'
+import { type Doubt, effectOf, nameOfPolicy, objectTextsOf, policiesByName, type Side } from './side'
+
+export type Difference = {
+  readonly base: Side
+  readonly head: Side
+  /** The policies that it adds, edits or deletes, by name. */
+  readonly policies: ReadonlyMap<string, Policy>
+  /** The namespaces in which it changes another object. */
+  readonly withObjects: ReadonlySet<string>
+  readonly addedDecisions: readonly Decision[]
+  readonly removedDecisions: readonly Decision[]
+  readonly changedSources: Side['unread']
+  readonly removedSources: Side['unread']
+  readonly newDoubts: readonly Doubt[]
+}
+
+export function compareSides(base: Side, head: Side): Difference {
+  const old = policiesByName(base.policies)
+  const next = policiesByName(head.policies)
+  const oldObjects = objectTextsOf(base)
+  const nextObjects = objectTextsOf(head)
+  const objects = [...oldObjects, ...nextObjects].filter(([text]) => oldObjects.has(text) !== nextObjects.has(text))
+  return {
+    base,
+    head,
+    policies: new Map([...old, ...next].filter(([name]) => effectOf(old.get(name)) !== effectOf(next.get(name)))),
+    withObjects: new Set(objects.map(([, namespace]) => namespace)),
+    addedDecisions: onlyIn(head.decisions.all, base.decisions.all, printDecision),
+    removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
+    changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
+    removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
+    newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
+  }
+}
+
+export function onlyIn<Entry>(
+  entries: readonly Entry[],
+  others: readonly Entry[],
+  keyOf: (entry: Entry) => string,
+): readonly Entry[] {
+  const byKey = new Map(entries.map((entry) => [keyOf(entry), entry]))
+  for (const other of others) byKey.delete(keyOf(other))
+  return [...byKey.values()]
+}
+
+export function isEmpty({ base: _base, head: _head, policies, withObjects, ...lists }: Difference): boolean {
+  return policies.size + withObjects.size === 0 && Object.values(lists).every(({ length }) => length === 0)
+}
+
+export type States = Readonly<Record<'before' | 'after', Cluster>> & {
+  /** The deleted policies that nothing is known to prune, and the state with them. */
+  readonly unpruned: readonly string[]
+  readonly lingering: Cluster | undefined
+  /** The policies under which a Job of the change can run. */
+  readonly early: Cluster
+  /** The changed policies that the cluster does not have as the base has them. */
+  readonly drifted: readonly string[]
+  /** The workloads that the change removes, as `printOwner` names them. */
+  readonly retired: ReadonlySet<string>
+}
+
+export function statesOf(applied: Cluster, difference: Difference): States {
+  const { base, head, policies } = difference
+  const inCluster = policiesByName(applied)
+  const inBase = policiesByName(base.policies)
+  const inHead = policiesByName(head.policies)
+  const deleted = [...policies.keys()].filter((name) => !inHead.has(name))
+  const unpruned = deleted.filter((name) => {
+    const policy = inCluster.get(name)
+    return policy !== undefined && !isPruned(policy.meta, base.prunable.has(name))
+  })
+  const before = withNamespaces(overlay(applied, base.policies), undefined, base)
+  const merged = withNamespaces(overlay(before, head.policies), base, head)
+  const without = (names: readonly string[]): Cluster =>
+    filterPolicies(merged, (policy) => !names.includes(nameOfPolicy(policy)))
+  return {
+    before,
+    after: without(deleted),
+    unpruned,
+    lingering: unpruned.length === 0 ? undefined : without(deleted.filter((name) => !unpruned.includes(name))),
+    early: overlay(
+      before,
+      filterPolicies(head.policies, ({ meta }) => hookPhaseOf(meta.annotations) === 'before'),
+    ),
+    drifted: [...policies.keys()].filter((name) => meaningOf(inCluster.get(name)) !== meaningOf(inBase.get(name))),
+    retired: retiredWorkloads(applied, difference),
+  }
+}
+
+function overlay(cluster: Cluster, files: Cluster): Cluster {
+  const entries = policyKinds.map((kind) => [kind, new Map([...policiesOf(cluster, kind), ...policiesOf(files, kind)])])
+  return { ...cluster, ...Object.fromEntries(entries) }
+}
+
+function filterPolicies(cluster: Cluster, keeps: (policy: Policy) => boolean): Cluster {
+  const entries = policyKinds.map((kind) => [
+    kind,
+    new Map([...policiesOf(cluster, kind)].filter(([, one]) => keeps(one))),
+  ])
+  return { ...cluster, ...Object.fromEntries(entries) }
+}
+
+/** An apply removes only the labels that the earlier files have set. */
+function withNamespaces(cluster: Cluster, earlier: Side | undefined, side: Side): Cluster {
+  const namespaces = new Map(cluster.namespaces)
+  for (const [name, { meta }] of side.deployed?.namespaces ?? []) {
+    const former = earlier?.deployed?.namespaces.get(name)?.meta.labels ?? {}
+    const kept = Object.entries(namespaces.get(name)?.meta.labels ?? {}).filter(([key]) => !(key in former))
+    namespaces.set(name, { meta: { ...meta, labels: { ...Object.fromEntries(kept), ...meta.labels } } })
+  }
+  return { ...cluster, namespaces }
+}
+
+/** What the head merely fails to render is not retired, and neither is a workload that changes its kind. */
+function retiredWorkloads(
+  applied: Cluster,
+  { base, head, removedSources, newDoubts }: Difference,
+): ReadonlySet<string> {
+  const ofReleases = [...applied.workloads.values()]
+    .map(({ meta }) => meta)
+    .filter((meta) =>
+      removedSources.some(
+        ({ mark, namespace }) => mark !== undefined && namespace === meta.namespace && mark === ownerMarkOf(meta),
+      ),
+    )
+  const kept = new Set(workloadsOf(head.deployed).map(({ namespace, name }) => `${namespace}/${name}`))
+  const doubted = new Set(newDoubts.map(({ namespace }) => namespace))
+  const removed = [...workloadsOf(base.deployed), ...ofReleases].filter(
+    ({ namespace, name }) => !kept.has(`${namespace}/${name}`) && !doubted.has(namespace),
+  )
+  return new Set(removed.map(printOwner))
+}

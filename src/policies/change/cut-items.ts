@@ -1,0 +1,97 @@
+/** The needs that a change cuts, or declares although they are denied. */
+
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { deniedItems } from '#policies/items/denied-items'
+import type { ListedItem } from '#policies/items/item'
+import { trialOf } from '#policies/items/listing'
+import { unknownItem } from '#policies/items/unknown-items'
+import { declaredTraffic } from '#policies/needs/declared-traffic'
+import { type Need, namespacesOf, ownersOf, subjectOf } from '#policies/needs/need'
+import { withoutPolicies } from '#policies/record/flow-engine'
+import { printOwner } from '#policies/record/pod-owners'
+import type { Change, Stage } from './assess-change'
+import { isolatedDirections } from './isolation'
+
+export function cutItems(change: Change): readonly ListedItem[] {
+  const after = change.after.enforced
+  const cut = [...after.clusterNeeds.all.values()].filter((need) => isCut(change, need, 'enforced'))
+  return [...groupBy(cut, (need) => namespaceOfCut(after, need))].flatMap(([namespace, needs]) => {
+    if (namespace === undefined) return []
+    const view = viewOf(after, namespace)
+    const denied = needs.filter((need) => after.standingOf(need) === 'denied')
+    const unknown = groupBy(
+      needs.filter((need) => !denied.includes(need)),
+      (need) => after.verdictOf(need).why ?? '',
+    )
+    const items = [
+      ...deniedItems(view, denied).map((item) => ({ ...item, isUsual: false, isRoutine: false })),
+      ...[...unknown].map(([why, group]) => {
+        const item = unknownItem(view, group, why)
+        // New labels or ports are the change's own doing.
+        return after.verdictOf(group[0]).change === undefined ? item : { ...item, kind: 'denied' as const }
+      }),
+    ]
+    return items.map((item) => ({ ...item, namespace }))
+  })
+}
+
+export function isCut(change: Change, need: Need, state: keyof Stage): boolean {
+  if (!['denied', 'unknown'].includes(change.after[state].standingOf(need))) return false
+  if (isRetired(change, need)) return false
+  return isNewlyDeclared(change, need) || (isWorse(change, need, state) && !isUndeclared(change, need))
+}
+
+function namespaceOfCut({ verdictOf, workspace }: ClusterAssessment, need: Need): string | undefined {
+  const denying = verdictOf(need).obstacles.flatMap(
+    ({ direction }) => subjectOf(need, direction).owner?.namespace ?? [],
+  )
+  return [...denying, ...namespacesOf(need), ...workspace.keys()].find((name) => workspace.has(name))
+}
+
+export function isRetired({ states }: Change, need: Need): boolean {
+  return ownersOf(need).some((owner) => states.retired.has(printOwner(owner)))
+}
+
+export function isWorse({ before, after }: Change, need: Need, state: keyof Stage): boolean {
+  const next = after[state].verdictOf(need)
+  if (next.kind === 'allowed' || next.kind === 'exempt') return false
+  const known = before[state].clusterNeeds.all.get(need.key)
+  const old = known === undefined ? after[state].today.verdictOf(need) : before[state].verdictOf(known)
+  if (old.kind === 'allowed' || old.kind === 'exempt') return true
+  if (old.kind === 'denied') return old.isPartlyAllowed && next.obstacles.length > old.obstacles.length
+  return next.kind === 'denied' || next.change !== old.change || next.obstacles.length > old.obstacles.length
+}
+
+/** A declaration that cannot be evaluated matters only where a policy could deny it. */
+function isNewlyDeclared({ before, after: { enforced } }: Change, need: Need): boolean {
+  const known = before.enforced.clusterNeeds.all.get(need.key)
+  const isNew = need.reasons.size > 0 ? !known?.reasons.size : known === undefined && need.facts.length === 0
+  if (!isNew || enforced.verdictOf(need).kind === 'denied') return isNew
+  return (['ingress', 'egress'] as const).some((direction) => {
+    const { owner } = subjectOf(need, direction)
+    return (
+      owner !== undefined &&
+      trialOf(enforced, owner) === undefined &&
+      isolatedDirections(enforced.policyIndex, enforced.endpointOf(owner).endpoint).includes(direction)
+    )
+  })
+}
+
+/** The change removes the only settings that declare it, which the cluster still has. */
+function isUndeclared({ after, withObjects }: Change, { facts, reasons }: Need): boolean {
+  if (withObjects.size === 0 || facts.length > 0 || reasons.size === 0) return false
+  return [...reasons].every((reason) => lostDeclarations(after.enforced).has(reason))
+}
+
+const lostDeclarations = memoize(({ context, later = [] }: ClusterAssessment): ReadonlySet<string> => {
+  const [present = [], ...next] = [context.cluster, ...later].map((cluster) =>
+    declaredTraffic(withoutPolicies({ ...context, cluster }), { usesFqdns: true, hasFlows: true }).map(
+      ({ comment }) => comment,
+    ),
+  )
+  const kept = new Set(next.flat())
+  return new Set(later.length === 0 ? [] : present.filter((comment) => !kept.has(comment)))
+})

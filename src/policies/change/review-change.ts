@@ -1,0 +1,194 @@
+/** The query of `policy review --base`: what a change opens and closes, and what it breaks. */
+
+import type { Finding } from '#base/finding'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Directory } from '#flows/directory'
+import { printInstant } from '#flows/instant'
+import { collectEvidence } from '#policies/assessment/collect-evidence'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { decisionsOfWorkspace } from '#policies/assessment/workspace'
+import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
+import { printDecision } from '#policies/decisions/decisions-text'
+import { itemKinds } from '#policies/decisions/ids'
+import { reviewFinding } from '#policies/findings/review-findings'
+import { describeItem, type ReviewItem } from '#policies/items/describe-item'
+import type { ListedItem } from '#policies/items/item'
+import { needTitle } from '#policies/needs/need'
+import { type Edited, editDecisions } from '#policies/plans/edit-workspace'
+import type { FlowQuery } from '#policies/record/flow-query'
+import type { ReviewOptions } from '#policies/review/close-namespaces'
+import type { ReviewResult } from '#policies/review/report-namespace'
+import { printSubject } from '#policies/trial/trial-marks'
+import { assessChange, type Change } from './assess-change'
+import { type ChangedAccess, changedAccess } from './changed-access'
+import { compareSides, type Difference } from './compare-sides'
+import { cutItems, isCut } from './cut-items'
+import { newTrialItems, newTrials } from './new-trials'
+import { openedItems } from './opened-items'
+import { missingRecordItems, newWorkloadItems, unreadSourceItems } from './unproven-items'
+
+export type ChangeResult = {
+  readonly status: ReviewResult['status']
+  readonly trials: readonly { readonly id: string; readonly subject: string | null; readonly until: string | null }[]
+  /** Each one blocks. `isAcceptable` is set if `--allow` settles it without a rule. */
+  readonly items: readonly (ReviewItem & { readonly namespace: string; readonly isAcceptable: boolean })[]
+  readonly access: readonly ChangedAccess[]
+  /** The names of the policies that it adds, edits or deletes. */
+  readonly policies: readonly string[]
+  readonly decisions: readonly ChangedDecision[]
+  readonly findings: readonly Finding[]
+}
+
+type ChangedDecision = Pick<Decision, 'verb' | 'id'> & {
+  readonly change: 'added' | 'removed'
+  readonly title: string
+  readonly reason: string | null
+}
+
+export const noChange: ChangeResult = {
+  status: 'ready',
+  trials: [],
+  items: [],
+  access: [],
+  policies: [],
+  decisions: [],
+  findings: [],
+}
+
+type ChangeRequest = ReviewOptions & { readonly namespace?: string | undefined }
+
+/** `known` joins the objects and what the source of the flows knows. */
+export function queryChange(
+  context: Context,
+  difference: Difference,
+  request: ChangeRequest,
+  known: Directory,
+): FlowQuery<{ readonly result: ChangeResult; readonly edited?: Edited }> {
+  const { base, head, withObjects } = difference
+  const forHead = collectEvidence(context, { ...request, deployed: head.deployed }, known)
+  // Other workloads and settings declare other needs.
+  const forBase =
+    withObjects.size === 0 ? undefined : collectEvidence(context, { ...request, deployed: base.deployed }, known)
+  return {
+    add(flows) {
+      forHead.add(flows)
+      forBase?.add(flows)
+    },
+    finish(findings) {
+      const ofHead = forHead.finish(findings)
+      const ofBase = forBase?.finish(findings) ?? ofHead
+      const { result, items } = judge(assessChange(difference, ofBase, ofHead), findings)
+      if (request.allow === undefined) return { result }
+      const edited = accept(difference, items, request)
+      const decided = compareSides(base, {
+        ...head,
+        workspace: edited.workspace,
+        decisions: decisionsOfWorkspace(edited.workspace),
+      })
+      return { result: judge(assessChange(decided, ofBase, ofHead), findings).result, edited }
+    },
+  }
+}
+
+function judge(
+  change: Change,
+  findings: readonly Finding[],
+): { readonly result: ChangeResult; readonly items: readonly ListedItem[] } {
+  const access = changedAccess(change)
+  const ofNamespaces = [...change.after.lasting.workspace.keys()].flatMap((namespace) =>
+    [
+      ...openedItems(change, namespace),
+      ...newWorkloadItems(change, namespace),
+      ...missingRecordItems(change, namespace, access, findings),
+      ...unreadSourceItems(change, namespace),
+    ].map((item) => ({ ...item, namespace })),
+  )
+  const items = [...cutItems(change), ...newTrialItems(change), ...ofNamespaces].sort(
+    (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind),
+  )
+  const result: ChangeResult = {
+    status: items.some(({ kind }) => kind !== 'unseen') ? 'not-ready' : items.length > 0 ? 'unknown' : 'ready',
+    trials: newTrials(change).map(({ id, subject, untilMs }) => ({
+      id,
+      subject: subject === undefined ? null : printSubject(subject),
+      until: untilMs === undefined ? null : printInstant(untilMs * 1000),
+    })),
+    items: items.map((item) => ({
+      ...describeItem(viewOf(change.after.lasting, item.namespace), item),
+      namespace: item.namespace,
+      isAcceptable: item.accepts !== undefined,
+    })),
+    access,
+    policies: [...change.policies.keys()],
+    decisions: [
+      ...change.addedDecisions.map((decision) => describeDecision('added', decision)),
+      ...change.removedDecisions.map((decision) => describeDecision('removed', decision)),
+    ],
+    findings: notesOf(change),
+  }
+  return { result, items }
+}
+
+function describeDecision(change: ChangedDecision['change'], decision: Decision): ChangedDecision {
+  return {
+    change,
+    verb: decision.verb,
+    id: decision.id,
+    title: titleOfDecision(decision),
+    reason: decision.reason ?? null,
+  }
+}
+
+function notesOf(change: Change): readonly Finding[] {
+  const { states, changedSources, newDoubts, after, policies } = change
+  const { context, clusterNeeds, trials } = after.enforced
+  const note = (
+    code: Parameters<typeof reviewFinding>[0],
+    start: string,
+    names: readonly string[],
+  ): readonly Finding[] =>
+    names.length === 0 ? [] : [reviewFinding(code, { message: `${start}: ${joinWithLimit([...new Set(names)], 8)}` })]
+  const onTrial = [...(trials.length === 0 ? [] : clusterNeeds.all.values())].filter(
+    (need) => isCut(change, need, 'lasting') && !isCut(change, need, 'enforced'),
+  )
+  return [
+    ...(context.hasObjects
+      ? note('review.cluster-differs', 'the cluster does not have these policies as the base has them', states.drifted)
+      : note('review.weak-evidence', 'without --context or --from, these are not compared with the cluster', [
+          ...policies.keys(),
+        ])),
+    ...note(
+      'review.cluster-differs',
+      'nothing is known to prune these, so they leave open what they opened until you delete them',
+      states.unpruned,
+    ),
+    ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
+    ...note(
+      'review.not-read',
+      'changed, and not read',
+      changedSources.map(({ name }) => name),
+    ),
+    ...note(
+      'review.not-read',
+      'the files of these namespaces cannot all be evaluated',
+      newDoubts.map(({ namespace }) => namespace),
+    ),
+  ]
+}
+
+function accept({ head }: Difference, items: readonly ListedItem[], { allow = [], reason }: ChangeRequest): Edited {
+  const lines = allow.flatMap((id) => {
+    const item = items.find((one) => one.id === id)
+    if (item === undefined && head.decisions.acceptances.has(id)) return []
+    if (item === undefined) throw badRequest(`--allow ${id}: the change has no item with this id`)
+    if (item.accepts === undefined)
+      throw badRequest(`--allow ${id}: ${item.title} needs an edit of the policies; decide it without --base`)
+    return item.accepts.map(({ namespace, ...accepted }) => ({
+      namespace,
+      line: printDecision({ ...accepted, verb: 'accept', reason }),
+    }))
+  })
+  return editDecisions(head.workspace, lines)
+}

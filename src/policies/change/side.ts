@@ -1,0 +1,111 @@
+/** One side of a change: what its files deploy to every namespace. */
+
+import { printRef } from '#base/finding'
+import { sortedJson } from '#base/json'
+import { QueryError } from '#diagnosis/context/query-error'
+import { type Cluster, emptyCluster } from '#objects/model/cluster'
+import { refOf } from '#objects/model/meta'
+import {
+  appliedInput,
+  decisionsOfWorkspace,
+  type NamespaceInput,
+  parseInput,
+  type Workspace,
+} from '#policies/assessment/workspace'
+import type { Decisions } from '#policies/decisions/decisions'
+import { meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
+import type { Policy } from '#policies/files/policy-fate'
+import { refOfManifest } from '#policies/files/policy-manifest'
+import type { UnreadSource } from '#policies/files/rendering'
+import { type Deployed, joinDeployed, versionsOf } from '#policies/needs/deployed-objects'
+import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
+
+export type SideFiles = {
+  readonly inputOf: (namespace: string) => NamespaceInput
+  /** The directories that start the paths in its messages, the longest first. */
+  readonly prefixes: readonly string[]
+}
+
+export type Doubt = { readonly namespace: string; readonly message: string }
+
+export type Side = {
+  readonly workspace: Workspace
+  /** Only the policies. */
+  readonly policies: Cluster
+  /** The names of those whose deployment would also delete them. */
+  readonly prunable: ReadonlySet<string>
+  readonly deployed: Deployed | undefined
+  readonly decisions: Decisions
+  readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
+  readonly doubts: readonly Doubt[]
+}
+
+export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly string[]): Side {
+  const workspace = new Map(namespaces.map((name) => [name, inputOf(name)]))
+  const parsed = [...workspace].map(([namespace, input]) => ({ namespace, ...parseInput(namespace, input) }))
+  const joined = policyKinds.map((kind) => [
+    kind,
+    new Map(parsed.flatMap(({ cluster }) => [...policiesOf(cluster, kind)])),
+  ])
+  const rendered = parsed.flatMap(({ rendering }) => rendering?.policies ?? [])
+  const withoutPrefix = (word: string): string => word.slice(prefixes.find((one) => word.startsWith(one))?.length ?? 0)
+  return {
+    workspace,
+    policies: { ...emptyCluster, ...Object.fromEntries(joined) },
+    prunable: new Set(
+      rendered.flatMap(({ object, isPrunable }) => (isPrunable ? printRef(refOfManifest(object)) : [])),
+    ),
+    deployed: joinDeployed(new Map(parsed.map(({ namespace, deployed }) => [namespace, deployed]))),
+    decisions: decisionsOfWorkspace(workspace),
+    unread: parsed.flatMap(({ namespace, sources }) =>
+      (sources.unread ?? []).map((source) => ({ ...source, namespace })),
+    ),
+    doubts: parsed.flatMap(({ namespace, doubts }) =>
+      doubts.map(({ message }) => ({ namespace, message: message.replaceAll(/[^\s'"(]+/g, withoutPrefix) })),
+    ),
+  }
+}
+
+/** A change must be able to repair a broken file. The applied policies then take the place of the base's. */
+export function toleratingErrors(files: SideFiles, errors: Set<string>): SideFiles {
+  const inputOf = (namespace: string): NamespaceInput => {
+    try {
+      const input = files.inputOf(namespace)
+      parseInput(namespace, input)
+      decisionsOfWorkspace(new Map([[namespace, input]]))
+      return input
+    } catch (error) {
+      if (!(error instanceof QueryError)) throw error
+      errors.add(error.message)
+      return appliedInput()
+    }
+  }
+  return { ...files, inputOf }
+}
+
+export const nameOfPolicy = ({ meta }: Policy): string => printRef(refOf(meta))
+
+export function policiesByName(cluster: Cluster): ReadonlyMap<string, Policy> {
+  const all = policyKinds.flatMap((kind) => [...policiesOf(cluster, kind).values()])
+  return new Map(all.map((policy) => [nameOfPolicy(policy), policy]))
+}
+
+/** The labels of a network set or a CIDR group decide which rules name it. */
+export function effectOf(policy: Policy | undefined): string {
+  if (policy === undefined) return ''
+  const { labels, annotations, kind } = policy.meta
+  const marks = kind.includes('Policy')
+    ? [labels[trialLabel], annotations[untilAnnotation], annotations[subjectAnnotation]]
+    : labels
+  return meaningOf(policy) + sortedJson(marks)
+}
+
+/** The text of each workload, Service and setting, with its namespace. */
+export function objectTextsOf({ deployed }: Side): ReadonlyMap<string, string> {
+  const texts = new Map<string, string>()
+  for (const { objects, namespaces } of versionsOf(deployed)) {
+    for (const object of objects) texts.set(JSON.stringify(object.value), refOfManifest(object).namespace ?? '')
+    for (const [name, { meta }] of namespaces) texts.set(sortedJson([name, meta.labels]), name)
+  }
+  return texts
+}

@@ -1,0 +1,70 @@
+/** What a deployment does with an applied policy that its files lack. */
+
+import type { Meta } from '#objects/model/meta'
+import { trialLabel } from '#policies/trial/trial-marks'
+import type { PlainDirectory } from './rendering'
+
+export type Policy = { readonly meta: Meta; readonly kind?: string }
+
+/**
+ * - `stays`: something else owns it.
+ * - `dropped`: the files had it, and have lost it.
+ * - `unknown`: every need must be allowed with it and without it.
+ * - `likely`: that too, but the rules are written as if it stayed.
+ */
+export type Fate = 'stays' | 'likely' | 'unknown' | 'dropped'
+
+export type Ownership = Pick<PlainDirectory, 'owners' | 'unread'> & {
+  /** The marks of the applied policies that the files still have. */
+  readonly keptMarks: ReadonlySet<string | undefined>
+  readonly hasClusterWide: boolean
+  readonly isRendered: boolean
+}
+
+export function fateOf(
+  policy: Policy,
+  { owners, unread = [], keptMarks, hasClusterWide, isRendered }: Ownership,
+): Fate {
+  const { meta } = policy
+  if (meta.ownerReferences.length > 0 || trialLabel in meta.labels) return 'stays'
+  const mark = ownerMarkOf(meta)
+  const owner = owners?.get(mark ?? '')
+  if (owner?.isRead ?? (mark !== undefined && keptMarks.has(mark))) return 'dropped'
+  if (meta.labels['app.kubernetes.io/managed-by'] === 'portolan') return 'dropped'
+  if (unread.some(({ policyNames }) => policyNames?.includes(meta.name))) return 'stays'
+  // The values of a remote chart are in the repository, and can turn its policy off.
+  if (owner !== undefined) return mark?.startsWith('Release ') ? 'likely' : 'stays'
+  if (mark?.startsWith('Release '))
+    return isRendered && 'helm.toolkit.fluxcd.io/name' in meta.labels ? 'likely' : 'stays'
+  // A repository that is rendered can have lost the owner too.
+  if (mark !== undefined && !isRendered) return 'stays'
+  return canDeny(policy) || (meta.namespace === '' && !hasClusterWide) ? 'likely' : 'unknown'
+}
+
+/** Helm always prunes. Flux and Argo CD do so only on request, and each lets an object opt out. */
+export function isPruned(meta: Meta, doesOwnerPrune: boolean | undefined): boolean {
+  const marks = { ...meta.labels, ...meta.annotations }
+  const optsOut =
+    marks['helm.sh/resource-policy'] === 'keep' ||
+    marks['kustomize.toolkit.fluxcd.io/prune'] === 'disabled' ||
+    /Prune=(?:false|confirm)/.test(marks['argocd.argoproj.io/sync-options'] ?? '')
+  return !optsOut && (doesOwnerPrune === true || 'meta.helm.sh/release-name' in marks)
+}
+
+/** The release, Flux Kustomization or Application that applied an object. */
+export function ownerMarkOf({ labels, annotations }: Pick<Meta, 'labels' | 'annotations'>): string | undefined {
+  const release = annotations['meta.helm.sh/release-name']
+  if (release !== undefined) return `Release ${release}`
+  const kustomization = labels['kustomize.toolkit.fluxcd.io/name']
+  if (kustomization !== undefined) return `Kustomization ${kustomization}`
+  const application =
+    annotations['argocd.argoproj.io/tracking-id'] ??
+    labels['argocd.argoproj.io/instance'] ??
+    labels['app.kubernetes.io/instance']
+  // Argo CD puts NAMESPACE_ before the name of an Application outside its own namespace.
+  return application && `Application ${application.replace(/^[^:]*_|:.*/g, '')}`
+}
+
+function canDeny(policy: Policy): boolean {
+  return /"action":"(?:deny|pass)"|"(?:in|e)gressDeny":/i.test(JSON.stringify({ ...policy, meta: undefined }))
+}

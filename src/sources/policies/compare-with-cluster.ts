@@ -1,0 +1,119 @@
+/** What the applied objects show about the entry points that could deploy a namespace. */
+
+import { relative } from 'node:path'
+import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { unappliedPolicies } from '#policies/files/deployed-state'
+import { isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { markOfPiece } from './applied-marks'
+import { validCluster } from './deployed-objects'
+import { type EntryPoint, holds, place, type Repository, type Scope, slotsIn } from './group-pieces'
+
+/**
+ * - `marked`: its objects have its mark, or that of an owner outside the repository.
+ * - `unmarked`: the cluster has its objects, without a mark.
+ * - `foreign`: something else has applied objects with these names.
+ * - `absent`: it is an application of which the cluster has nothing.
+ * - `loose`: it has only policies, and their owner deploys another entry point.
+ */
+export type Presence = 'marked' | 'unmarked' | 'foreign' | 'absent' | 'loose' | 'unknown'
+
+const markedKind = /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet)$/
+
+export const keyOfObject = (object: RawObject): string => printRef(refOfManifest(object))
+
+/** The workloads and policies that an entry point deploys to the namespace. */
+export function objectsIn(
+  repository: Repository,
+  { pieces }: Pick<EntryPoint, 'pieces'>,
+  scope: Scope,
+): readonly RawObject[] {
+  return pieces
+    .filter((piece) => holds(repository, piece, scope))
+    .flatMap((piece) =>
+      piece.objects.flatMap((one) => (markedKind.test(one.kind) && place(repository, piece, one, scope)) || []),
+    )
+    .filter((object) => namespaceOf(object) === scope.namespace)
+}
+
+export function compareWithCluster(
+  repository: Repository,
+  entries: readonly EntryPoint[],
+  scope: Scope,
+): (entry: EntryPoint) => Presence {
+  const applied = repository.marks.get(scope.namespace)
+  if (applied === undefined) return () => 'unknown'
+  const expectedMarksOf = ({ pieces }: EntryPoint): readonly string[] =>
+    pieces.flatMap((piece) => (holds(repository, piece, scope) && markOfPiece(piece)) || [])
+  const ofRepository = new Set(entries.flatMap(expectedMarksOf))
+  const ofCluster = new Set(applied.values())
+  const objectsOf = memoize((entry: EntryPoint) => objectsIn(repository, entry, scope))
+  const keysOf = memoize((entry: EntryPoint) => objectsOf(entry).map(keyOfObject))
+  const foundMarksOf = (entry: EntryPoint): readonly string[] =>
+    keysOf(entry).flatMap((key) => (applied.has(key) ? (applied.get(key) ?? '') : []))
+  const hasWorkload = (entry: EntryPoint): boolean => !objectsOf(entry).every(isNetworkPolicy)
+  const isNamed = (entry: EntryPoint): boolean => entry.isDeclared || entry.pieces.some(({ installed }) => installed)
+
+  const presenceOf = memoize((entry: EntryPoint): Presence => {
+    if (expectedMarksOf(entry).some((mark) => ofCluster.has(mark))) return 'marked'
+    const isChart = slotsIn(entry).some(({ kind }) => kind === 'chart')
+    const found = foundMarksOf(entry)
+    if (found.length === 0) return !isNamed(entry) && (isChart || hasWorkload(entry)) ? 'absent' : 'unknown'
+    const fitting = found.filter((mark) => !ofRepository.has(mark) && (isChart || !mark.startsWith('Release')))
+    if (fitting.length === 0) return 'foreign'
+    return fitting.some(Boolean) ? 'marked' : 'unmarked'
+  })
+
+  /** One owner has one entry point, unless it deploys a tree of plain files. */
+  const hasOwnerOf = (other: EntryPoint, entry: EntryPoint): boolean => {
+    const isOneTree =
+      [entry, other].every(({ isPlain, isRelated }) => isPlain && isRelated) &&
+      relative(repository.root, repository.directory) !== ''
+    if (isOneTree || presenceOf(other) !== 'marked') return false
+    if (keysOf(other).some((key) => keysOf(entry).includes(key))) return false
+    return (
+      (hasWorkload(other) || foundMarksOf(other).length >= foundMarksOf(entry).length) &&
+      foundMarksOf(entry).every((mark) => foundMarksOf(other).includes(mark))
+    )
+  }
+  const isLoose = (entry: EntryPoint): boolean =>
+    ['marked', 'unknown'].includes(presenceOf(entry)) &&
+    !isNamed(entry) &&
+    !hasWorkload(entry) &&
+    keysOf(entry).length > 0 &&
+    entries.some((other) => hasOwnerOf(other, entry))
+
+  const presences = new Map(entries.map((entry) => [entry, isLoose(entry) ? 'loose' : presenceOf(entry)]))
+  return (entry) => presences.get(entry) ?? 'unknown'
+}
+
+/**
+ * Whether the cluster has exactly the policies of this entry point, and none that only a rival has.
+ * The cluster does not have a change yet, so the base decides for it.
+ */
+export function equalsCluster(
+  given: Repository,
+  entry: EntryPoint,
+  rivals: readonly EntryPoint[],
+  scope: Scope,
+): boolean {
+  const repository = given.base ?? given
+  const policiesOf = ({ name }: EntryPoint): readonly RawObject[] =>
+    repository.entryPoints
+      .flatMap((one) => (one.name === name ? objectsIn(repository, one, scope) : []))
+      .filter(isNetworkPolicy)
+  const isAppliedAsItIs = (policy: RawObject): boolean => {
+    const cluster = validCluster(policy)
+    return cluster !== false && unappliedPolicies(repository.applied, { cluster }, scope.namespace).length === 0
+  }
+  const policies = policiesOf(entry)
+  const keys = new Set(policies.map(keyOfObject))
+  const isAppliedBeside = (key: string): boolean =>
+    !keys.has(key) && repository.marks.get(scope.namespace)?.has(key) === true
+  return (
+    policies.length > 0 &&
+    policies.every(isAppliedAsItIs) &&
+    !rivals.flatMap(policiesOf).map(keyOfObject).some(isAppliedBeside)
+  )
+}

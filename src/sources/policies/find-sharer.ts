@@ -1,0 +1,42 @@
+/** Finds what else deploys a file, which an edit would change too. */
+
+import { dirname, join } from 'node:path'
+import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { joinWithLimit } from '#base/text'
+import type { EntryPoint, Repository } from './group-pieces'
+import type { Piece } from './trace-policies'
+
+type Use = {
+  readonly path: string
+  readonly namespace: string | undefined
+  readonly entry: EntryPoint
+  readonly piece: Piece
+}
+
+/** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
+export function findSharer(repository: Repository, path: string, chosen: EntryPoint | undefined): string | undefined {
+  const excluded = repository.excludedUsers.get(join(path)) ?? repository.excludedUsers.get(dirname(path))
+  if (excluded !== undefined) return excluded
+  const uses = usesOf(repository).get(path) ?? []
+  const environments = uses.find(({ piece }) => piece.values)?.piece.values?.unused ?? []
+  if (environments.length > 0) return `the release of ${joinWithLimit(environments, 3)}`
+  const isDeployed = ({ isDeclared, isOmitted, isSample }: EntryPoint): boolean =>
+    isDeclared || (chosen?.isDeclared === false && (!isOmitted || chosen.isOmitted) && (!isSample || chosen.isSample))
+  const [first, second] = uses.filter(({ entry }) => isDeployed(entry))
+  const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
+  if (first === undefined || other === undefined) return undefined
+  return [first, other]
+    .map(({ piece, entry }) => (first.entry === other.entry && piece.by?.owner) || entry.name)
+    .join(' with ')
+}
+
+const usesOf = memoize(({ entryPoints }: Repository) => {
+  const uses: Use[] = []
+  for (const entry of entryPoints)
+    for (const piece of entry.pieces.filter(({ isSample }) => !isSample))
+      for (const slot of piece.slots)
+        for (const path of [slot.kustomization ?? slot.directory, ...slot.files])
+          uses.push({ path, namespace: slot.namespace ?? piece.by?.namespace, entry, piece })
+  return groupBy(uses, ({ path }) => path)
+})

@@ -1,0 +1,54 @@
+/** Lists the sources of a namespace that the review could not read, each with a digest that shows a change to it. */
+
+import { relative } from 'node:path'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
+import type { UnreadSource } from '#policies/files/rendering'
+import { digestOf } from '../render-cache'
+import { isTemplate } from '../repository/apply-gitops'
+import { markOfPiece } from './applied-marks'
+import { keyOfObject } from './compare-with-cluster'
+import { type Repository, type Scope } from './group-pieces'
+import type { Piece } from './trace-policies'
+
+export function listUnread(repository: Repository, pieces: readonly Piece[], scope: Scope): readonly UnreadSource[] {
+  const all = pieces.flatMap((piece) => [
+    ...unrendered(repository, piece, scope),
+    ...unknownValues(repository, piece),
+    ...piece.objects.flatMap((object) => templateOf(object, scope) ?? []),
+  ])
+  return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
+}
+
+function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespace }: Scope): readonly UnreadSource[] {
+  const { failures, omitted, by, entry, slots } = piece
+  const mark = markOfPiece(piece)
+  const applied = marks.get(namespace)
+  const isNew = by?.chart !== undefined && applied !== undefined && ![...applied.values()].includes(mark)
+  const failed = failures.map(({ file, digest }): UnreadSource => {
+    if (file !== undefined) return { name: relative(root, file), digest: digestOf(textOf(file)) }
+    return {
+      name: by?.owner ?? entry,
+      digest: digest ?? digestOf(slots.flatMap(({ files }) => files).map(textOf)),
+      mark,
+      isNew,
+    }
+  })
+  return [...failed, ...omitted.map(({ name, digest = '' }) => ({ name, digest }))]
+}
+
+function unknownValues({ root, textOf }: Repository, { values }: Piece): readonly UnreadSource[] {
+  const files = [...(values?.unused ?? []), ...(values?.policy !== undefined && !values.given ? [values.policy] : [])]
+  return files.map((file) => ({ name: relative(root, file), digest: digestOf(textOf(file)) }))
+}
+
+/** A policy with a variable, or an object from which OpenShift, Kyverno or the Flux Operator creates policies. */
+function templateOf(object: RawObject, { namespace }: Scope): UnreadSource | undefined {
+  const isGenerator = /^(?:Template|ResourceSet|(?:Cluster)?Policy)$/.test(object.kind)
+  if (!isGenerator && !(isNetworkPolicy(object) && isTemplate(object))) return undefined
+  const written = namespaceOf(object) ?? namespace
+  const text = JSON.stringify(object.value)
+  if (!mayHavePolicy(text) || (written !== namespace && !written.includes('{'))) return undefined
+  const policyNames = isGenerator ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
+  return { name: keyOfObject(object), digest: digestOf(text), policyNames }
+}

@@ -1,0 +1,48 @@
+/** Finds the repositories of both sides of a change, so that neither reads the files of the other. */
+
+import { existsSync } from 'node:fs'
+import { join, relative, resolve } from 'node:path'
+import { badArgument } from '#base/failure'
+import { isDirectory } from '../optional-files'
+import { findGitRoot, isWithin } from '../repository/boundary'
+import { findRoot } from './find-root'
+
+/** `root` is absolute. `without` is the other side, if that is below it. */
+export type Tree = { readonly directory: string; readonly root: string; readonly without?: string | undefined }
+
+export async function pairTrees(base: string, head: string): Promise<{ readonly base: Tree; readonly head: Tree }> {
+  if (!isDirectory(base))
+    throw badArgument(
+      `--base ${base} is not a directory; check the base out with git worktree add, or render it into a directory`,
+    )
+  if (resolve(base) === resolve(head))
+    throw badArgument(`--base ${base} is the reviewed directory; name its version before the change`)
+  const baseRoot = await findRoot(base)
+  const headRoot = await findRoot(head)
+  const inner = relative(headRoot, head)
+  const isWholeCheckout =
+    baseRoot === resolve(base) && (findGitRoot(base) === baseRoot || existsSync(join(base, inner)))
+  const directory = isWholeCheckout ? join(base, inner) : base
+  if (!existsSync(head) && !(isWholeCheckout && existsSync(directory)))
+    throw badArgument(`${head} does not exist; correct the path`)
+  // Anything but two checkouts is the output of a pipeline, which has nothing to do with the files around it.
+  const areCheckouts = baseRoot !== headRoot && relative(baseRoot, directory) === inner
+  const before = { directory, root: areCheckouts ? baseRoot : resolve(base) }
+  const after = { directory: head, root: areCheckouts ? headRoot : resolve(head) }
+  return { base: withoutOther(before, after), head: withoutOther(after, before) }
+}
+
+function withoutOther(tree: Tree, other: Tree): Tree {
+  return isWithin(tree.root, other.root) ? { ...tree, without: relative(tree.root, other.root) } : tree
+}
+
+/** The base has its own version of a file of the repository, or none if the change adds it. */
+export function pathsInBase(
+  paths: readonly string[] | undefined,
+  base: Tree,
+  head: Tree,
+): readonly string[] | undefined {
+  return paths
+    ?.map((file) => (isWithin(head.root, file) ? join(base.root, relative(head.root, file)) : file))
+    .filter((file) => existsSync(file))
+}

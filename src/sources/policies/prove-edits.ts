@@ -1,0 +1,67 @@
+/** Proves by a render that a repository deploys the edits of a review. */
+
+import { cpSync, lstatSync, statSync } from 'node:fs'
+import { basename, join, relative, resolve } from 'node:path'
+import { badArgument, type Failure } from '#base/failure'
+import { joinWithLimit } from '#base/text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import { parsePolicyFiles } from '#policies/files/policy-files'
+import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
+import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { writeFiles } from '../policy-directory'
+import type { ReadOptions } from '../read-text'
+import { unrelatedNames } from '../render-cache'
+import { isWithin, realPathOf } from '../repository/boundary'
+import { withScratchDirectory } from '../run-render-tool'
+import { groupPieces, type Repository, type Scope } from './group-pieces'
+import { renderNamespace } from './render-namespace'
+import { isFile, tracePolicies } from './trace-policies'
+
+type Expected = { readonly scope: Scope; readonly files: PolicyFiles; readonly rendering: Rendering | PlainDirectory }
+
+/** Renders a copy with the edits. Each namespace must get the policies that its review judged. */
+export function proveEdits(
+  repository: Repository,
+  edits: PolicyFiles,
+  expected: readonly Expected[],
+  options: ReadOptions,
+  edited: ReadonlySet<string | undefined>,
+): Promise<void> {
+  const { root, directory, marks, applied } = repository
+  return withScratchDirectory(async (scratch) => {
+    const [real, copy] = [realPathOf(root), join(scratch, basename(resolve(root)))]
+    const inCopy = (path: string): string =>
+      isWithin(real, realPathOf(path)) ? join(copy, relative(real, realPathOf(path))) : path
+    const filter = (path: string): boolean =>
+      !unrelatedNames.includes(basename(path)) &&
+      (lstatSync(path).isSymbolicLink() || statSync(path).isDirectory() || isFile(path))
+    cpSync(real, copy, { recursive: true, verbatimSymlinks: true, filter })
+    writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
+    const traced = await tracePolicies(copy, { ...options, values: options.values?.map(inCopy) })
+    const after = groupPieces(traced, { root: copy, directory: inCopy(directory), marks, applied, base: repository })
+    for (const { scope, files, rendering } of expected) {
+      const found = renderNamespace(after, scope)
+      // Another edited namespace is compared with its own review.
+      const counts = (one: RawObject): boolean => namespaceOf(one) === scope.namespace || !edited.has(namespaceOf(one))
+      const judged = [...parsePolicyFiles(files, scope.namespace, '', rendering).manifests.values()].filter(counts)
+      const actual = 'rendering' in found ? found.rendering : { ...found, policies: [] }
+      const contents = actual.policies.flatMap(({ object }) => (counts(object) ? contentOf(object) : []))
+      const known = new Set(contents)
+      const wrong = judged.filter((object) => !known.has(contentOf(object)))
+      const doubt = actual.doubts.length > rendering.doubts.length ? actual.doubts.at(-1) : undefined
+      if (wrong.length === 0 && contents.length === judged.length && doubt === undefined) continue
+      const paths = [...new Set(wrong.map(({ origin }) => origin.file))]
+      const reason =
+        doubt?.replaceAll(copy, root) ??
+        (paths.length > 0 ? `it changes or omits ${joinWithLimit(paths, 3)}` : 'other policies change too')
+      const texts = paths.map((path) => `# ${path}\n${files.get(path)}`)
+      throw refusal(`the repository would not deploy the edit as it is: ${reason}`, texts)
+    }
+  })
+}
+
+export function refusal(reason: string, texts: readonly string[]): Failure {
+  const advice = texts.length === 0 ? '' : `. Add these rules by hand:\n${texts.join('---\n').trimEnd()}`
+  return badArgument(`no file was changed, because ${reason}${advice}`)
+}
