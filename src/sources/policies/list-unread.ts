@@ -8,7 +8,7 @@ import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
 import { markOfPiece } from './applied-marks'
 import { keyOfObject } from './compare-with-cluster'
-import { type Repository, type Scope } from './group-pieces'
+import type { Repository, Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
 
 export function listUnread(repository: Repository, pieces: readonly Piece[], scope: Scope): readonly UnreadSource[] {
