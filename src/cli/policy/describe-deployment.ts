@@ -133,10 +133,14 @@ export function describeDeployment(
     by,
     ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),
     ...(separate !== undefined && { separate }),
-    apply: underTrial([
-      ...(by.length > 0 || needsPipeline || own.length === 0 ? [] : apply),
-      ...(separate === undefined ? [] : applySeparate(separate)),
-], isOnTrial ? [namespace] : [], flags),
+    apply: underTrial(
+      [
+        ...(by.length > 0 || needsPipeline || own.length === 0 ? [] : apply),
+        ...(separate === undefined ? [] : applySeparate(separate)),
+      ],
+      isOnTrial ? [namespace] : [],
+      flags,
+    ),
     ...(isOnTrial && { trial: { namespace, opens: rollout.protectedWorkloads } }),
     ...(isBaselineFirst && { isBaselineFirst }),
   }

@@ -26,7 +26,8 @@ const statuses = { ready: 'ok', 'not-ready': 'failed', unknown: 'unknown' } as c
 
 export function printChange(io: Io, result: Printed, findings: readonly Finding[], setting: Setting): ExitCode {
   const { output, command } = setting
-  const layout = { style: terminalStyle(io), command, isWide: output === 'wide', listsUsual: true }
+  const style = terminalStyle(io)
+  const layout = { style, command, clusterCommand: command, isWide: output === 'wide', listsUsual: true }
   return printReport(io, { result, findings, status: statuses[result.status] }, output, () =>
     output === 'markdown' ? printMarkdown(result, setting) : printText(result, layout, setting),
   )
