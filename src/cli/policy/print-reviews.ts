@@ -94,6 +94,7 @@ function printCluster(
     commands: [...new Set(due.flatMap(({ commands }) => commands))],
     ...together,
   }
+  const last = printClosing(layout, closing)
   return [
     ...(worst && reason
       ? printVerdict(
@@ -110,7 +111,8 @@ function printCluster(
     '',
     printTable(header, reports.map(rowOf), layout.style).trimEnd(),
     ...printItems(layout, items),
-    ...printClosing(layout, closing),
+    ...(last.length > 0 && last[0] !== '' ? [''] : []),
+    ...last,
     '',
   ].join('\n')
 }
