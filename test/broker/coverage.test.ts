@@ -13,6 +13,7 @@ import { runWords } from '../run-words'
 import { describePostgres } from '../store/describe-stores'
 import { day, second } from '../store/fixtures'
 import { createDatabase } from '../store/shared-postgres'
+import { acceptShortRecord } from '../support/review'
 import { fixedFeed } from './fixed-feed'
 import { openBroker, openHttpBroker, type TestBroker } from './running-broker'
 
@@ -23,6 +24,7 @@ afterAll(() => rmSync(scratch, { recursive: true }))
 function agentsOf(broker: TestBroker) {
   onTestFinished(broker.stop)
   const policies = mkdtempSync(join(scratch, 'policies-'))
+  writeFileSync(join(policies, 'portolan-decisions.txt'), acceptShortRecord('shop'))
   const runs = new Map<string, number>()
   let count = 0
   const now = () => broker.clock.now()

@@ -1,11 +1,13 @@
 /** Compares the reviewed files with the cluster, and gives the commands that apply them. */
 
+import { posix } from 'node:path'
 import { recordOf } from '#base/json'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
+import { decisionsFile } from '#policies/decisions/decisions'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
@@ -77,9 +79,14 @@ export function describeDeployment(
     [`${whole} --dry-run=server`, first, whole].flatMap((words) =>
       words === '' ? [] : `${kubectl} apply${isMixed ? '' : ` -n ${namespace}`}${words}`,
     )
+  const [folder = '.', ...moreFolders] = new Set(own.map(({ origin }) => posix.dirname(origin.file)))
   const isWhole =
     !view.hasExcluded &&
-    [...view.files.keys()].every((key) => !key.includes('/') && own.some(({ origin }) => origin.file === key)) &&
+    moreFolders.length === 0 &&
+    [...view.files.keys()].every(
+      (key) =>
+        posix.dirname(key) !== folder || key.endsWith(decisionsFile) || own.some(({ origin }) => origin.file === key),
+    ) &&
     closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   const others = own.filter(({ origin }) => !closing.some((one) => one.origin.file === origin.file))
   // Only the pipeline knows all value files and flags, so no command changes the values of a release.
@@ -110,7 +117,7 @@ export function describeDeployment(
         ? tops.flatMap(({ kind, directory, piece }) =>
             kind === 'chart' ? upgrade(piece, directory) : applyAll(kind === 'plain', directory),
           )
-        : applyAll(isListed, view.directory)
+        : applyAll(isListed, isListed && folder !== '.' ? view.pathOf(folder) : view.directory)
   // Nothing in the repository deploys Portolan's own directory.
   const separate = view.pieces.find(
     ({ isOwn, entry }) => isOwn && own.some(({ origin }) => isWithin(entry, origin.file)),

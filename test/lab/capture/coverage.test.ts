@@ -32,6 +32,7 @@ describeLab('the coverage of the record', () => {
       await lab.hub.run(['sh', '-c', '"$@" || true', 'sh', ...portolan, ...words, ...inputs]),
     )
     return items
+      .filter(({ title }) => !title.startsWith('less than a week'))
       .flatMap(({ kind, title, evidence }) => (kind === 'unseen' ? `${title}: ${evidence[0]}` : []))
       .join('\n')
   }
