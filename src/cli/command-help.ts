@@ -82,7 +82,6 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
   'policy review': [
     'portolan policy review policies -n shop --flows samples/review/flows.jsonl --from samples/review/cluster.yaml',
     'portolan policy review policies -A --start all --broker http://127.0.0.1:8090 --allow usual',
-    'portolan policy review -A --flows samples/review --from samples/review',
   ],
   'policy trial': [
     'portolan policy trial shop/web --from samples/policies',

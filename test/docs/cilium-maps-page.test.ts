@@ -1,4 +1,4 @@
-/** Checks the compatibility page's table of Cilium maps by version against the output of `maps`. */
+/** Checks the table of Cilium maps by version against the output of `maps`. */
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
@@ -7,7 +7,7 @@ import { askMaps, egressPolicy, service, worldConfig } from '../cilium/build-map
 import { cnp } from '../policy/evaluate-cilium'
 import { node } from '../policy/policy-objects'
 
-const page = readFileSync(join(import.meta.dirname, '../..', 'docs', 'cilium.md'), 'utf8')
+const page = readFileSync(join(import.meta.dirname, '../..', 'src/network/cilium/README.md'), 'utf8')
 const section = page.slice(page.indexOf('## Cilium maps'))
 const table = section
   .slice(0, section.indexOf('\n\n-'))

@@ -23,7 +23,9 @@ const anchorsOf = (page: string) =>
   )
 
 test('every link resolves', () => {
-  const links = [...pagesIn('.', false), ...pagesIn('docs'), ...pagesIn('outputs')].flatMap(linksOf)
+  const links = [...pagesIn('.', false), ...['docs', 'outputs', 'src'].flatMap((name) => pagesIn(name))].flatMap(
+    linksOf,
+  )
   const broken = links.filter(
     ({ file, anchor }) => !existsSync(file) || (anchor !== undefined && !anchorsOf(file).includes(anchor)),
   )
