@@ -1,3 +1,5 @@
+/** Describes how much a need was used, and why it is not usual. */
+
 import { pluralize, printBytes } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
