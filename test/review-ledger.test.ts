@@ -173,19 +173,22 @@ test('the audit denies a pod’s call to its own Service, and does not pass a ca
   expect((await countsOf('lab/hostnet')).unknowns).toContainEqual(expect.objectContaining({ reason: 'next-pod' }))
 })
 
-test('the files and the decisions of 0.6.0 stay READY, and its denials still hold', async () => {
-  const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
-  onTestFinished(() => rmSync(root, { recursive: true }))
-  cpSync('test/recordings/0.6.0/policies', root, { recursive: true })
-  const input = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
-  const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
-  expect(await review()).toMatchObject({
-    code: 0,
-    out: expect.stringContaining('12 allowed, 0 denied, 0 exempt, 0 unknown, 2 decided'),
-  })
-  rmSync(join(root, 'portolan-decisions.txt'))
-  expect(await review()).toMatchObject({ code: 1, out: expect.stringContaining('shop/web → shop/db:5432') })
-})
+test.each(['0.6.0', '0.7.0'])(
+  'the files and the decisions of %s stay READY, and its denials still hold',
+  async (version) => {
+    const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
+    onTestFinished(() => rmSync(root, { recursive: true }))
+    cpSync(`test/recordings/${version}/policies`, root, { recursive: true })
+    const input = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
+    const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
+    expect(await review()).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('12 allowed, 0 denied, 0 exempt, 0 unknown, 2 decided'),
+    })
+    rmSync(join(root, 'portolan-decisions.txt'))
+    expect(await review()).toMatchObject({ code: 1, out: expect.stringContaining('shop/web → shop/db:5432') })
+  },
+)
 
 test('-o wide lists the id of each connection of an item', async () => {
   const { root, flows, from, review } = open('outages/addresses')

@@ -32,13 +32,14 @@ const third: Release = { version: '0.3.0', now: '2026-12-27T10:44:00', spooledFl
 const fourth: Release = { version: '0.4.0', now: '2026-12-28T11:01:00', spooledFlows: 4 }
 const fifth: Release = { version: '0.5.0', now: '2026-12-29T12:00:00', spooledFlows: 4 }
 const sixth: Release = { version: '0.6.0', now: '2026-12-29T21:20:00', spooledFlows: 4 }
+const seventh: Release = { version: '0.7.0', now: '2026-12-30T12:03:00', spooledFlows: 4 }
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2026-12-29T22:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2026-12-30T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -95,7 +96,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth, sixth])(
+test.each([first, second, third, fourth, sixth, seventh])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -104,7 +105,7 @@ test.each([first, second, third, fourth, sixth])(
   },
 )
 
-describe.each([first, second, third, fourth, fifth, sixth])('release $version', (release) => {
+describe.each([first, second, third, fourth, fifth, sixth, seventh])('release $version', (release) => {
   describePostgres('on PostgreSQL', () => {
     test('its database opens with all its data, and accepts the reports of its agent', async () => {
       const broker = await openDump(release)
@@ -188,7 +189,7 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth, sixth])(
+test.each([second, third, fourth, sixth, seventh])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
@@ -203,6 +204,7 @@ test.each([
   { ...fourth, pods: 2, api: '10.244.1.2' },
   { ...fifth, pods: 2, api: '10.244.1.2' },
   { ...sixth, pods: 2, api: '10.244.1.2' },
+  { ...seventh, pods: 2, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])
