@@ -5,7 +5,6 @@ import { joinWithLimit, pluralize } from '#base/text'
 import { printDay, printInstant } from '#flows/instant'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { type Blocked } from '#policies/standing/blocked'
-import { trialNamePrefix } from '#policies/trial/render-trial'
 
 export function describeBlocked(blocked: readonly Blocked[]): readonly string[] {
   const { from, until } = periodOf(
@@ -13,19 +12,11 @@ export function describeBlocked(blocked: readonly Blocked[]): readonly string[] 
   )
   const attempts = blocked.reduce((sum, one) => sum + one.attempts, 0)
   const workedDays = blocked.reduce((most, one) => Math.max(most, one.workedDays), 0)
-  const policies = new Set(
-    blocked.flatMap(({ denials }) => denials.flatMap((denial) => withoutTrialPolicies(denial.policies).map(printRef))),
-  )
+  const policies = new Set(blocked.flatMap(({ denials }) => denials.flatMap((denial) => denial.policies.map(printRef))))
   const last = printDay(from) === printDay(until) ? '' : `, the last on ${printDay(until)}`
   return [
     `blocked since ${printInstant(from).slice(0, 16).replace('T', ' ')} UTC, ${pluralize(attempts, 'attempt')}${last}`,
     workedDays === 0 ? 'it has never worked' : `it worked on ${pluralize(workedDays, 'day')}`,
     ...(policies.size === 0 ? [] : [`denied by ${joinWithLimit([...policies], 3)}`]),
   ]
-}
-
-/** The trial of another workload selects these pods too, and denies nothing that the other policies do not. */
-function withoutTrialPolicies(policies: Blocked['denials'][number]['policies']): typeof policies {
-  const others = policies.filter(({ name }) => !name.startsWith(trialNamePrefix))
-  return others.length === 0 ? policies : others
 }

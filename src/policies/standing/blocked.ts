@@ -1,11 +1,16 @@
 /** A need is blocked if the applied policies deny it, and its latest attempts have failed. */
 
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
+import { type Cluster } from '#objects/model/cluster'
+import { refOf } from '#objects/model/meta'
 import { countUse } from '#policies/needs/count-use'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { hasPassed, type Need, namespacesOf } from '#policies/needs/need'
+import { listTrials } from '#policies/trial/list-trials'
 import { type Obstacle } from './judge-need'
 import { type Ledger } from './ledger'
 
@@ -57,7 +62,13 @@ export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
     isExpected: workedDays >= minRegularDays || isDeclared || need.group?.isStandard === true,
     denials: [...groupBy(recorded, ({ direction }) => direction)].map(([direction, [{ policies }]]) => ({
       direction,
-      policies,
+      policies: policies.filter((policy) => !trialPoliciesOf(applied.policyIndex.cluster).has(printRef(policy))),
     })),
   }
 }
+
+/** The policies of another workload's trial select a pod too, but only add access. */
+const trialPoliciesOf = memoize(
+  (cluster: Cluster): ReadonlySet<string> =>
+    new Set(listTrials(cluster, 0).flatMap(({ policies }) => policies.map((meta) => printRef(refOf(meta))))),
+)

@@ -58,13 +58,13 @@ export const nodeEntities: readonly string[] = ['host', 'remote-node', 'kube-api
 const allAddresses = { ipv4: '0.0.0.0/0', ipv6: '::/0' } as const
 const networkPolicy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' } as const
 /** Deployers apply in the order of names, so the trial is in place before a default deny of the same commit. */
-export const trialNamePrefix = '00-trial'
+const namePrefix = '00-trial'
 const roles = { subject: { ingress: 'ingress', egress: 'egress' }, peer: { ingress: 'from', egress: 'to' } } as const
 
 export function renderNamespaceTrial(namespace: string, until: string): TrialManifest {
   return {
     ...networkPolicy,
-    metadata: { name: trialNamePrefix, namespace, ...marksOf({ namespace }, until) },
+    metadata: { name: namePrefix, namespace, ...marksOf({ namespace }, until) },
     spec: { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{}], egress: [{}] },
   }
 }
@@ -104,7 +104,7 @@ function renderRule({ subject, selector, ports, families }: WorkloadTrial, { end
 
 /** A second run gives the same names, so that applying it extends the trial. */
 function nameOf(trial: WorkloadTrial, { end, direction, selector }: Opening): string {
-  const name = `${trialNamePrefix}-${roles[end][direction]}-${trialIdOf(trial.subject)}`
+  const name = `${namePrefix}-${roles[end][direction]}-${trialIdOf(trial.subject)}`
   const isWhole = end === 'peer' ? isEmptySelector(selector) : selector === trial.selector
   return isWhole ? name : `${name}-${sha256Hex(printSelector(selector), 8).toLowerCase()}`
 }

@@ -1,5 +1,4 @@
 /** The state of the applied policies: what is enforced, blocked and on trial. It needs only the flows of the denied connections. */
-import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
@@ -11,7 +10,6 @@ import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowEvaluator, evaluateFlow } from '#network/policy/audit/evaluate-flow'
 import type { Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
 import { type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { enforcedToday } from '#policies/assessment/denied-today'
@@ -33,12 +31,11 @@ const givenUpMicros = 26 * 3600 * microsPerSecond
 export function reviewApplied(context: Context, flows: readonly ObservedFlow[], now: Instant): AppliedState {
   const assessment = assess(context, flows, now)
   const { today, trials, workspace } = assessment
-  const ofTrials = new Set(trials.flatMap(({ policies }) => policies.map((meta) => printRef(refOf(meta)))))
   const recorded = [...assessment.clusterNeeds.all.values()].filter(({ facts }) => facts.length > 0)
   const blocked = recorded
     .flatMap((need) => {
       const found = blockedOf(today, need)
-      return found && isCurrent(need, found, now) ? { need, connection: describeBlocked(need, found, ofTrials) } : []
+      return found && isCurrent(need, found, now) ? { need, connection: describeBlocked(need, found) } : []
     })
     .sort((a, b) => compareUrgency(a.connection, b.connection))
   return {
@@ -127,8 +124,7 @@ function describeConnection(need: Need): AppliedConnection {
   }
 }
 
-/** The policies in `ofTrials` select a pod too, but only add access. */
-function describeBlocked(need: Need, blocked: Blocked, ofTrials: ReadonlySet<string>): BlockedConnection {
+function describeBlocked(need: Need, blocked: Blocked): BlockedConnection {
   const connection = describeConnection(need)
   const services = need.uses.flatMap(({ fact }) => {
     if (fact?.peer.identity.kind !== 'service' || fact.isAllowed) return []
@@ -145,7 +141,7 @@ function describeBlocked(need: Need, blocked: Blocked, ofTrials: ReadonlySet<str
     isExpected: blocked.isExpected,
     denials: blocked.denials.map(({ direction, policies }) => ({
       direction,
-      policies: policies.filter((policy) => !ofTrials.has(printRef(policy))),
+      policies: [...policies],
     })),
     command: `portolan policy review DIR -A --broker --allow ${connection.id}`,
   }
