@@ -209,7 +209,9 @@ function rejectMisuse(directory: string | undefined, flags: ReviewFlags): void {
     (start ?? base) === undefined &&
     !existsSync(directory)
   )
-    throw badArgument(`${directory} does not exist; correct the path, or add --start NAMESPACE to create it`)
+    throw badArgument(
+      `${directory} does not exist; correct the path, or create the directory (--start NAMESPACE creates it, and closes that namespace)`,
+    )
   if (directory !== undefined && !namesRecord(flags))
     throw badArgument('--flows FILE or --broker URL is required; portolan policy review -A says how to record')
   if (reason !== undefined && !allow && !deny && !remove)

@@ -75,11 +75,24 @@ function excessOfAccess(plan: Plan): readonly Excess[] {
     const atPort = chosen.filter((one) => rulesOf(before, one).some((rule) => hasPorts(rule, change)))
     found.push({
       effect: `also ${isOpened ? 'open' : 'close'} the ${direction} of ${source.title} → ${target.title}:${printPortRange(ports, '-')}/${protocol}; edit the policy by hand`,
-      items: [...(atPort.length > 0 ? atPort : chosen).map(({ item }) => item), ...removing],
+      items: [...blame(before, atPort.length > 0 ? atPort : chosen, [peer.owner]), ...removing],
       closes: isOpened ? undefined : direction,
     })
   }
   return found
+}
+
+/** If the peer of some rules selects one of these owners, the rules for the server's other clients are not the cause. */
+function blame(
+  { inventory }: Assessed,
+  rules: readonly ChosenRules[],
+  owners: readonly (PodOwner | undefined)[],
+): readonly Item[] {
+  const selecting = rules.filter(
+    ({ other: { owner } }) =>
+      owner && [owner, ...(selectionOf(inventory, owner)?.others ?? [])].some((one) => owners.includes(one)),
+  )
+  return (selecting.length > 0 ? selecting : rules).map(({ item }) => item)
 }
 
 /** The items that remove a part of a policy which selects this pod. */
@@ -207,7 +220,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     return [
       {
         effect: `also allow ${title} (${idOfNeed(need)}); allow both, or edit the rule by hand`,
-        items: near.map((one) => one.item),
+        items: blame(before, near, ownersOf(need)),
       },
     ]
   })

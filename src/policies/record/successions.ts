@@ -75,13 +75,19 @@ export function withoutNumbers(text: string): string {
   return text.replaceAll(/[a-z\d]+/gi, (word) => (/\d/.test(word) ? '#' : word))
 }
 
-/** Equal for members that differ only in numbers. The name of a pod can end in any random word, so its labels decide. */
+/**
+ * Equal for members that differ only in numbers, which the name of an owner of several runs has lost already.
+ * The name of a pod can end in any random word, so its labels decide.
+ */
 function likenessOf(member: Member): string {
   const { kind, name, runKeys } = member.owner
   const values = Object.entries(labelsOf(member)).map(
     ([key, value]) => `${key}=${runKeys.has(key) ? '#' : withoutNumbers(value)}`,
   )
-  return JSON.stringify([kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name), values.sort()])
+  return JSON.stringify([
+    kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name).replaceAll('-#', ''),
+    values.sort(),
+  ])
 }
 
 /** Whether one member first appeared after a run of another had ended, so that a rule for the earlier ones lacked it. */
@@ -93,7 +99,7 @@ function hasReplacement(members: readonly Member[]): boolean {
 }
 
 function endOfFirstRun({ owner, from, until }: Member): Instant {
-  if (owner.kind === 'Pod' && owner.hasRuns) return Math.min(until, from + hourMicros)
+  if (owner.hasRuns) return Math.min(until, from + hourMicros)
   return owner.kind === 'Pod' && owner.running.size > 0 ? Number.POSITIVE_INFINITY : until
 }
 

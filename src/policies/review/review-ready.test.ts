@@ -1,6 +1,6 @@
 /** Ordinary inputs for which a review must not say that a connection is safe. */
 import { describe, expect, test } from 'vitest'
-import { call, outside, payObjects, policy, reviewer, workload } from '../../../test/support/review'
+import { call, outside, payObjects, podOf, policy, reviewer, workload } from '../../../test/support/review'
 
 const day = (number: number) => ({ time: `2026-12-${number}T06:00:00` })
 const daily = (flowsOf: (words: object) => unknown) =>
@@ -131,4 +131,24 @@ test('recent probes do not hide an older client on another node', () => {
   expect(list()).toEqual([])
   flows.push(fromNode('remote-node', '10.0.0.2', '2026-12-01T06:00:00'))
   expect(list()).toEqual([expect.stringMatching(/^denied/)])
+})
+
+describe('a job whose runs have a commit in their names', () => {
+  const run = (name: string, number: number) => {
+    const pod = { ...podOf('migrate'), name: `${name}-x4k2p`, uid: name, workload: { kind: 'Job', name } }
+    return call('migrate', 'db', 5432, { ...day(number), pod })[0]
+  }
+  const runs = [10, 14, 18, 22].map((number) => run(`migrate-3fa9c${number}`, number))
+  const deniedWith = (last: string) =>
+    reviewer({ flows: [...routine, ...runs, run(last, 21)] })
+      .list({ allow: ['usual'] })
+      .filter((one) => /^denied.*db/.test(one))
+
+  test('includes the run whose commit has only digits', () => {
+    expect(deniedWith('migrate-4058702')).toEqual([])
+  })
+
+  test("is left out alone if its rule admits an unusual job, and the server's other clients are allowed", () => {
+    expect(deniedWith('dump')).toEqual(['denied pay/dump → pay/db:5432', 'denied pay/migrate → pay/db:5432'])
+  })
 })
