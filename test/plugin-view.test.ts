@@ -31,7 +31,8 @@ function platform(name: string, edit = (objects: string) => objects, editPolicy 
     run,
     review,
     flows,
-    items: async (kind: string) => (await review()).items.filter((one) => one.kind === kind).map(({ title }) => title),
+    items: async (kind: string) =>
+      (await review()).items.filter((one) => one.kind === kind && !one.isBaseline).map(({ title }) => title),
     /** Allows every denied item, and those that only appear under the new rules. */
     async allow() {
       await review('--allow', 'all')
@@ -52,7 +53,7 @@ const egress =
     `${objects}---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: {name: own, namespace: shop, labels: {app.kubernetes.io/managed-by: Helm}}
+metadata: {name: own, namespace: shop, labels: {app.kubernetes.io/managed-by: Helm}, annotations: {meta.helm.sh/release-name: base, meta.helm.sh/release-namespace: shop}}
 spec: {podSelector: {}, policyTypes: [${type}], ${type.toLowerCase()}: [${rule}]}
 `
 
@@ -337,7 +338,7 @@ test.each([
     (objects: string) => `${objects}---
 apiVersion: cilium.io/v2
 kind: CiliumNetworkPolicy
-metadata: {name: db, namespace: shop, labels: {app.kubernetes.io/managed-by: Helm}}
+metadata: {name: db, namespace: shop, labels: {app.kubernetes.io/managed-by: Helm}, annotations: {meta.helm.sh/release-name: base, meta.helm.sh/release-namespace: shop}}
 spec: {endpointSelector: {}, ingress: [{toPorts: [{ports: [{port: '80', protocol: TCP}], rules: {http: [{path: /}]}}]}]}
 `,
   ],

@@ -123,6 +123,7 @@ describe('the real programs that 0.7.0 closed', () => {
     expect(await openPrograms().review(...applied, '--from', file('allow-all.yaml'))).toMatchObject({
       code: 1,
       titles: ['the applied NetworkPolicy shop/temporary-open bypasses the default deny'],
+      blocking: [{ command: 'kubectl delete networkpolicy -n shop temporary-open' }],
     })
   })
 
@@ -147,4 +148,31 @@ describe('the real programs that 0.7.0 closed', () => {
         expect(readFileSync(join(root, name, 'portolan-decisions.txt'), 'utf8')).toContain(`deny ${listed[0]}`)
     },
   )
+})
+
+test('in an enforced namespace, an undecided item holds up only the files that take access away', async () => {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-enforced-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  cpSync('samples/review/applied.yaml', join(root, 'policies.yaml'))
+  const print = async (...words: string[]) =>
+    (
+      await runWords([
+        'policy',
+        'review',
+        root,
+        '-A',
+        '--flows',
+        'samples/review',
+        '--from',
+        'samples/review/cluster.yaml',
+        '--from',
+        'samples/review/applied.yaml',
+        ...words,
+      ])
+    ).out
+  expect(await print('--allow', 'febf6d34')).toMatch(/^NOT READY.*\nApply +kubectl/s)
+  expect(await print()).toMatch(/^NOT READY.*\nApply +kubectl/s)
+  const closing = await print('--remove', '52139ab5')
+  expect(closing).toContain('The files of shop are not applied')
+  expect(closing).not.toContain('kubectl apply')
 })

@@ -127,7 +127,8 @@ test('a baseline replaces the rules that it covers, closes no other namespace, a
   expect(JSON.stringify(policiesIn(directory)).match(/9102/g)).toHaveLength(started.length)
   await itemsOf(directory, '--start', 'mail', '--allow', 'usual')
   expect(reachOfNewService(directory, 'mail')).toEqual([true, true, false])
-  expect(wanted.filter((one) => /cart|mail/.test(one.title) && !passes(policiesIn(directory), one))).toEqual([])
+  const policies = policiesIn(directory)
+  expect(wanted.filter((one) => /cart|mail/.test(one.title) && !passes(policies, one))).toEqual([])
 })
 
 test('a declined baseline is not offered again, and changes no policy', { timeout: 120_000 }, async () => {
@@ -138,6 +139,17 @@ test('a declined baseline is not offered again, and changes no policy', { timeou
   const left = await itemsOf(directory, ...others.flatMap(({ id }) => ['--deny', id]))
   expect(left.filter(({ isBaseline, kind }) => isBaseline || kind !== 'fragile')).toEqual([])
   expect(policiesIn(directory)).toEqual(policiesIn(closed))
+})
+
+test('a baseline that is undone gives way to the rules for single workloads', { timeout: 120_000 }, async () => {
+  const directory = join(scratch, 'undone')
+  cpSync(closed, directory, { recursive: true })
+  const tracing = baselines().find(({ title }) => title.includes('otel'))
+  const left = await itemsOf(directory, '--deny', tracing.id, '--allow', 'usual')
+  expect(left.filter(({ id, kind }) => id === tracing.id || kind !== 'fragile')).toEqual([])
+  expect(reachOfNewService(directory, 'cart')).toEqual([true, false, false])
+  const policies = policiesIn(directory)
+  expect(wanted.filter((one) => !passes(policies, one))).toEqual([])
 })
 
 test('without any flows, the review shows the open namespaces and how to record', async () => {

@@ -55,7 +55,7 @@ describe.each(['applied', 'committed'] as const)('a trial that is %s', (place) =
     const deny = [stranger.id, item.connections.find(({ port }) => port === 22).id]
     expect(review.run({ clock, allow: [item.id], deny })).toMatchObject({
       status: 'ready',
-      trials: [{ dependents: 0, isRecorded: true }],
+      trials: [{ dependents: 0, awaited: ['pay'], isRecorded: true }],
     })
     const lasting = parsePolicies(
       [...review.files].flatMap(([path, text]) => (path.endsWith('policy.yaml') ? text : [])),

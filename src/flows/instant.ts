@@ -128,3 +128,7 @@ function daysIn(year: number, month: number): number {
 function digits(value: number, count: number): string {
   return String(value).padStart(count, '0')
 }
+
+export function printMinute(time: Instant): string {
+  return `${printWithoutZone(time).slice(0, 16).replace('T', ' ')} UTC`
+}

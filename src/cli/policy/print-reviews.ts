@@ -5,6 +5,7 @@ import { escapeMarkdown } from '#base/markdown'
 import { printTable } from '#base/terminal'
 import { joinWithLimit, pluralize } from '#base/text'
 import { printLength } from '#flows/recorded-period'
+import { hasRealPods } from '#objects/model/pod'
 import { coveredPart } from '#policies/coverage/covered-time'
 import { type TrialReport } from '#policies/items/trial-items'
 import { type ClusterReview } from '#policies/review/review-cluster'
@@ -35,7 +36,7 @@ export function printReviews(io: Io, review: ClusterReview, setting: Setting): E
   const reports = printedReports(review, setting)
   const { cluster } = setting.context
   // Manifests have no pods, and their declared connections can be reviewed without a record.
-  const lacksRecord = cluster.pods.size > 0 && reports.every(({ period }) => period === undefined)
+  const lacksRecord = hasRealPods(cluster) && reports.every(({ period }) => period === undefined)
   const layout = {
     ...setting,
     style: terminalStyle(io),

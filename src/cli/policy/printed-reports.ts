@@ -5,6 +5,7 @@ import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { type Context } from '#diagnosis/context/context'
 import { type RawObject } from '#objects/manifests/text/raw-object'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
@@ -14,6 +15,7 @@ import { defaultDenyLabel } from '#policies/plans/write-rules'
 import { type ReviewOptions } from '#policies/review/close-namespaces'
 import { type ReviewReport, type ReviewResult } from '#policies/review/report-namespace'
 import { type ClusterReview } from '#policies/review/review-cluster'
+import { isOnlyAddition } from '#policies/review/rollout'
 import { type NamespaceFiles, type PolicyStore } from '#sources/policies/open-policies'
 import {
   type ApplyFlags,
@@ -52,11 +54,16 @@ export function printedReports(
     const view = store.filesOf(namespace)
     return { ...view, files: review.workspace.get(namespace)?.files ?? view.files }
   }
+  const { assessment, assumed, items } = review.outcome
+  const onlyAdds = (namespace: string): boolean =>
+    !assumed.has(namespace) &&
+    !items.some((item) => item.namespace === namespace && item.kind === 'open' && item.parts.length > 0) &&
+    isOnlyAddition(viewOf(assessment, namespace))
   /** An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks. */
   const deployEdit = (namespace: string): ReturnType<typeof printDeployment> => {
     if (pathsOf(namespace).every((path) => path === decisionsFile)) return { sentences: [], commands: [] }
     const earlier = unappliedPolicies(context.cluster, parseInput(namespace, store.filesOf(namespace)), namespace)
-    if (earlier.length > 0)
+    if (earlier.length > 0 && !onlyAdds(namespace))
       return {
         sentences: [`The files of ${namespace} have other changes too. Apply them once its review is READY.`],
         commands: [],
@@ -78,10 +85,17 @@ export function printedReports(
     )
     const isReady = report.status === 'ok' && report.result.directions.length > 0
     const isAddition = review.outcome.isRepair === true || report.result.directions.length === 0
+    const isPending = report.isStarted && (deployment.unapplied?.length ?? 0) > 0
+    const isSafe = isReady || (isPending && onlyAdds(namespace))
     const steps = [
       ...others.map(deployEdit),
-      !isReady && isAddition ? deployEdit(namespace) : printDeployment(deployment, isReady),
+      !isSafe && isAddition ? deployEdit(namespace) : printDeployment(deployment, isSafe),
     ]
+    if (isPending && !isSafe && !isAddition && report.result.enforced.length > 0)
+      steps.push({
+        sentences: [`The files of ${namespace} are not applied. Apply them once its review is READY.`],
+        commands: [],
+      })
     const printed = {
       ...report,
       result: { ...report.result, written: [...written].sort(), deployment },

@@ -95,15 +95,19 @@ export function nextDecision(items: readonly ReviewItem[]): string | undefined {
 
 /** `command` ends the trial, and is given only once that cuts nothing off. */
 export function describeTrialState(trial: TrialReport): { readonly sentence: string; readonly command?: string } {
-  const { id, subject, until, dependents, isRecorded, files, endCommand } = trial
+  const { id, subject, until, dependents, awaited, isRecorded, files, endCommand } = trial
   const start = `${subject ?? id}, ${until === null ? 'without a date' : `until ${until.slice(0, 10)}`}`
   if (dependents > 0)
     return { sentence: `${start}: ${pluralize(dependents, 'connection depends', 'connections depend')} on it.` }
   if (!isRecorded && subject !== null && !trial.isOverdue)
     return { sentence: `${start}: this review has not seen all of its connections.` }
   const committed = files.length === 0 ? '' : `delete it from ${joinWithLimit(files, 3)}, and `
+  const state =
+    awaited.length === 0
+      ? 'no recorded connection needs it, so'
+      : `its connections still need it, because the files of ${joinWithLimit(awaited, 5)} are not applied. Only after that,`
   return {
-    sentence: `${start}: no recorded connection needs it once the files are applied. Then ${committed}end it:`,
+    sentence: `${start}: ${state} ${committed}end it:`,
     command: endCommand,
   }
 }

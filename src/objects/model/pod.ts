@@ -134,6 +134,11 @@ export function isFromManifest({ meta: { assumed } }: Pod): boolean {
   return assumed.includes('*') || assumed.includes('status.phase')
 }
 
+export function hasRealPods({ pods }: { readonly pods: ReadonlyMap<string, Pod> }): boolean {
+  for (const pod of pods.values()) if (!isFromManifest(pod)) return true
+  return false
+}
+
 export function declaredPorts({ containers, initContainers }: Pod): readonly ContainerPort[] {
   return [...containers, ...initContainers].flatMap(({ ports }) => ports)
 }

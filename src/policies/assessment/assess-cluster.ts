@@ -33,6 +33,8 @@ export type ClusterAssessment = Evidence &
     readonly leftOut: DeployedState['leftOut']
     /** The ledger under the policies that the cluster has now. */
     readonly today: Ledger
+    /** The same once its trials have ended. */
+    readonly todayWithoutTrials: Ledger
     readonly decisions: Decisions
     readonly standingOf: (need: Need) => Standing
   }
@@ -103,6 +105,11 @@ function compile(
   }
   const ledger = createLedger(sources, clusterNeeds, policies, rollout)
   const trials = listTrials(cluster, (evidence.clock ?? evidence.now) / 1000)
+  const today =
+    isApplied && trials.length === 0
+      ? ledger
+      : (earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base))
+  const lasting = withoutTrials(applied.cluster)
   return {
     ...evidence,
     ...ledger,
@@ -113,9 +120,13 @@ function compile(
     judged,
     clusterNeeds,
     leftOut,
-    today:
-      isApplied && trials.length === 0
+    today,
+    todayWithoutTrials:
+      earlier?.todayWithoutTrials ??
+      (isApplied
         ? ledger
-        : (earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base)),
+        : lasting === applied.cluster
+          ? today
+          : createLedger(sources, clusterNeeds, policiesOf(lasting))),
   }
 }

@@ -59,17 +59,22 @@ export function isOfBaseline({ direction, peer, port, protocol }: Baseline, need
   )
 }
 
+export function pairOfBaseline(
+  { endpointOf }: Judging,
+  { direction, peer, protocol, port }: Baseline,
+  pod: AuditEndpoint,
+): EndpointPair {
+  const [source, target] = direction === 'egress' ? [pod, endpointOf(peer)] : [endpointOf(peer), pod]
+  return { source, target, protocol, port }
+}
+
 /** Whether one direction allows the baseline's connection for this pod. So the user's own baseline counts. */
 export function allowsBaseline(
-  { policyIndex, endpointOf }: Judging,
+  judging: Judging,
   baseline: Baseline,
   pod: AuditEndpoint,
   direction: Direction,
 ): boolean {
-  const { peer, protocol, port } = baseline
-  const [source, target] = baseline.direction === 'egress' ? [pod, endpointOf(peer)] : [endpointOf(peer), pod]
-  return (
-    decideHop(policyIndex, direction, hopsOfPair(policyIndex, { source, target, protocol, port })[direction]) ===
-    'allowed'
-  )
+  const hops = hopsOfPair(judging.policyIndex, pairOfBaseline(judging, baseline, pod))
+  return decideHop(judging.policyIndex, direction, hops[direction]) === 'allowed'
 }

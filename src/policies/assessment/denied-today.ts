@@ -7,10 +7,9 @@ import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { refOf } from '#objects/model/meta'
 import type { Need } from '#policies/needs/need'
 import { directions, hopOf } from '#policies/standing/judge-need'
-import { trialPoliciesOf } from '#policies/trial/list-trials'
+import { belongsToTrial } from '#policies/trial/list-trials'
 import type { ClusterAssessment } from './assess-cluster'
 import { type Assessed, newcomerOf, viewOfPolicy } from './namespace-view'
 
@@ -22,12 +21,9 @@ export function isDeniedToday({ today }: ClusterAssessment, need: Need): boolean
 /** The directions in which the applied policies, without their trials, isolate a new pod of the namespace. */
 export function closedToday({ today, newcomer }: Assessed): readonly Direction[] {
   const { of } = today.classify(newcomer)
-  const ofTrials = new Set(
-    [...trialPoliciesOf(today.policyIndex.cluster).values()].flat().map((meta) => printRef(refOf(meta))),
-  )
   return directions.filter((direction) =>
     policiesSelecting(today.policyIndex, direction, of).policies.some(
-      ({ isolates, source }) => isolates && !ofTrials.has(printRef(source.object)),
+      ({ isolates, source }) => isolates && !belongsToTrial(today.policyIndex.cluster, source.object),
     ),
   )
 }

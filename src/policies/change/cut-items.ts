@@ -68,7 +68,10 @@ export function isWorse({ before, after }: Change, need: Need, state: keyof Stag
 /** A declaration that cannot be evaluated matters only where a policy could deny it. */
 function isNewlyDeclared({ before, after: { enforced } }: Change, need: Need): boolean {
   const known = before.enforced.clusterNeeds.all.get(need.key)
-  const isNew = need.reasons.size > 0 ? !known?.reasons.size : known === undefined && need.facts.length === 0
+  const isNew =
+    need.reasons.size > 0
+      ? [...need.reasons].some((reason) => !known?.reasons.has(reason))
+      : known === undefined && need.facts.length === 0
   if (!isNew || enforced.verdictOf(need).kind === 'denied') return isNew
   return (['ingress', 'egress'] as const).some((direction) => {
     const { owner } = subjectOf(need, direction)

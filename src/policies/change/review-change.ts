@@ -27,6 +27,7 @@ import { compareSides, type Difference } from './compare-sides'
 import { cutItems, isCut } from './cut-items'
 import { newTrialItems, newTrials } from './new-trials'
 import { openedItems } from './opened-items'
+import { replacedClientItems } from './replaced-clients'
 import { missingRecordItems, newWorkloadItems, unreadSourceItems } from './unproven-items'
 
 export type ChangeResult = {
@@ -101,6 +102,7 @@ function judge(
     [
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),
+      ...replacedClientItems(change, namespace),
       ...missingRecordItems(change, namespace, access, findings),
       ...unreadSourceItems(change, namespace),
     ].map((item) => ({ ...item, namespace })),

@@ -4,7 +4,7 @@ import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import type { Period } from '#flows/directory'
 import { type ExportCoverage, maxSilenceMicros, mergePeriods, silencesIn } from '#flows/export-coverage'
-import { type Instant, microsPerSecond, parseInstant, printWithoutZone } from '#flows/instant'
+import { type Instant, microsPerSecond, parseInstant, printMinute } from '#flows/instant'
 import { printPeriod } from '#flows/recorded-period'
 import { isFromManifest, type Pod } from '#objects/model/pod'
 import { printOwner } from '#policies/record/pod-owners'
@@ -178,7 +178,3 @@ const reportedGapsOf = memoize((exported: ExportCoverage): readonly MeasuredGap[
     })
   }),
 )
-
-function printMinute(time: Instant): string {
-  return `${printWithoutZone(time).slice(0, 16).replace('T', ' ')} UTC`
-}

@@ -121,7 +121,6 @@ export function printDecision(decision: Decision): string {
 export function addDecisionLines(text: string | undefined, lines: readonly string[]): string {
   const old = text || header
   const rows = old.replace(/\r?\n$/, '').split(/\r?\n/)
-  const idOf = (row: string): string => /^\s*(?:deny|accept|retire)\s+(\w+)/.exec(row)?.[1] ?? ''
   for (const line of lines) {
     if (rows.includes(line)) continue
     let at = rows.findIndex((row) => idOf(row) > idOf(line))
@@ -131,4 +130,15 @@ export function addDecisionLines(text: string | undefined, lines: readonly strin
   }
   const newline = old.includes('\r\n') ? '\r\n' : '\n'
   return rows.join(newline) + newline
+}
+
+export function removeDecisionLines(text: string, ids: readonly string[]): string {
+  return text
+    .split(/(?<=\n)/)
+    .filter((row) => !ids.includes(idOf(row)))
+    .join('')
+}
+
+function idOf(row: string): string {
+  return /^\s*(?:deny|accept|retire)\s+(\w+)/.exec(row)?.[1] ?? ''
 }

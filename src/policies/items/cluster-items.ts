@@ -3,6 +3,7 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { printPeriod } from '#flows/recorded-period'
 import { type Direction } from '#network/policy/rules/policy-rule'
@@ -93,7 +94,15 @@ export function stayingOpenItems(assessed: Assessed, closed: readonly Direction[
     ],
     connections: [],
     parts: [],
+    command: deletionOf(rules[0]),
     verbs: ['allow'],
     accepts: rules.flatMap(({ accepts = [] }) => accepts),
   }))
+}
+
+/** The short kinds of Calico are ambiguous, so only a policy of Kubernetes or Cilium gets a command. */
+function deletionOf({ parts: [part] }: Item): string | undefined {
+  const { kind = '', namespace, name = '' } = part?.policy.source.object ?? {}
+  if (!namespace || !['NetworkPolicy', 'CiliumNetworkPolicy'].includes(kind)) return undefined
+  return shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}`
 }

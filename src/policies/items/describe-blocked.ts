@@ -2,7 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
-import { printDay, printInstant } from '#flows/instant'
+import { printDay, printMinute } from '#flows/instant'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { type Blocked } from '#policies/standing/blocked'
 
@@ -14,8 +14,13 @@ export function describeBlocked(blocked: readonly Blocked[]): readonly string[] 
   const workedDays = blocked.reduce((most, one) => Math.max(most, one.workedDays), 0)
   const policies = new Set(blocked.flatMap(({ denials }) => denials.flatMap((denial) => denial.policies.map(printRef))))
   const last = printDay(from) === printDay(until) ? '' : `, the last on ${printDay(until)}`
+  const lastSuccess = blocked.reduce((time, one) => Math.max(time, one.lastSuccess), 0)
+  const start =
+    printMinute(lastSuccess) > printMinute(from)
+      ? `blocked; its first failure was at ${printMinute(from)} and its last success at ${printMinute(lastSuccess)}`
+      : `blocked since ${printMinute(from)}`
   return [
-    `blocked since ${printInstant(from).slice(0, 16).replace('T', ' ')} UTC, ${pluralize(attempts, 'attempt')}${last}`,
+    `${start}, ${pluralize(attempts, 'attempt')}${last}`,
     workedDays === 0 ? 'it has never worked' : `it worked on ${pluralize(workedDays, 'day')}`,
     ...(policies.size === 0 ? [] : [`denied by ${joinWithLimit([...policies], 3)}`]),
   ]

@@ -7,12 +7,15 @@ import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant, printDay } from '#flows/instant'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { platformObjectsOf } from '#objects/model/platform-object'
+import { hasRealPods, isFromManifest } from '#objects/model/pod'
+import { closedToday } from '#policies/assessment/denied-today'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import type { CoverageGap } from '#policies/coverage/coverage-gap'
 import type { Decision } from '#policies/decisions/decisions'
 import { digestOf, itemId } from '#policies/decisions/ids'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { periodOf } from '#policies/needs/keeps-changing'
+import { needTitle } from '#policies/needs/need'
 import { isGone } from '#policies/needs/obsolete-needs'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { withoutNumbers } from '#policies/record/successions'
@@ -64,7 +67,12 @@ function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
     (owner) => owner.running.size > 0 || ((lastRecorded.get(owner) ?? -1) >= since && !isGone(assessed, owner)),
   )
   const lasting = present.filter((owner) => !owner.isScheduled && owner.kind !== 'Pod' && !silent.has(owner))
-  const unstarted = lasting.filter((owner) => !coverage.workloads.get(owner)?.hasStart)
+  // Without a broker, the evidence of a start goes away with the pods. Once the namespace is closed, that is no new risk.
+  const isScaledDown = (owner: PodOwner): boolean =>
+    coverage.workloads.get(owner)?.pods.every(isFromManifest) === true &&
+    hasRealPods(assessed.context.cluster) &&
+    closedToday(assessed).includes('egress')
+  const unstarted = lasting.filter((owner) => !coverage.workloads.get(owner)?.hasStart && !isScaledDown(owner))
   switch (kind) {
     case 'length':
       return shortRecord(assessed)
@@ -87,10 +95,10 @@ function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
     case 'search':
       return refusedSearches(assessed)
     case 'service':
-      return unreachedServices(assessed).map((name) => ({
+      return unreachedServices(assessed).map(({ name, formerCalls }) => ({
         subject: `${assessed.namespace}/${name}`,
         name,
-        details: [],
+        details: formerCalls.slice(0, 3).map((need) => `${needTitle(need)} may have used it before it changed`),
       }))
     default:
       return kind satisfies never

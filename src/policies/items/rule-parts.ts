@@ -56,6 +56,10 @@ export function narrowestParts(assessed: Assessed, needs: readonly Need[]): read
   const matched = needs.flatMap((need) =>
     allowingRules(assessed, need, editableDirections(assessed, need)).flatMap((one) => one.matched),
   )
+  return narrowestOf(matched)
+}
+
+export function narrowestOf(matched: readonly RuleAtPort[]): readonly RulePart[] {
   return distinct(
     [...groupBy(matched, ({ rule }) => rule).values()].flatMap((same) => {
       const [{ policy, rule }] = same

@@ -9,7 +9,7 @@ import { refOf } from '#objects/model/meta'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { countUse } from '#policies/needs/count-use'
-import { hasPassed, type Need, ownersOf } from '#policies/needs/need'
+import { hasPassed, type Need, ownersOf, subjectOf } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
 import { type Trial } from '#policies/trial/list-trials'
 import { describeSubject, maxTrialDays, printSubject } from '#policies/trial/trial-marks'
@@ -32,9 +32,17 @@ export function deniedItemsWithTrials(assessed: Assessed, needs: readonly Need[]
   return [
     ...scans,
     ...[...byTrial].flatMap(([trial, own]) =>
-      trial === undefined ? deniedItems(assessed, own) : trialItem(assessed, trial, own),
+      trial === undefined
+        ? deniedItems(assessed, own).map((item) => withTrialNote(assessed, item))
+        : trialItem(assessed, trial, own),
     ),
   ]
+}
+
+function withTrialNote({ onTrial }: Assessed, item: Item): Item {
+  const isOpened =
+    !item.isUsual && item.connections.every((need) => hasPassed(need) && onTrial.verdictOf(need).kind === 'allowed')
+  return isOpened ? { ...item, evidence: [...item.evidence, 'it works only through a trial'] } : item
 }
 
 /** A trial admits every caller, so an undeclared one from elsewhere needs a decision of its own. */
@@ -139,6 +147,8 @@ export type TrialReport = {
   readonly isOverdue: boolean
   /** How many undecided needs would be cut off if it ended after the files are applied. */
   readonly dependents: number
+  /** The namespaces whose files must be applied first, because the cluster lacks their rules for its connections. */
+  readonly awaited: readonly string[]
   /** Whether the review has read all connections of the subject, and the subject has run. */
   readonly isRecorded: boolean
   readonly endCommand: string
@@ -154,6 +164,13 @@ export function describeTrial(assessed: Assessed, trial: Trial): TrialReport {
   const dependsOnIt = (need: Need): boolean =>
     ['denied', 'unknown'].includes(assessed.standingOf(need)) &&
     assessed.onTrial.verdictOf(need).kind !== assessed.verdictOf(need).kind
+  const awaited = needs
+    .filter((need) => assessed.standingOf(need) === 'allowed')
+    .flatMap((need) =>
+      assessed.todayWithoutTrials
+        .verdictOf(need)
+        .obstacles.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? []),
+    )
   const files = policies.flatMap((meta) => {
     const { parsed, root } = assessed.workspace.has(meta.namespace)
       ? viewOf(assessed.assessment, meta.namespace)
@@ -166,6 +183,7 @@ export function describeTrial(assessed: Assessed, trial: Trial): TrialReport {
     until: untilMs === undefined ? null : printInstant(untilMs * 1000),
     isOverdue,
     dependents: needs.filter(dependsOnIt).length,
+    awaited: [...new Set(awaited)].sort(),
     isRecorded:
       assessed.namespaces.has(subject?.namespace ?? '') &&
       needs.some((need) => need.facts.length > 0 && hasPassed(need)),

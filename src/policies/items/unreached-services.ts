@@ -1,7 +1,7 @@
 /** A Service exists to be called. If closing its namespace leaves it without any client, the record probably lacks one. */
 
 import { groupBy } from '#base/group-by'
-import { type KnownServicePort } from '#flows/directory'
+import { type KnownService, type KnownServicePort } from '#flows/directory'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { type PeerMatch, type PortMatch } from '#network/policy/rules/policy-rule'
 import { keyOf } from '#objects/model/meta'
@@ -15,14 +15,22 @@ import { type PodOwner } from '#policies/record/pod-owners'
 import { ownersMatching } from '#policies/record/select-pods'
 import { unseenOf } from './listing'
 
-/** Returns their names. Once the cluster has closed the namespace, such a call is reported as blocked instead. */
-export function unreachedServices(assessed: Assessed): readonly string[] {
+type Unreached = { readonly name: string; readonly formerCalls: readonly Need[] }
+
+/** Once the cluster has closed the namespace, it lists only a Service that has moved away from its clients. */
+export function unreachedServices(assessed: Assessed): readonly Unreached[] {
   const { inventory, namespace } = assessed
-  if (!hasDefaultDeny(assessed, 'ingress') || closedToday(assessed).includes('ingress')) return []
+  if (!hasDefaultDeny(assessed, 'ingress')) return []
+  const isClosed = closedToday(assessed).includes('ingress')
+  const strays = assessed.needs.filter(
+    (need) => need.hasNoService && need.target.owner?.namespace === namespace && need.lastSeen >= assessed.since,
+  )
   const byServer = groupBy(assessed.needs, ({ target }) => target.owner)
   return liveServicesOf(inventory.index, namespace).flatMap((service) => {
     const selector = { matchLabels: service.selector ?? {}, matchExpressions: [] }
     const backends = ownersMatching(inventory, namespace, selector).filter(({ running }) => running.size > 0)
+    const formerCalls = strays.filter((need) => mayHaveCalled(need, service))
+    if (isClosed && formerCalls.length === 0) return []
     // A headless Service can exist only to name the replicas.
     const object = assessed.context.cluster.services.get(keyOf(service))
     if (
@@ -34,8 +42,13 @@ export function unreachedServices(assessed: Assessed): readonly string[] {
     const isReached = backends.some((owner) =>
       service.ports.some((port) => hasClient(assessed, owner, port, byServer.get(owner) ?? [])),
     )
-    return isReached ? [] : service.name
+    return isReached ? [] : { name: service.name, formerCalls }
   })
+}
+
+/** A flow can name only the pod that it reached, and the Service can have got another target port or selector since. */
+function mayHaveCalled(need: Need, { ports }: KnownService): boolean {
+  return ports.some(({ port, targetPort }) => port === need.port || targetPort === need.port)
 }
 
 function hasClient(

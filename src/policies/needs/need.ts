@@ -55,7 +55,7 @@ export type Use = {
   /** Set if it stands for every address of this range at one side. */
   readonly addresses?: { readonly side: Side; readonly cidr: Prefix }
   readonly fact?: ObservedConnection
-  /** The kubelet calls a probe's port, so the client is the pod's own node wherever the pod runs. */
+  /** The client is the pod's own node wherever the pod runs: a probe of the kubelet, or an attempt of that node that failed. */
   readonly isProbe?: boolean
   /** The address of a name is unknown, and could be this one. */
   readonly isGuess?: boolean
@@ -112,6 +112,8 @@ export type Need = {
   serverGroup?: NeedGroup
   /** The Service in front of the server, if the flows name only its pod. */
   service?: DeclaredEnd
+  /** Its flows name no Service, and none leads to its server on that port today. */
+  hasNoService?: boolean
   /** The evidence that nothing needs it any more. */
   obsolete?: string | undefined
   /** It has been silent for so long that it keeps no rule in use. */

@@ -57,6 +57,7 @@ function whyObsolete(history: History, need: Need): string | undefined {
   if (source.owner && hasEnded(history, source.owner)) return `${source.title} no longer exists`
   if (target.owner && hasEnded(history, target.owner) && !mayHaveSuccessor(history, need, target.owner))
     return `${target.title} no longer exists`
+  if (hasMovedPort(history, need)) return 'its client now calls the port of the Service instead'
   if (isRecent) return undefined
   if (source.kind === 'public' && !hasPassed(need)) return 'a client on the internet failed, and has not returned'
   if (source.key === target.key && hasPassed(need)) return undefined
@@ -68,6 +69,20 @@ function whyObsolete(history: History, need: Need): string | undefined {
   const end = Math.min(history.until, ...jobs.map((job) => history.lastActive.get(job) ?? 0))
   const isSilent = end - need.lastSeen > silence.obsolete * longestPause(use.days) * dayMicros
   return isSilent ? `it was regular, and stopped on ${printDay(need.lastSeen)}` : undefined
+}
+
+/** No Service leads to its port any more, and the regular call stopped when one began on the port of the server's Service. */
+function hasMovedPort({ byClient }: History, need: Need): boolean {
+  const use = need.hasNoService ? countUse([need]) : undefined
+  if (use === undefined || !isRegular(use)) return false
+  const pause = longestPause(use.days) * dayMicros
+  return (byClient.get(need.source.key) ?? []).some(
+    (next) =>
+      next.target.key === need.target.key &&
+      next.service !== undefined &&
+      next.lastSeen - need.lastSeen > pause &&
+      Math.abs((countUse([next])?.firstSeen ?? 0) - need.lastSeen) <= pause,
+  )
 }
 
 function isRegular({ days, firstSeen, lastSeen }: UseCounts): boolean {

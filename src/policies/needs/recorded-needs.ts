@@ -92,8 +92,11 @@ function addConnection(
     const named: UsePeer = local.isOnHost
       ? { kind: 'host-network', pod: own }
       : { kind: 'recorded', identity, at: fact }
+    // A refusal deletes the conntrack entry, so a pod's refused call to its own Service keeps the address of its node.
     const isProbe =
-      isOwnNode && near.owner !== undefined && sources.probePortsOf(near.owner)?.includes(pair.port) === true
+      isOwnNode &&
+      near.owner !== undefined &&
+      (!fact.isAllowed || sources.probePortsOf(near.owner)?.includes(pair.port) === true)
     need.uses.push({ pair, lastSeen, peer: named, fact, isProbe })
     if (identity.kind === 'service' && pairs.length > 1)
       need.group ??= serviceGroup(need, `${identity.namespace}/svc/${identity.name}`)

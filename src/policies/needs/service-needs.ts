@@ -20,6 +20,7 @@ export function addServiceNeeds(needs: Map<string, Need>, sources: NeedSources):
     if (use === undefined || !target.owner || source.kind === 'public' || !hasPassed(need) || isPing(need)) continue
     if (need.uses.some(({ pair }) => pair.target.via !== undefined)) continue
     const front = narrowestService(inventory, need, target.owner)
+    if (front === undefined) need.hasNoService = true
     // Replicas call each other directly.
     if (front === undefined || front.backends.some((owner) => owner === source.owner)) continue
     const { namespace, name } = front.service

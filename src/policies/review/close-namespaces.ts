@@ -1,10 +1,11 @@
 /** Assumes the default deny of some namespaces, lists their items, and applies the user's decisions. */
 
 import { memoize } from '#base/memoize'
+import { badRequest } from '#diagnosis/context/query-error'
 import type { Instant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
-import { takenBaselines } from '#policies/assessment/baselines'
+import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { parseDecisionsOf, type Workspace } from '#policies/assessment/workspace'
 import { missingDefaultDeny } from '#policies/items/default-deny-items'
@@ -16,6 +17,7 @@ import type { Choices, Review } from '#policies/plans/choose-items'
 import { chooseItems } from '#policies/plans/choose-items'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
 import { findOpenItem, only } from '#policies/plans/find-item'
+import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
 import { type Offer, writeOffers } from '#policies/plans/write-baselines'
 import { writeDefaultDeny } from '#policies/plans/write-rules'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
@@ -46,6 +48,18 @@ export type Outcome = Review &
 type Setting = ReviewOptions & { readonly assess: Assessor }
 
 export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<string>, setting: Setting): Outcome {
+  const { deny = [], remove = [] } = setting
+  const withdrawn = takenBaselines(given).filter((one) => [...deny, ...remove].includes(idOfBaseline(one)))
+  if (withdrawn.length === 0) return decide(given, judged, setting)
+  if (given.namespaces.size === 1)
+    throw badRequest('a baseline has rules in every namespace, so undo it with -A instead of -n')
+  const { workspace, paths } = withdrawBaselines(given, withdrawn)
+  const others = remove.filter((id) => !withdrawn.map(idOfBaseline).includes(id))
+  const outcome = decide(setting.assess(workspace, judged), judged, { ...setting, remove: others })
+  return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(paths, outcome.edited.paths) } }
+}
+
+function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: Setting): Outcome {
   const { assess, direction } = setting
   const withOffers = (earlier: Closing, offers: readonly Offer[], namespaces: readonly string[]): Closing => {
     if (offers.length === 0 || namespaces.length === 0) return earlier

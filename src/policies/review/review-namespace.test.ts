@@ -84,8 +84,9 @@ describe('a denied item', () => {
   })
 
   test('is not made of the kubelet’s probes, but of other traffic from a node', () => {
-    const fromNode = (name: string) =>
+    const fromNode = (name: string, decision = 'ALLOW') =>
       observed({
+        decision,
         pod: podOf('web'),
         peer: { kind: 'node', namespace: '', name, uid: null, workload: null, labels: null },
         peerAddress: '172.18.0.2',
@@ -96,6 +97,7 @@ describe('a denied item', () => {
     const objects = payObjects.replace('image: web', 'image: web, readinessProbe: {tcpSocket: {port: 8080}}')
     const probed = ready({ flows: [...usual, fromNode('a')], objects })
     expect([probed.text().includes('8080'), probed.run().needs.exempt]).toEqual([false, 1])
+    expect(ready({ flows: [...usual, fromNode('a', 'DROP')] }).run().needs.exempt).toBe(1)
     for (const setting of [{ flows: [...usual, fromNode('b')], objects }, { flows: [...usual, fromNode('a')] }])
       expect(reviewer(setting).list()).toContain('denied the nodes → pay/web:8080')
   })

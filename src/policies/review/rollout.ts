@@ -6,6 +6,7 @@ import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { allowingRules } from '#policies/items/rule-parts'
 import { subjectOf, workloadEnd } from '#policies/needs/need'
+import { accessChanges } from '#policies/plans/access-difference'
 import { type PodOwner } from '#policies/record/pod-owners'
 import { directions } from '#policies/standing/judge-need'
 
@@ -58,4 +59,15 @@ function dependsOnBaseline(assessed: Assessed, direction: Direction): boolean {
       return false
     return ![...allowingUnder({ ...assessed, ...today })].some((policy) => applied.includes(policy))
   })
+}
+
+/** Whether the files of a namespace that is closed already take no access away, so that its other items need not hold them up. */
+export function isOnlyAddition(assessed: Assessed): boolean {
+  const closed = closedToday(assessed)
+  if (closed.length === 0 || directions.some((one) => hasDefaultDeny(assessed, one) !== closed.includes(one)))
+    return false
+  if (assessed.parsed.doubts.length > 0 || rolloutOrderOf(assessed).everyPod !== 'last') return false
+  for (const { isOpened } of accessChanges({ ...assessed, ...assessed.todayWithoutTrials }, assessed))
+    if (!isOpened) return false
+  return true
 }

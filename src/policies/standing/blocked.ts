@@ -1,22 +1,20 @@
 /** A need is blocked if the applied policies deny it, and its latest attempts have failed. */
 
-import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
-import { type Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
 import { countUse } from '#policies/needs/count-use'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { hasPassed, type Need, namespacesOf } from '#policies/needs/need'
-import { listTrials } from '#policies/trial/list-trials'
+import { belongsToTrial } from '#policies/trial/list-trials'
 import { type Obstacle } from './judge-need'
 import { type Ledger } from './ledger'
 
 export type Blocked = {
   readonly since: Instant
   readonly lastAttempt: Instant
+  /** It is after `since` if a connection has stayed open, or if the first failure had another cause. Zero if there is none. */
+  readonly lastSuccess: Instant
   readonly attempts: number
   /** The number of days on which it worked. */
   readonly workedDays: number
@@ -43,7 +41,10 @@ export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
   const facts = recorded.flatMap(({ use }) => use.fact ?? [])
   const failures = countUse([{ facts: facts.filter(({ isAllowed }) => !isAllowed) }])
   if (kind !== 'denied' || failures === undefined) return undefined
-  const lastSuccess = periodOf(facts.filter(({ isAllowed }) => isAllowed)).until
+  const successes = facts.filter(({ isAllowed }) => isAllowed)
+  // What first succeeded after the last failure is no connection that has stayed open.
+  if (successes.length > 0 && periodOf(successes).from > failures.lastSeen) return undefined
+  const lastSuccess = periodOf(successes).until
   if (failures.lastSeen < lastSuccess - overlapMicros) return undefined
   const isStillOpen = lastSuccess >= failures.lastSeen - overlapMicros
   const workedDays = countUse([{ facts: need.facts.filter(({ isAllowed }) => isAllowed) }])?.days.size ?? 0
@@ -57,18 +58,14 @@ export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
         ? failures.firstSeen
         : Math.max(failures.firstSeen, Math.min(lastSuccess, failures.lastSeen)),
     lastAttempt: failures.lastSeen,
+    lastSuccess,
     attempts: failures.count,
     workedDays,
     isExpected: workedDays >= minRegularDays || isDeclared || need.group?.isStandard === true,
     denials: [...groupBy(recorded, ({ direction }) => direction)].map(([direction, [{ policies }]]) => ({
       direction,
-      policies: policies.filter((policy) => !trialPoliciesOf(applied.policyIndex.cluster).has(printRef(policy))),
+      // The trial of another workload selects these pods too, but only adds access.
+      policies: policies.filter((policy) => !belongsToTrial(applied.policyIndex.cluster, policy)),
     })),
   }
 }
-
-/** The policies of another workload's trial select a pod too, but only add access. */
-const trialPoliciesOf = memoize(
-  (cluster: Cluster): ReadonlySet<string> =>
-    new Set(listTrials(cluster, 0).flatMap(({ policies }) => policies.map((meta) => printRef(refOf(meta))))),
-)

@@ -1,9 +1,12 @@
 /** Finds the trials among a cluster's policies. */
+
+import { type ObjectRef, printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
+import { refOf } from '#objects/model/meta'
 import {
   maxTrialMs,
   parseSubject,
@@ -87,4 +90,13 @@ function untilMsOf({ annotations }: Meta): number | undefined {
   const isRfc3339 = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/i.test(text)
   const time = Date.parse(text)
   return isRfc3339 && !Number.isNaN(time) ? time : undefined
+}
+
+const namesOfTrialPolicies = memoize(
+  (cluster: Cluster): ReadonlySet<string> =>
+    new Set([...trialPoliciesOf(cluster).values()].flat().map((meta) => printRef(refOf(meta)))),
+)
+
+export function belongsToTrial(cluster: Cluster, policy: ObjectRef): boolean {
+  return namesOfTrialPolicies(cluster).has(printRef(policy))
 }

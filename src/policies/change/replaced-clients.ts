@@ -1,0 +1,58 @@
+/** A workload that a change renames or moves has no record under its new name, so no need shows what it loses. */
+
+import { joinWithLimit } from '#base/text'
+import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
+import { allowsBaseline } from '#policies/assessment/baselines'
+import { viewOf } from '#policies/assessment/namespace-view'
+import type { Item } from '#policies/items/item'
+import { workloadsOf } from '#policies/needs/deployed-objects'
+import { hasPassed, type Need, needTitle } from '#policies/needs/need'
+import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
+import type { Change } from './assess-change'
+import { onlyIn } from './compare-sides'
+import { riskItem } from './risk-item'
+
+/** An added workload may replace a removed one that has its name or its namespace. `namespace` is that of the removed one. */
+export function replacedClientItems({ base, head, before, after }: Change, namespace: string): readonly Item[] {
+  const removed = onlyIn(workloadsOf(base.deployed), workloadsOf(head.deployed), printOwner)
+  const added = onlyIn(workloadsOf(head.deployed), workloadsOf(base.deployed), printOwner)
+  const removedNames = new Set(removed.map(printOwner))
+  return removed
+    .filter((client) => client.namespace === namespace)
+    .flatMap((client) => {
+      const view = viewOf(after.enforced, namespace)
+      const successors = added
+        .filter((workload) => workload.namespace === namespace || workload.name === client.name)
+        .map((workload) => ownerOfPod(view.inventory, { ...workload, workload }))
+      const isAdmitted = ({ target, port, protocol }: Need, successor: PodOwner): boolean => {
+        const peer = target.owner && view.inventory.byKey.get(target.owner.key)
+        if (peer === undefined || removedNames.has(printOwner(peer)) || !hasPortNumbers(protocol)) return true
+        return allowsBaseline(
+          view,
+          { direction: 'egress', peer, port, protocol },
+          view.endpointOf(successor),
+          'ingress',
+        )
+      }
+      const lost = viewOf(before.enforced, namespace).needs.filter(
+        (need) =>
+          need.source.owner !== undefined &&
+          printOwner(need.source.owner) === printOwner(client) &&
+          hasPassed(need) &&
+          need.obsolete === undefined &&
+          before.enforced.standingOf(need) === 'allowed' &&
+          !successors.some((successor) => isAdmitted(need, successor)),
+      )
+      if (successors.length === 0 || lost.length === 0) return []
+      return riskItem(view, {
+        kind: 'unseen',
+        meaning: `replaced ${printOwner(client)}`,
+        extent: lost.map(needTitle),
+        title: `${joinWithLimit(successors.map(printOwner), 3)} may replace ${printOwner(client)}, without its access`,
+        evidence: [
+          `the server would refuse the new workload in ${joinWithLimit(lost.map(needTitle), 5)}`,
+          'add it to those rules or start its trial; if it makes no such call, accept this',
+        ],
+      })
+    })
+}

@@ -1,0 +1,64 @@
+/** A closed namespace whose Service changes, while its flows name only the pods that they reached. */
+import { expect, test } from 'vitest'
+import { call, reviewer, workload } from '../../../test/support/review'
+
+const daily = (port: number, first: number, last: number) =>
+  Array.from({ length: last - first + 1 }, (_, at) =>
+    call('shop', 'api', port, { time: `2026-12-${first + at}T06:00:00` }),
+  ).flat()
+
+const objectsWith = (app: string, targetPort: number): string =>
+  `${workload('shop')}${workload('api')}---
+{apiVersion: v1, kind: Service, metadata: {name: api, namespace: pay}, spec: {selector: {app: ${app}}, ports: [{port: 9000, targetPort: ${targetPort}}]}}
+`
+
+/** Closes the namespace for this port, and applies the files. */
+function closedFor(port: number, objects: string, flows: readonly object[], more = {}) {
+  const review = reviewer({ flows: daily(port, 10, 20), objects: objectsWith('api', port) })
+  expect(review.list({ allow: ['usual'] })).toEqual([])
+  const applied = [...review.files].flatMap(([path, text]) => (path.endsWith('.yaml') ? `---\n${text}` : []))
+  Object.assign(review.setting, { flows, objects: objects + applied.join(''), ...more })
+  return review
+}
+
+test('a new target port is an item before the next call', () => {
+  const [item] = closedFor(9000, objectsWith('api', 9001), daily(9000, 10, 20)).run().items
+  expect(item.title).toBe('no client of Service pay/api')
+  expect(item.evidence.join()).toContain('pay/shop → pay/api:9000')
+})
+
+test('so is a selector that moves to another workload', () => {
+  const flows = [...daily(9000, 10, 20), ...call('green', 'other/log', 514)]
+  expect(closedFor(9000, objectsWith('green', 9000) + workload('green'), flows).list()).toContain(
+    'unseen no client of Service pay/api',
+  )
+})
+
+test('the old port is obsolete once its client has moved on, and not if it has always called both', () => {
+  const listWith = (first: number) =>
+    closedFor(9001, objectsWith('api', 9001), [...daily(9000, 10, 20), ...daily(9001, first, 23)]).list()
+  expect(listWith(21)).toEqual([])
+  expect(listWith(10)).toEqual(['denied pay/shop → pay/api:9000'])
+})
+
+test('a workload that is scaled to zero needs no restart', () => {
+  const pod =
+    '---\n{apiVersion: v1, kind: Pod, metadata: {name: log, namespace: other}, spec: {containers: [{name: c, image: i}]}, status: {phase: Running, podIP: 10.244.9.9}}\n'
+  const listWith = (more: string) =>
+    closedFor(9000, objectsWith('api', 9000) + more, daily(9000, 10, 20), { lacksStarts: true }).list()
+  expect(listWith(pod)).toEqual([])
+  // Manifests do not show whether it has pods.
+  expect(listWith('')).toEqual([expect.stringContaining('no recorded pod start')])
+})
+
+test('a denied connection that failed and then began to succeed is not called blocked', () => {
+  const attempt = (decision: string, second: number) =>
+    call('api', 'shop', 80, { decision, time: `2026-12-20T06:00:${second}` })
+  const isBlockedWith = (success: number) =>
+    closedFor(9000, objectsWith('api', 9000), [
+      ...daily(9000, 10, 20),
+      ...attempt('DROP', 20),
+      ...attempt('ALLOW', success),
+    ]).run().items[0].isBlocked === true
+  expect([isBlockedWith(10), isBlockedWith(30)]).toEqual([true, false])
+})
