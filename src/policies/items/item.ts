@@ -61,7 +61,7 @@ export type Item = {
   /** Set if a decision about it is one about each of these. */
   readonly members?: readonly Item[]
   /** A command that is the way forward. */
-  readonly command?: string
+  readonly command?: string | undefined
   /** Set if `--allow all` takes it. */
   readonly isRoutine?: boolean
   /** Set if `--allow usual` takes it. */
