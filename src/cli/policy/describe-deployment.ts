@@ -12,7 +12,7 @@ import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
-import { type RolloutOrder } from '#policies/review/rollout'
+import type { RolloutOrder } from '#policies/review/rollout'
 import { trialIdOf, trialLabel } from '#policies/trial/trial-marks'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'

@@ -3,7 +3,7 @@
 import { escapeMarkdown } from '#base/markdown'
 import { escapeControlCharacters } from '#base/text'
 import { isBlocking, reviewSections, sectionOf } from '#wire/review-sections'
-import { type PrintedReport } from './printed-reports'
+import type { PrintedReport } from './printed-reports'
 import {
   describeTrialState,
   evidenceOf,

@@ -2,10 +2,10 @@
 
 import { colorize, printLabeledField, type TerminalStyle } from '#base/terminal'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
-import { type ReviewItem } from '#policies/items/describe-item'
-import { type ReviewResult } from '#policies/review/report-namespace'
+import type { ReviewItem } from '#policies/items/describe-item'
+import type { ReviewResult } from '#policies/review/report-namespace'
 import { isBlocking, reviewSections, sectionOf } from '#wire/review-sections'
-import { type PrintedReport } from './printed-reports'
+import type { PrintedReport } from './printed-reports'
 import {
   describeTrialState,
   evidenceOf,

@@ -4,11 +4,11 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit, pluralize } from '#base/text'
 import { printCoveredPeriod } from '#policies/coverage/covered-time'
-import { type ReviewItem } from '#policies/items/describe-item'
-import { type TrialReport } from '#policies/items/trial-items'
-import { type ReviewReport, type ReviewResult } from '#policies/review/report-namespace'
+import type { ReviewItem } from '#policies/items/describe-item'
+import type { TrialReport } from '#policies/items/trial-items'
+import type { ReviewReport, ReviewResult } from '#policies/review/report-namespace'
 import { isBlocking } from '#wire/review-sections'
-import { type PrintedReport } from './printed-reports'
+import type { PrintedReport } from './printed-reports'
 
 export const verdicts = {
   ready: ['READY', 'good'],

@@ -1,19 +1,19 @@
 /** A baseline is one rule for every pod of each closed namespace, for a peer that most namespaces share. */
 
 import { memoize } from '#base/memoize'
-import { type EndpointPair } from '#network/policy/audit/denials'
+import type { EndpointPair } from '#network/policy/audit/denials'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
-import { type AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
-import { type Direction } from '#network/policy/rules/policy-rule'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import { ownersByTitle } from '#policies/decisions/decided-needs'
-import { type DecidedConnection } from '#policies/decisions/decisions'
+import type { DecidedConnection } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
 import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
-import { type PodOwner } from '#policies/record/pod-owners'
-import { type Judging } from '#policies/standing/judging'
-import { type ClusterAssessment } from './assess-cluster'
+import type { PodOwner } from '#policies/record/pod-owners'
+import type { Judging } from '#policies/standing/judging'
+import type { ClusterAssessment } from './assess-cluster'
 
 /** `direction` is that of the namespaces' pods, so it is `ingress` for a peer that scrapes them. */
 export type Baseline = Pick<EndpointPair, 'protocol' | 'port'> & {

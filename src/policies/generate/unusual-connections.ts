@@ -1,17 +1,17 @@
 /** A draft allows every recorded connection, also that of an intruder. This names those that the review would not call usual. */
 
-import { type Finding } from '#base/finding'
+import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
-import { type Context } from '#diagnosis/context/context'
-import { type Period } from '#flows/directory'
+import type { Context } from '#diagnosis/context/context'
+import type { Period } from '#flows/directory'
 import { generateFinding } from '#policies/findings/generate-findings'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import { hasPassed, homeOf, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { isTooShort, whyNotRoutine } from '#policies/needs/routine'
 import { withoutPolicies } from '#policies/record/flow-engine'
-import { type FlowCollector } from '#policies/record/gather-flows'
-import { type GenerationResult } from './generate-policies'
+import type { FlowCollector } from '#policies/record/gather-flows'
+import type { GenerationResult } from './generate-policies'
 
 const maxNamed = 10
 

@@ -6,7 +6,7 @@ import { joinWithLimit, pluralize } from '#base/text'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
-import { type ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import {
   allowsBaseline,
   type Baseline,
@@ -18,14 +18,14 @@ import { closedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
-import { type ClusterNeeds } from '#policies/needs/build-needs'
+import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { countUse } from '#policies/needs/count-use'
 import { type End, hasPassed, type Need, ownersOf, subjectOf, workloadEnd } from '#policies/needs/need'
 import { isGone } from '#policies/needs/obsolete-needs'
-import { type PodOwner } from '#policies/record/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { selectionOf } from '#policies/record/select-pods'
 import { directions } from '#policies/standing/judge-need'
-import { type ListedItem } from './item'
+import type { ListedItem } from './item'
 
 const minNamespaces = 3
 const maxNames = 5

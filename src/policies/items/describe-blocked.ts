@@ -4,7 +4,7 @@ import { printRef } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
 import { printDay, printMinute } from '#flows/instant'
 import { periodOf } from '#policies/needs/keeps-changing'
-import { type Blocked } from '#policies/standing/blocked'
+import type { Blocked } from '#policies/standing/blocked'
 
 export function describeBlocked(blocked: readonly Blocked[]): readonly string[] {
   const { from, until } = periodOf(

@@ -1,12 +1,12 @@
 /** An item of a review: one difference between the policy files and the evidence. */
 
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
-import { type Baseline } from '#policies/assessment/baselines'
+import type { Baseline } from '#policies/assessment/baselines'
 import type { Decision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import type { Need, Widening } from '#policies/needs/need'
 import { namespacesOf } from '#policies/needs/need'
-import { type Trial } from '#policies/trial/list-trials'
+import type { Trial } from '#policies/trial/list-trials'
 
 export const choiceVerbs = ['allow', 'deny', 'remove'] as const
 export type ChoiceVerb = (typeof choiceVerbs)[number]

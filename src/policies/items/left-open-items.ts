@@ -3,11 +3,11 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
-import { type CompiledPolicy, type PolicyRule } from '#network/policy/rules/policy-rule'
-import { type Assessed } from '#policies/assessment/namespace-view'
+import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
-import { type Item, type RulePart } from './item'
+import type { Item, RulePart } from './item'
 import { distinct, keyOfPart, pathOfRule } from './rule-parts'
 
 /** Replaces the items of single rules among `others`, and keeps their ids. */

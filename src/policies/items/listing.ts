@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { type ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedToday } from '#policies/assessment/denied-today'
 import { type Assessed, removableObstacles, viewOf } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
@@ -12,7 +12,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
 import type { Standing } from '#policies/standing/standing'
-import { type Trial } from '#policies/trial/list-trials'
+import type { Trial } from '#policies/trial/list-trials'
 import { unseenWorkloads } from './unseen-workloads'
 import { whyUnusual } from './usual'
 

@@ -5,7 +5,7 @@ import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { requestRulePolicies } from '#network/cilium/policy/request-rules'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { type Cluster } from '#objects/model/cluster'
+import type { Cluster } from '#objects/model/cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 

@@ -1,17 +1,17 @@
 /** A Service exists to be called. If closing its namespace leaves it without any client, the record probably lacks one. */
 
 import { groupBy } from '#base/group-by'
-import { type KnownService, type KnownServicePort } from '#flows/directory'
+import type { KnownService, KnownServicePort } from '#flows/directory'
 import { matchPeer, policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { type PeerMatch, type PortMatch } from '#network/policy/rules/policy-rule'
+import type { PeerMatch, PortMatch } from '#network/policy/rules/policy-rule'
 import { keyOf } from '#objects/model/meta'
 import { resolvePort } from '#objects/model/pod'
 import { isHeadless } from '#objects/model/service'
 import { closedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
-import { type Need } from '#policies/needs/need'
+import type { Need } from '#policies/needs/need'
 import { liveServicesOf } from '#policies/needs/service-needs'
-import { type PodOwner } from '#policies/record/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { ownersMatching } from '#policies/record/select-pods'
 import { unseenOf } from './listing'
 

@@ -5,7 +5,7 @@ import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
 import { type Assessed, isEditable } from '#policies/assessment/namespace-view'
 import { findNode, parseNode, parseYamlPath, removeItem } from '#policies/files/edit-yaml'
-import { type RulePart } from '#policies/items/item'
+import type { RulePart } from '#policies/items/item'
 import { type Edits, editPolicy } from './write-rules'
 
 /** An empty list of peers or ports allows everything, so the last one takes its rule with it. */

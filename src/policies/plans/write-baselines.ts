@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
-import { type Assessor, type ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import {
   allowsBaseline,
   type Baseline,
@@ -15,7 +15,7 @@ import { type Assessed, hasDefaultDeny, isHeld, newcomerOf, viewOf } from '#poli
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { lacksDnsProxy } from '#policies/items/baseline-items'
-import { type Acceptance, type Item, type RulePart } from '#policies/items/item'
+import type { Acceptance, Item, RulePart } from '#policies/items/item'
 import { openItems } from '#policies/items/rule-items'
 import { narrowestParts } from '#policies/items/rule-parts'
 import { needTitle } from '#policies/needs/need'
@@ -27,7 +27,7 @@ import {
   type RuleDrafts,
   type RulePeer,
 } from '#policies/rules/rule-draft'
-import { type WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
+import type { WorkloadRuleDrafts } from '#policies/rules/workload-drafts'
 import { directions } from '#policies/standing/judge-need'
 import { rejectTemplates } from './apply-decisions'
 import { type Edited, editDecisions, editPolicies, joinPaths } from './edit-workspace'

@@ -2,7 +2,7 @@
 
 import { didYouMean } from '#base/closest-name'
 import { QueryError } from '#diagnosis/context/query-error'
-import { type Evidence } from '#policies/assessment/collect-evidence'
+import type { Evidence } from '#policies/assessment/collect-evidence'
 
 /** Closing one of these can take the cluster itself down, so only its own name starts it. */
 const platformNamespace =

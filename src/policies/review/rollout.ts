@@ -1,13 +1,13 @@
 /** In which order the policies of a namespace can be applied without denying an allowed need in between. */
 
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import { type CompiledPolicy, type Direction } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { closedToday, enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { allowingRules } from '#policies/items/rule-parts'
 import { subjectOf, workloadEnd } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
-import { type PodOwner } from '#policies/record/pod-owners'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { directions } from '#policies/standing/judge-need'
 
 /**

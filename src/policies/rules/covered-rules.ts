@@ -1,7 +1,7 @@
 /** Leaves out the rules that a rule for everyone covers on the same port. */
 
-import { type PolicyKind } from '#policies/record/policy-name'
-import { type RuleDrafts, type RulePeer } from './rule-draft'
+import type { PolicyKind } from '#policies/record/policy-name'
+import type { RuleDrafts, RulePeer } from './rule-draft'
 
 export function dropCoveredRules(drafts: RuleDrafts, kind: PolicyKind): void {
   const all = [...drafts.values()]

@@ -7,8 +7,8 @@ import { countUse } from '#policies/needs/count-use'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { hasPassed, type Need, namespacesOf } from '#policies/needs/need'
 import { belongsToTrial } from '#policies/trial/list-trials'
-import { type Obstacle } from './judge-need'
-import { type Ledger } from './ledger'
+import type { Obstacle } from './judge-need'
+import type { Ledger } from './ledger'
 
 export type Blocked = {
   readonly since: Instant

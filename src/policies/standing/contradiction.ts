@@ -1,17 +1,17 @@
 /** Observation beats prediction: finds the needs whose record contradicts the applied policies. */
 
 import { memoize } from '#base/memoize'
-import { type Period } from '#flows/directory'
+import type { Period } from '#flows/directory'
 import { type Instant, microsPerSecond, parseInstant } from '#flows/instant'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
-import { type Cluster } from '#objects/model/cluster'
+import type { Cluster } from '#objects/model/cluster'
 import { countUse } from '#policies/needs/count-use'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { type Need, namespacesOf } from '#policies/needs/need'
-import { type ObservedConnection } from '#policies/record/gather-flows'
+import type { ObservedConnection } from '#policies/record/gather-flows'
 import { dayMicros } from '#policies/record/traffic'
-import { type ClassifiedUse } from './judging'
-import { type Ledger } from './ledger'
+import type { ClassifiedUse } from './judging'
+import type { Ledger } from './ledger'
 
 /** `not-enforced` is denied and keeps succeeding. `dropped` is allowed, and the plugin reports it as denied. */
 export type Contradiction = { readonly kind: 'not-enforced' | 'dropped'; readonly period: Period }
