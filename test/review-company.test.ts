@@ -64,6 +64,7 @@ beforeAll(async () => {
 
 test('one list has each of the six intrusions once, and one command makes the cluster READY', () => {
   expect(items.filter(({ title }) => intrusion.test(title))).toHaveLength(6)
+  expect(items.filter(({ title }) => title.includes('objects.cloud.example'))).toHaveLength(1)
   expect(output).toMatch(/^READY/)
   expect(output).not.toContain('Unused')
   expect(existsSync(join(closed, 'kube-system'))).toBe(false)

@@ -112,7 +112,9 @@ async function runAgent(io: Io, flags: AgentFlags): Promise<ExitCode> {
     ? await requireCluster(
         io,
         flags,
-        `--from with a file or directory of policies${broker === undefined ? '' : ', without --broker'}`,
+        broker === undefined
+          ? '--from with a file or directory of policies'
+          : 'run it in a pod, because recording needs the live cluster',
       )
     : undefined
   const { openLog } = await import('#broker/log')

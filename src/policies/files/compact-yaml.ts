@@ -7,7 +7,8 @@ import { escapeControlCharacters } from '#base/text'
 import { dnsPort } from '#flows/identify-peer'
 import type { CommentedPolicy, CommentedRule } from '#policies/rules/policy-text'
 
-const maxLength = 90
+/** A selector of two recommended labels, such as `app.kubernetes.io/name`, still fits on one line. */
+const maxLength = 110
 // kubectl reads `on` and `no` as booleans.
 const yamlOptions = { version: '1.1', aliasDuplicateObjects: false } as const
 const peerList = /^(?:from|to)(?:Endpoints)?$/

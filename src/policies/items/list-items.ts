@@ -18,6 +18,7 @@ import { awaitedWorkload, needsWith, unseenOf } from './listing'
 import { lacksOf } from './record-lacks'
 import { openItems, unusedItems } from './rule-items'
 import { keyOfPart } from './rule-parts'
+import { joinSharedServers } from './shared-servers'
 import { deniedItemsWithTrials, forgottenTrialItems } from './trial-items'
 import { unknownItems } from './unknown-items'
 import { newReleaseItems } from './unread-items'
@@ -65,7 +66,7 @@ function itemsOfNamespace(assessed: Assessed, closed: readonly Direction[]): rea
   )
   const open = [...openItems(assessed, closed).filter(({ isAccepted }) => !isAccepted), ...admittedItems(assessed)]
   return [
-    ...deniedItemsWithTrials(assessed, byAwaited.get(undefined) ?? []),
+    ...joinSharedServers(assessed, deniedItemsWithTrials(assessed, byAwaited.get(undefined) ?? [])),
     ...unknownItems(assessed),
     ...withLeftOpenItems(assessed, [...open, ...unusedBeside(assessed, open).filter(isUndecided)]),
     ...stayingOpenItems(assessed, closed),

@@ -60,7 +60,9 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
   return (
     withId(listing.items, id) ??
     withId(
-      listing.items.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : [])),
+      listing.items.flatMap(({ alternative = [], members = [], namespace }) =>
+        [alternative, members].flat().map((one) => ({ ...one, namespace })),
+      ),
       id,
     ) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??

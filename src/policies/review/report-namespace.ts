@@ -123,8 +123,15 @@ export function reportNamespace(
   }
 }
 
+/** It denies no connection. */
+function isDeclinedOffer({ verb, subject }: Decision): boolean {
+  return verb === 'deny' && /^every pod → |→ every pod:/.test(titleOfDecision({ subject }))
+}
+
 function describeDecisions({ input }: Assessed, verb: Decision['verb']): readonly string[] {
-  const own = parseDecisionsOf(input.decisions).decisions.filter((decision) => decision.verb === verb)
+  const own = parseDecisionsOf(input.decisions).decisions.filter(
+    (decision) => decision.verb === verb && !isDeclinedOffer(decision),
+  )
   return [
     ...new Set(own.map((decision) => titleOfDecision(decision) + (decision.reason ? ` (${decision.reason})` : ''))),
   ]
