@@ -47,6 +47,7 @@ test.each([
     env: {
       PATH: `${root}:${process.env.PATH}`,
       RUNNER_TEMP: root,
+      GITHUB_ACTION_PATH: resolve('.'),
       GITHUB_OUTPUT: join(root, 'output'),
       GITHUB_STEP_SUMMARY: join(root, 'summary'),
       INPUT_PATH: path,
