@@ -42,6 +42,12 @@ export const reviewFindings = {
     meaning: 'The files allow a connection that fails under the applied policies.',
     fix: 'Apply the files.',
   },
+  'review.allowed-failing': {
+    severity: 'warning',
+    meaning:
+      'The applied policies allow a connection that has stopped working. Its server or the network plugin can be at fault.',
+    fix: 'Run portolan explain with its client and its server.',
+  },
   'review.left-out': {
     severity: 'warning',
     meaning: '--allow usual or --allow all left an item out, because its rule would change other access too.',

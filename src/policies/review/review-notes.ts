@@ -11,6 +11,7 @@ import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
 import type { Period } from '#flows/directory'
 import { printLength } from '#flows/recorded-period'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { closedToday } from '#policies/assessment/denied-today'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { needsWith } from '#policies/items/listing'
@@ -22,6 +23,7 @@ import { needTitle } from '#policies/needs/need'
 import { isTooShort } from '#policies/needs/routine'
 import { flowGaps } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
+import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import type { Outcome } from './close-namespaces'
 import { missingNamesNote } from './missing-names-note'
 
@@ -43,6 +45,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
   const assumed = outcome.assumed.get(namespace)
   return [
     ...stillBlocked(assessed),
+    ...allowedFailing(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),
     ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
@@ -69,6 +72,18 @@ function stillBlocked(assessed: Assessed): readonly Finding[] {
   if (repaired.length === 0) return []
   const message = `the files allow ${joinWithLimit(repaired.map(needTitle), 3)}, which the cluster blocks until they are applied`
   return [reviewFinding('review.still-blocked', { message })]
+}
+
+function allowedFailing(assessed: Assessed): readonly Finding[] {
+  const failing = assessed.needs.filter((need) => failsAlthoughAllowed(assessed.today, need, assessed.now))
+  if (failing.length === 0 || closedToday(assessed).length === 0) return []
+  const message = `${joinWithLimit(failing.map(needTitle), 3)} stopped working, although the applied policies allow that`
+  return [
+    reviewFinding('review.allowed-failing', {
+      message,
+      hint: 'portolan explain CLIENT SERVER tells a fault of the network plugin from one of the server',
+    }),
+  ]
 }
 
 function deniedElsewhere(assessed: Assessed): readonly Finding[] {

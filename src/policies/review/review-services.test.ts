@@ -62,3 +62,15 @@ test('a denied connection that failed and then began to succeed is not called bl
     ]).run().items[0].isBlocked === true
   expect([isBlockedWith(10), isBlockedWith(30)]).toEqual([true, false])
 })
+
+test('an allowed connection that has stopped working is a warning, and a few refusals in a restart are none', () => {
+  const codesWith = (...times: string[]) => {
+    const failures = times.flatMap((time) =>
+      call('shop', 'api', 9000, { decision: 'DROP', time: `2026-12-20T06:${time}` }),
+    )
+    const { status, findings } = closedFor(9000, objectsWith('api', 9000), [...daily(9000, 10, 20), ...failures]).run()
+    return [status, findings.some(({ code }) => code === 'review.allowed-failing')]
+  }
+  expect(codesWith('01:00', '03:00', '05:00')).toEqual(['ready', true])
+  expect(codesWith('05:00', '05:01', '05:02')).toEqual(['ready', false])
+})

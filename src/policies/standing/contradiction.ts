@@ -35,6 +35,15 @@ export function contradictionOf(applied: Ledger, need: Need, now: Instant): Cont
   return kind === 'denied' && need.protocol === 'TCP' ? notEnforcedOf(applied, need, now) : undefined
 }
 
+/** Only Hubble says who dropped a packet, so this is no proof against the plugin: the server can be down. */
+export function failsAlthoughAllowed(applied: Ledger, need: Need, now: Instant): boolean {
+  const failures = countUse([{ facts: need.facts.filter(({ isAllowed }) => !isAllowed) }])
+  if (failures === undefined || failures.count < minAttempts || now - failures.lastSeen > graceMicros) return false
+  const lastSuccess = periodOf(need.facts.filter(({ isAllowed }) => isAllowed)).until
+  const from = Math.max(lastSuccess, failures.firstSeen, lastChangeOf(applied, need))
+  return lastSuccess > 0 && failures.lastSeen - from > graceMicros && applied.verdictOf(need).kind === 'allowed'
+}
+
 function droppedOf(applied: Ledger, need: Need): Contradiction | undefined {
   const denied = need.facts.filter(({ isAllowed, lastDenied }) => !isAllowed && lastDenied > 0)
   if (denied.length === 0 || (countUse([{ facts: denied }])?.count ?? 0) < minAttempts) return undefined
