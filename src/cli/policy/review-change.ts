@@ -9,7 +9,7 @@ import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
 import { noChange, queryChange } from '#policies/change/review-change'
-import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { policiesByName, type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
@@ -21,6 +21,7 @@ import type { openFlowSource } from '../input/flow-source'
 import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
+import { withPossibleDeletions } from './repairing-change'
 
 type ChangeSetting = {
   readonly base: string
@@ -51,12 +52,11 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   const errors = new Set<string>()
   const differences = new Map<string, Difference>()
   const compare = (names: readonly string[], candidate: number): Difference =>
-    getOrAdd(differences, `${candidate} ${names}`, () =>
-      compareSides(
-        sideOf(toleratingErrors(filesOf(base, candidate), errors), names),
-        sideOf(filesOf(head, candidate), names),
-      ),
-    )
+    getOrAdd(differences, `${candidate} ${names}`, () => {
+      const before = sideOf(toleratingErrors(filesOf(base, candidate), errors), names)
+      const after = sideOf(filesOf(head, candidate), names)
+      return compareSides(before, withPossibleDeletions(after, before, context.cluster))
+    })
   const ofObjects = directoryOfCluster(context.cluster)
   const listed = context.hasObjects ? namesIn(ofObjects) : []
   if (
@@ -84,13 +84,17 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   const { result } = reviews.find((one) => one.result.policies.length > 0) ?? reviews[0]
   if (edited !== undefined) await head.write(edited)
   const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisions.path))]
+  const hasApplied = policiesByName(context.cluster).size > 0
+  const consequence = hasApplied
+    ? 'the change is compared with the applied policies'
+    : 'a deleted policy is not noticed unless --context or --from supplies the applied policies'
   const ofBase = [...errors].map((error) =>
     reviewFinding('review.not-read', {
-      message: `the base is broken, so a policy that the change deletes is not noticed: ${error}`,
+      message: `the base is broken, so ${consequence}: ${error}`,
     }),
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
-  const status = ofBase.length > 0 && result.status === 'ready' ? 'unknown' : result.status
+  const status = ofBase.length > 0 && !hasApplied && result.status === 'ready' ? 'unknown' : result.status
   return printChange(io, { ...result, status, findings: [...ofBase, ...result.findings], written }, warnings, setting)
 }
 
