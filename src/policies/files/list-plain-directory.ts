@@ -12,6 +12,7 @@ import { parseDocument } from '#objects/manifests/text/parse-document'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
 import { type PolicyFiles, parsePolicies, splitDocuments } from './parse-policies'
+import { directoryOf, outsideApplications } from './plain-home'
 import {
   inNamespace,
   isClusterWide,
@@ -84,9 +85,10 @@ export function listPlainDirectory(
       hasOthers ||= wide.length > 0 || (place ?? namespace) !== namespace
       for (const object of isWanted ? objects : wide) policies.push(inNamespace(object, place ?? ''))
     }
-  const ours = policies.flatMap((object) => (namespaceOf(object) === namespace ? object.origin.file : []))
-  const [folder = ''] =
-    /^.*\//.exec(ours[0] ?? [...files.keys()].find((path) => path.startsWith(`${namespace}/`)) ?? '') ?? []
+  const ownPolicies = policies.filter((object) => namespaceOf(object) === namespace)
+  const ours = ownPolicies.map(({ origin }) => origin.file)
+  const firstFile = ours[0] ?? [...files.keys()].find((path) => path.startsWith(`${namespace}/`)) ?? ''
+  const folder = outsideApplications(files, directoryOf(firstFile), namespace, ownPolicies)
   const isApart =
     kustomization === undefined && ours.every((path) => path.startsWith(folder)) && (isNamed(folder) || hasOthers)
   const isNew = given.isOnly === false && kustomization === undefined && ours.length === 0 && folder === ''
@@ -139,7 +141,7 @@ function contentsOf(files: PolicyFiles, root: string, given: PlainDirectory): Co
       `${names(unrendered)} must be rendered; review the repository on the command line, with kubectl and helm`,
     unlisted.length > 0 && `the kustomization does not list ${names(unlisted)}, so the review leaves that out`,
   ].filter((message) => message !== false)
-  const folders = [...groupBy(objects, ({ origin }) => origin.file.replace(/[^/]*$/, ''))]
+  const folders = [...groupBy(objects, ({ origin }) => directoryOf(origin.file))]
   return {
     kustomization,
     forced: forced === undefined || forced === null ? undefined : String(forced),
