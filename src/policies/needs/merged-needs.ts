@@ -1,14 +1,29 @@
 /** Adds a need for each summary of the long memory: all the addresses and ports of the connections that it merged. */
-import { addressBitsOf, type Prefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
+
+import { parseIp } from '#base/ip'
+import { addressBitsOf, containsIp, type Prefix, parsePrefixOrIp, prefixOf, printPrefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { MergedConnections } from '#flows/flow-detail'
 import { everyPublicClient, theInternet } from './address-ranges'
-import { addNeed, anyAddress, type Need, namedEnd, portTitle, publicClients, type Use, type Widening } from './need'
+import {
+  addNeed,
+  addressesOf,
+  anyAddress,
+  type Need,
+  namedEnd,
+  portTitle,
+  publicClients,
+  type Use,
+  type Widening,
+} from './need'
 import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 
 /** A wider range of public addresses is scattered, so its rule names the internet. */
 const maxPublicBits = { ipv4: 10, ipv6: 80 }
+
+/** The memory keeps this many addresses of one name. */
+const maxAddressesOfName = 16
 
 export function addMergedNeeds(needs: Map<string, Need>, sources: NeedSources): void {
   // A connection that never worked, such as a scan, cannot break.
@@ -63,6 +78,7 @@ function peersOf(
   const cidr: Prefix = { ip: parsed.ip, length: parsed.length }
   const bits = addressBitsOf(cidr.ip.family) - cidr.length
   if (bits === 0 && !merged.hasOtherNames) return undefined
+  if (!merged.hasOtherNames && hasKnownAddresses(sources, need, cidr)) return undefined
   const isScattered =
     classifyAddress(identity.address) === 'internet' && (bits > maxPublicBits[cidr.ip.family] || merged.hasOtherNames)
   const address = isScattered && cidr.ip.family === 'ipv4' ? anyAddress : identity.address
@@ -77,4 +93,15 @@ function peersOf(
     widening: { text, peer: { kind: 'ranges', blocks: [{ kind: 'ipBlock', path: '', cidr, except: [] }] } },
     uses: uses.map((one) => ({ ...one, addresses: { side, cidr } })),
   }
+}
+
+/**
+ * The memory also merges the many runs of one client. Their range shows no further address if the name has only a few,
+ * is still called, and its known addresses span that range.
+ */
+function hasKnownAddresses({ since }: NeedSources, need: Need, cidr: Prefix): boolean {
+  const known = addressesOf(need).flatMap((address) => parseIp(address) ?? [])
+  if (need.target.kind !== 'name' || need.lastSeen < since || known.length >= maxAddressesOfName) return false
+  const halves = known.filter((ip) => containsIp(cidr, ip)).map((ip) => printPrefix(prefixOf(ip, cidr.length + 1)))
+  return new Set(halves).size === 2
 }

@@ -152,3 +152,16 @@ describe('a job whose runs have a commit in their names', () => {
     expect(deniedWith('dump')).toEqual(['denied pay/dump → pay/db:5432', 'denied pay/migrate → pay/db:5432'])
   })
 })
+
+test('a summary of the long memory needs a rule for its range only if the known addresses do not span it', () => {
+  const toHost = (host: number, words: object, more = {}) =>
+    outside('web', 'EGRESS', `93.184.216.${host}`, { ...words, detail: { dnsName: 'packages.example', ...more } })
+  const deniedWith = (range: string) => {
+    const review = reviewer({ flows: [...routine, ...daily((words) => [toHost(17, words), toHost(21, words)])] })
+    review.run({ allow: ['all'] })
+    review.setting.flows.push(toHost(17, day(10), { merged: { count: 9, ports: [443, 443], range } }))
+    return review.list().filter((one) => one.startsWith('denied'))
+  }
+  expect(deniedWith('93.184.216.16/29')).toEqual([])
+  expect(deniedWith('93.184.216.0/24')).toEqual(['denied pay/web → 93.184.216.0/24:443'])
+})
