@@ -5,7 +5,7 @@ import { parseCluster } from '#objects/manifests/parse-cluster'
 import { planTrials } from '#policies/trial/plan-trials'
 import { at } from './support/observed'
 import { allows, parsePolicies } from './support/plain-network-policy'
-import { call, payObjects, podOf, reviewer, workload } from './support/review'
+import { call, payObjects, podOf, policy, reviewer, workload } from './support/review'
 import { open } from './support/review-cases'
 
 const clock = at('2026-12-21T00:00:00')
@@ -112,3 +112,11 @@ test.each([[['d4a09fc5']], [['c0823012', '1503b0ed', '73bc68b4', '085a63f8']]])(
     ])
   },
 )
+
+test('a connection depends on a trial that carries it today, even if the files would deny it during the trial too', () => {
+  const review = onTrial('applied', { namespaces: ['pay'] })
+  review.setting.flows.push(...call('web', 'data/store', 80))
+  review.setting.objects += workload('data/store')
+  review.files.set('data.yaml', policy('closed', 'podSelector: {}\npolicyTypes: [Ingress]', 'data'))
+  expect(review.run({ clock }).trials).toMatchObject([{ dependents: 1 }])
+})

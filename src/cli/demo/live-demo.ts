@@ -43,8 +43,7 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     const traffic = await (large ? replayLargeCluster(store, directory, large) : replaySample(store, directory))
     cleanups.push(traffic.stop, (await runDemoAgents(broker.url, objects.read().cluster)).stop)
     const practice = large ? 'orders' : 'billing'
-    io.out(`Portolan is running with sample data until you press Ctrl-C. Open the network map:
-  ${broker.url}/
+    io.out(`Portolan is running with sample data until you press Ctrl-C. Open the map: ${broker.url}/
 ${large ? largeHints : smallHints}
 For the problems in a terminal, run: portolan check --broker ${broker.url}
 For a blocked connection and its repair, open ${broker.url}/policy

@@ -1,19 +1,13 @@
-/** The items of a cluster that is not what the files make it seem. */
+/** The items of a record that contradicts the applied policies. */
 
-import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
-import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { printPeriod } from '#flows/recorded-period'
-import type { Direction } from '#network/policy/rules/policy-rule'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed } from '#policies/assessment/namespace-view'
 import { idOfNeed, itemId } from '#policies/decisions/ids'
 import { needTitle } from '#policies/needs/need'
 import { type Contradiction, contradictionOf } from '#policies/standing/contradiction'
-import type { Item, ListedItem } from './item'
-import { openItems } from './rule-items'
+import type { ListedItem } from './item'
 
 const wordings: Readonly<Record<Contradiction['kind'], { readonly title: string; readonly advice: string }>> = {
   'not-enforced': {
@@ -59,50 +53,4 @@ export function contradictionItems(views: readonly Assessed[]): readonly ListedI
       })),
     }
   })
-}
-
-const underAppliedPolicies = memoize(
-  (assessment: ClusterAssessment): ClusterAssessment => ({
-    ...assessment,
-    ...assessment.today,
-    context: { ...assessment.context, cluster: assessment.today.policyIndex.cluster },
-  }),
-)
-
-/** An applied policy that the files lack allows no need. But unless something prunes it, it leaves open what it opens. */
-export function stayingOpenItems(assessed: Assessed, closed: readonly Direction[]): readonly Item[] {
-  const { leftOut, namespace, policies } = assessed
-  const staying = new Set(
-    leftOut.flatMap((one) => (!one.isPruned && [namespace, ''].includes(one.namespace) ? one.policy : [])),
-  )
-  if (staying.size === 0) return []
-  for (const { source } of policies) staying.delete(printRef(source.object))
-  const policyOf = ({ parts: [part] }: Item): string => (part === undefined ? '' : printRef(part.policy.source.object))
-  const open = openItems(viewOf(underAppliedPolicies(assessed.assessment), namespace), closed).filter(
-    (item) => !item.isAccepted && staying.has(policyOf(item)),
-  )
-  return [...groupBy(open, policyOf)].map(([policy, rules]) => ({
-    id: itemId('open', namespace, `applied ${policy}`),
-    kind: 'open',
-    title: `the applied ${policy} bypasses the default deny`,
-    evidence: [
-      `it admits ${joinWithLimit(
-        rules.map(({ title }) => title),
-        3,
-      )}`,
-      'the files lack it, and nothing shows that a deployment deletes it, so delete it from the cluster',
-    ],
-    connections: [],
-    parts: [],
-    command: deletionOf(rules[0]),
-    verbs: ['allow'],
-    accepts: rules.flatMap(({ accepts = [] }) => accepts),
-  }))
-}
-
-/** The short kinds of Calico are ambiguous, so only a policy of Kubernetes or Cilium gets a command. */
-function deletionOf({ parts: [part] }: Item): string | undefined {
-  const { kind = '', namespace, name = '' } = part?.policy.source.object ?? {}
-  if (!namespace || !['NetworkPolicy', 'CiliumNetworkPolicy'].includes(kind)) return undefined
-  return shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}`
 }

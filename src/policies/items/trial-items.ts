@@ -145,7 +145,7 @@ export type TrialReport = {
   readonly subject: string | null
   readonly until: string | null
   readonly isOverdue: boolean
-  /** How many undecided needs would be cut off if it ended after the files are applied. */
+  /** How many undecided needs would be cut off if it ended now, or after the files are applied. */
   readonly dependents: number
   /** The namespaces whose files must be applied first, because the cluster lacks their rules for its connections. */
   readonly awaited: readonly string[]
@@ -163,7 +163,8 @@ export function describeTrial(assessed: Assessed, trial: Trial): TrialReport {
   )
   const dependsOnIt = (need: Need): boolean =>
     ['denied', 'unknown'].includes(assessed.standingOf(need)) &&
-    assessed.onTrial.verdictOf(need).kind !== assessed.verdictOf(need).kind
+    (assessed.onTrial.verdictOf(need).kind !== assessed.verdictOf(need).kind ||
+      assessed.today.verdictOf(need).kind !== assessed.todayWithoutTrials.verdictOf(need).kind)
   const awaited = needs
     .filter((need) => assessed.standingOf(need) === 'allowed')
     .flatMap((need) =>

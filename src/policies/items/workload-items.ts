@@ -2,6 +2,7 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Workload } from '#objects/model/workload'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { type Need, needTitle } from '#policies/needs/need'
@@ -30,9 +31,7 @@ export function workloadItem(assessed: Assessed, owner: PodOwner, reason: string
       ...declared.slice(0, maxDeclared).map((need) => `${needTitle(need)} is ${[...need.reasons][0]}`),
       ...(more > 0 ? [`it has ${pluralize(more, 'more declared connection')}`] : []),
       ...new Set(declared.flatMap((need) => sideEffectsOf(assessed, need))),
-      hasCalls
-        ? 'only its declared connections will work, and any other call fails'
-        : 'it declares no call, so it will reach only DNS',
+      describeReach(assessed, owner, hasCalls),
       ...(secrets.length === 0 ? [] : [`Portolan cannot read the addresses in Secrets: ${joinWithLimit(secrets, 5)}`]),
       trial === undefined ? 'a trial records what it really calls' : 'until its trial ends, every call works',
     ],
@@ -59,4 +58,12 @@ function trialCommand(assessed: Assessed, owner: PodOwner): string {
   const file = isDeployed ? undefined : workloadOf(assessed, owner)?.meta.origin.file
   const subject = `${owner.namespace}/${owner.kind.toLowerCase()}/${owner.name}`
   return `${shellCommand`portolan policy trial ${subject}`}${file === undefined ? '' : shellCommand` --from ${file}`} | kubectl apply -f -`
+}
+
+function describeReach({ policyIndex, endpointOf, newcomer }: Assessed, owner: PodOwner, hasCalls: boolean): string {
+  const [own, general] = [endpointOf(owner), newcomer].map(
+    ({ of }) => policiesSelecting(policyIndex, 'egress', of).rules.length,
+  )
+  if (hasCalls) return 'only its declared connections will work, and any other call fails'
+  return `it declares no call, so it will reach only ${own === general ? 'DNS' : 'what the rules for its labels allow'}`
 }

@@ -1,6 +1,6 @@
-/** A closed namespace whose Service changes, while its flows name only the pods that they reached. */
+/** Things happen to an enforced namespace, whose flows name only the pods that they reached. */
 import { expect, test } from 'vitest'
-import { call, reviewer, workload } from '../../../test/support/review'
+import { call, policy, reviewer, workload } from '../../../test/support/review'
 
 const daily = (port: number, first: number, last: number) =>
   Array.from({ length: last - first + 1 }, (_, at) =>
@@ -73,4 +73,17 @@ test('an allowed connection that has stopped working is a warning, and a few ref
   }
   expect(codesWith('01:00', '03:00', '05:00')).toEqual(['ready', true])
   expect(codesWith('05:00', '05:01', '05:02')).toEqual(['ready', false])
+})
+
+test.each([
+  ['every port for another namespace', 'other', '', 1],
+  ['a connection that the user denied', 'lab', ', ports: [{port: 80}]', 1],
+  ['one port for another client', 'other', ', ports: [{port: 80}]', 0],
+])('an applied policy that the files lack admits %s', (_, namespace, ports, count) => {
+  const review = closedFor(9000, objectsWith('api', 9000), [...daily(9000, 10, 20), ...call('lab/notebook', 'api', 80)])
+  review.run({ deny: [review.id('notebook')] })
+  const peer = `{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ${namespace}}}}`
+  review.setting.objects += `---\n${policy('extra', `podSelector: {}\ningress: [{from: [${peer}]${ports}}]`)}`
+  expect(review.list()).toEqual(Array(count).fill('open the applied NetworkPolicy pay/extra bypasses the default deny'))
+  expect(review.list({ allow: review.run().items.map(({ id }) => id) })).toEqual([])
 })
