@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { printPeriod } from '#flows/recorded-period'
-import { type Assessed } from '#policies/assessment/namespace-view'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { idOfNeed, itemId } from '#policies/decisions/ids'
 import { needTitle } from '#policies/needs/need'
 import { type Contradiction, contradictionOf } from '#policies/standing/contradiction'

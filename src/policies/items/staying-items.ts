@@ -13,8 +13,7 @@ import { type Assessed, ownDirections, viewOf } from '#policies/assessment/names
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { itemId } from '#policies/decisions/ids'
 import { needTitle } from '#policies/needs/need'
-import type { Item } from './item'
-import { type RulePart } from './item'
+import type { Item, RulePart } from './item'
 import { openItems } from './rule-items'
 import { allowingRules, partsOf } from './rule-parts'
 
