@@ -71,3 +71,13 @@ test('an interruption that lasts until the agent stops is a gap', () => {
   progress.close(200e6)
   expect(gaps).toEqual([[101, 200]])
 })
+
+test('a status that overtakes the report of a failure does not shorten its gap', () => {
+  const gaps = []
+  const progress = trackNodeProgress({ start: 0, isNewNode: false, onGap: (gap) => gaps.push(gap) })
+  progress.accept(10e6, 10e6)
+  for (const now of [10e6, 50e6]) progress.noteStatus({ isConnected: true, seenEvents: 1, uptimeMicros: now }, now)
+  progress.interrupt(11e6)
+  progress.accept(50e6, 50e6)
+  expect(gaps).toEqual([{ from: 10e6, until: 50e6 }])
+})

@@ -68,6 +68,8 @@ export function trackNodeProgress({ start, isNewNode, onGap }: Options): NodePro
   function interrupt(at: Instant): void {
     silence = undefined
     if (interruptedAt !== undefined || at < resumedAt) return
+    // A status that arrived late has taken the failure for idleness.
+    if (idleThrough > at) idleThrough = 0
     if (position > at) onGap({ from: positionBefore(at), until: position })
     // Within the tolerance of the clocks, the latest event can still be from before the failure.
     if (position <= at + disorderMicros) interruptedAt = at
