@@ -219,7 +219,7 @@ test('an outage is a gap until a later start, and a restart of an old revision i
   expect(await agents.unseen()).toEqual([])
 })
 
-test('lost events give a caller of one namespace the same item, and its acceptance lasts for that workload', async () => {
+test('lost events give a caller of one namespace the same item, and its acceptance covers only that gap', async () => {
   type Review = { spec: { token?: string; resourceAttributes?: { namespace?: string } } }
   const create = async (_: string, { spec }: Review) => ({
     status: {
@@ -273,7 +273,9 @@ test('lost events give a caller of one namespace the same item, and its acceptan
   shop.wait(60 * second)
   pods.push(shop.pod('cart'))
   for (const lost of [950, 990]) await lose(lost)
-  expect(await shop.unseen(...as('team'))).toEqual([expect.stringMatching(/^a gap in the record of shop\/cart:/)])
+  expect(await shop.unseen(...as('team'))).toEqual([
+    expect.stringMatching(/^a gap in the record of shop\/cart and shop\/web:/),
+  ])
 })
 
 test('a replica on a node without an agent is a gap, and status names the node', async () => {
@@ -324,7 +326,9 @@ test('the connections that the memory merged are a need, whose rule covers them 
   shop.wait(20 * day)
   await shop.report('a', [next], [shop.flow(next, '192.168.9.9')])
   await broker.store.passes.retain(shop.now(), { flowDays: 14, podDays: 30, memoryDays: 400 })
-  const { status, items: all } = await shop.run('--allow', 'all')
+  const scan = (await shop.run()).items.find(({ title }) => title.startsWith('192.168.7.7'))
+  expect(scan?.evidence.join()).toContain('looks like a scan')
+  const { status, items: all } = await shop.run('--allow', 'all', '--deny', scan?.id ?? '')
   const items = all.filter(({ kind }) => kind !== 'unused')
   expect([status, items]).toMatchObject(['not-ready', [{ kind: 'denied', title: '192.168.0.0/26 → shop/web:8443' }]])
   expect(items[0]?.evidence.join()).toMatch(/merged 44 connections.*44 connections/)

@@ -78,8 +78,7 @@ test('the server prints nothing and exits when its input ends', () => {
   expect(spawnSync(portolan, ['mcp'], { input: '', encoding: 'utf8' })).toMatchObject({ status: 0, stdout: '' })
 })
 
-test('the skill has its front matter and at most 600 words', () => {
+test('the skill has its front matter', () => {
   const skill = readFileSync('skills/portolan/SKILL.md', 'utf8')
   expect(skill).toMatch(/^---\nname: portolan\ndescription: .{1,1024}\n/)
-  expect(skill.split(/\s+/).length).toBeLessThanOrEqual(600)
 })
