@@ -28,7 +28,9 @@ describeLab('flow capture', () => {
       (await recorder.services()).some(({ namespace }) => namespace === name),
     )
     await client.send('resume')
-    const firewall = 'table inet other { chain forward { type filter hook forward priority 0; th dport 9999 drop; }; }'
+    // Without the protocols, the rule also drops a ping whose checksum is 9999.
+    const rule = 'meta l4proto { tcp, udp } th dport 9999 drop'
+    const firewall = `table inet other { chain forward { type filter hook forward priority 0; ${rule}; }; }`
     await node.run(['nft', firewall])
     // More connections than one batch of conntrack lookups, so that both ends share entries.
     for (const address of spec.clusterIPs) {
