@@ -5,7 +5,7 @@ import { badArgument } from '#base/failure'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { policyFindings } from '#diagnosis/context/policies'
 import type { Cluster } from '#objects/model/cluster'
-import { isFromManifest } from '#objects/model/pod'
+import { hasRealPods } from '#objects/model/pod'
 import { addUndeployed } from '#policies/trial/add-undeployed'
 import { planTrials } from '#policies/trial/plan-trials'
 import { maxTrialDays, maxTrialMs } from '#policies/trial/trial-marks'
@@ -117,10 +117,7 @@ async function readTrialObjects(io: Io, flags: ContextFlags, targets: readonly s
 }
 
 function isExport({ pods, nodes }: Cluster): boolean {
-  return (
-    [...pods.values()].some((pod) => !isFromManifest(pod)) ||
-    [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
-  )
+  return hasRealPods({ pods }) || [...nodes.values()].some(({ meta }) => !meta.assumed.includes('*'))
 }
 
 function asPeriodMs(text: string): number {

@@ -19,7 +19,7 @@ import type { Item } from '#policies/items/item'
 import type { End } from '#policies/needs/need'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { selectionOf } from '#policies/record/select-pods'
+import { type PodInventory, selectionOf } from '#policies/record/select-pods'
 import type { RuleDraftAddition } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { type AccessChange, accessChanges, type Member } from './access-difference'
@@ -89,8 +89,7 @@ function blame(
   owners: readonly (PodOwner | undefined)[],
 ): readonly Item[] {
   const selecting = rules.filter(
-    ({ other: { owner } }) =>
-      owner && [owner, ...(selectionOf(inventory, owner)?.others ?? [])].some((one) => owners.includes(one)),
+    ({ other: { owner } }) => owner && selectedWith(inventory, owner).some((one) => owners.includes(one)),
   )
   return (selecting.length > 0 ? selecting : rules).map(({ item }) => item)
 }
@@ -107,7 +106,7 @@ function isMeantToClose({ inventory }: Assessed, { kind, connections, widening }
   const { direction, subject, peer, ports, protocol } = change
   const isEnd = ({ owner, kind: endKind }: End, member: Member): boolean => {
     if (owner === undefined) return endKind === 'guess' || member.endpoint.kind !== 'pod'
-    return [owner, ...(selectionOf(inventory, owner)?.others ?? [])].some((one) => one === member.owner)
+    return selectedWith(inventory, owner).some((one) => one === member.owner)
   }
   const [client, server] = direction === 'ingress' ? [peer, subject] : [subject, peer]
   const same = connections.filter(
@@ -130,8 +129,13 @@ function excessOfSharedRules({ removed }: Plan): readonly Excess[] {
   )
 }
 
+/** The owner, and the others that its selector matches. */
+function selectedWith(inventory: PodInventory, owner: PodOwner): readonly PodOwner[] {
+  return [owner, ...(selectionOf(inventory, owner)?.others ?? [])]
+}
+
 function withTwins({ before, named }: Plan, { item }: ChosenRules, owner: PodOwner): readonly PodOwner[] {
-  return [owner, ...(named.includes(item) ? (selectionOf(before.inventory, owner)?.others ?? []) : [])]
+  return named.includes(item) ? selectedWith(before.inventory, owner) : [owner]
 }
 
 const rulesOf = ({ policyIndex }: Assessed, { rules }: ChosenRules): readonly RuleDraftAddition[] =>
@@ -209,7 +213,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     }
     const near = rules.filter(
       ({ owner, item: { connections, widening } }) =>
-        [owner, ...(selectionOf(before.inventory, owner)?.others ?? [])].some((one) => ownersOf(need).includes(one)) &&
+        selectedWith(before.inventory, owner).some((one) => ownersOf(need).includes(one)) &&
         (widening?.ports !== undefined || connections.some(({ port }) => port === need.port)),
     )
     const isStated = ({ item: one }: ChosenRules): boolean =>

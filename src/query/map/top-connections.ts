@@ -4,7 +4,7 @@ import type { Context } from '#diagnosis/context/context'
 import { currentFailureMicros, type HealthState, isCurrent } from '#flows/assess-health'
 import type { DependencyHealth } from '#flows/dependency-health'
 import type { DirectoryIndex } from '#flows/directory'
-import { type Instant, parseInstant, printInstant } from '#flows/instant'
+import { type Instant, parseInstant, printInstant, printMinute } from '#flows/instant'
 import type { TopConnection } from '#wire/top-record'
 import { correlateFailures, failureKindOf, mainFailureOf, type RecentHealth } from './correlate-failures'
 import type { FailureCause, MapNode } from './network-map'
@@ -132,10 +132,6 @@ export function queryTop(
               `Recording began at ${printMinute(recordedSince)}, so new and stopped connections are based on less than a full previous period.`,
             ],
   }
-}
-
-function printMinute(time: Instant): string {
-  return `${printInstant(time).slice(0, 16).replace('T', ' ')} UTC`
 }
 
 /** Recomputes the oldest and newest flow time from the filtered traffic, for a caller that may not see other namespaces. */

@@ -14,7 +14,7 @@ import { kindTable } from '#objects/manifests/kind-table'
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import type { Gap } from '#objects/model/gap'
-import { isFromManifest } from '#objects/model/pod'
+import { hasRealPods } from '#objects/model/pod'
 import type { Service } from '#objects/model/service'
 import { type Fault, faultOf, type Proof, withDoubt } from '../fault'
 import type { Rule } from '../rule'
@@ -97,5 +97,5 @@ function syntaxProof({ cluster }: Context, { origin, proof }: Fault): Proof {
     policy !== undefined ||
     [kindTable, platformKinds, referenceKinds].some((table) => table.has(kind))
   if (own.length === 0 || own.some(isRead)) return proof
-  return [...cluster.pods.values()].every(isFromManifest) ? withDoubt(proof, true) : 'possible'
+  return hasRealPods(cluster) ? 'possible' : withDoubt(proof, true)
 }

@@ -21,7 +21,7 @@ import { podsByNamespace } from '#objects/model/cluster-index'
 import type { Gap } from '#objects/model/gap'
 import { keyOf, type Labels, refOf } from '#objects/model/meta'
 import type { NetworkPolicy } from '#objects/model/network-policy'
-import { type ContainerPort, isFromManifest, type Pod } from '#objects/model/pod'
+import { type ContainerPort, hasRealPods, type Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
 import type { Workload } from '#objects/model/workload'
 import { type Fault, faultOf } from '../fault'
@@ -54,7 +54,7 @@ const unexplainedLint = memoizePerContext((context) => {
 
 /** The namespaces in which a policy allows clients that are not in the input. */
 export function namespacesWithUnseenClients(context: Context): ReadonlySet<string | undefined> {
-  const isManifests = [...context.cluster.pods.values()].every(isFromManifest)
+  const isManifests = !hasRealPods(context.cluster)
   const unseen = unexplainedLint(context).filter(
     (one) =>
       isUnmatchedPeer(one) && (one.severity === 'info' || (isManifests && one.code === 'policy.namespace-unlabelled')),
@@ -94,9 +94,7 @@ function weigh(scope: Scope, finding: Finding): Fault {
       const { ingress = [], egress = [] } = (base && policyOf(base.cluster, fault)) ?? {}
       const hadPeer = [...ingress, ...egress].some(({ peers }) => peers.some(({ path }) => path === fault.path))
       // The manifests of an application rarely include the other namespaces that its policies select.
-      return hadPeer && isUnmatchedPeer(finding)
-        ? { ...fault, proof: 'likely' }
-        : noteIf([...cluster.pods.values()].every(isFromManifest))
+      return hadPeer && isUnmatchedPeer(finding) ? { ...fault, proof: 'likely' } : noteIf(!hasRealPods(cluster))
     }
     case 'policy.isolates-by-accident':
       return noteIf(isNew && policy !== undefined && isDeliberate(scope, policy))
