@@ -65,5 +65,10 @@ export function leftOutAllowing(assessed: Assessed, need: Need): readonly string
       ? `the applied ${policy} ${denying.includes(policy) ? 'denies' : 'allows'} it, but ${isDropped ? 'the files no longer have that' : 'is not in the files, and its owner is unknown or was not rendered'}`
       : [],
   )
-  return [...pruned, ...edited.map(({ name }) => `the applied ${name} allows it, but its file does not`)]
+  // Only the review of a change has files in the place of the applied policies.
+  const describeEdit = ({ name }: { readonly name: string }): string =>
+    assessed.input.isApplied
+      ? `${name} allowed it before the change`
+      : `the applied ${name} allows it, but its file does not`
+  return [...pruned, ...edited.map(describeEdit)]
 }

@@ -51,19 +51,25 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
 const namePolicies = (obstacles: readonly Obstacle[]): string =>
   joinWithLimit([...new Set(obstacles.flatMap(({ policies }) => policies.map(printRef)))], 3)
 
+/** A reviewed namespace has an item of its own for its end. */
+function describeOtherEnd(assessed: Assessed, needs: readonly Need[]): readonly string[] {
+  const ends = needs.flatMap((need) => {
+    const removable = removableObstacles(assessed, need)
+    return assessed.verdictOf(need).obstacles.flatMap((obstacle) => {
+      const namespace = subjectOf(need, obstacle.direction).owner?.namespace
+      return removable.includes(obstacle) || assessed.judged.has(namespace ?? '') ? [] : { ...obstacle, namespace }
+    })
+  })
+  if (ends.length === 0) return []
+  const reviews = joinWithLimit([...new Set(ends.flatMap(({ namespace }) => (namespace ? `-n ${namespace}` : [])))], 3)
+  return [`${namePolicies(ends)} denies it at the other end, so allow it there${reviews && ` too, with ${reviews}`}`]
+}
+
 export function deniedItem(assessed: Assessed, { key, title, needs, widening, isScan, ...group }: Grouped): Item {
   const distinct = (textsOf: (need: Need) => readonly string[]): readonly string[] =>
     [...new Set(needs.flatMap(textsOf))].slice(0, 5)
   const cautions = isScan ? [] : distinct((need) => (widening ? twinsOf(assessed, need) : cautionsOf(assessed, need)))
   const unusual = distinct((need) => [whyUnusual(assessed, need) ?? []].flat())
-  const elsewhere = needs.flatMap((need) => {
-    const standing = assessed.verdictOf(need)
-    const own = removableObstacles(assessed, need)
-    // A reviewed namespace has an item of its own for its end.
-    return standing.obstacles.filter(
-      (one) => !own.includes(one) && !assessed.judged.has(subjectOf(need, one.direction).owner?.namespace ?? ''),
-    )
-  })
   // A monitor whose targets are all blocked looks like a scan too.
   const canAllow =
     (!isScan || needs.every((need) => !hasPassed(need))) && needs.some((need) => canBeAllowed(assessed, need))
@@ -100,7 +106,7 @@ export function deniedItem(assessed: Assessed, { key, title, needs, widening, is
     ...distinct((need) =>
       ownersOf(need).flatMap((owner) => (isGone(assessed, owner) ? `${owner.name} no longer exists` : [])),
     ),
-    ...(elsewhere.length === 0 ? [] : [`${namePolicies(elsewhere)} denies it at the other end, so allow it there`]),
+    ...describeOtherEnd(assessed, needs),
     ...(isPing(needs[0]) && !canAllow ? ['no rule can allow a ping, so it will fail'] : []),
   ]
   const item: Item = {

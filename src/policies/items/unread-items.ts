@@ -37,7 +37,8 @@ export function unreadNotes(assessed: Assessed): readonly Finding[] {
   const messages = [
     unread.length > 0 &&
       `not read, so a change there is not checked: ${[...new Set(unread.map(({ name }) => name))].join(', ')}`,
-    outvoted.length > 0 && `not judged, because another version matches the cluster: ${outvoted.join(', ')}`,
+    outvoted.length > 0 &&
+      `not judged, because another version matches the cluster: ${outvoted.join(', ')}. A change can have broken the deployed version, so in CI use --base, or name the deployed one under paths in .portolan.yaml`,
     describeBorrowed(assessed),
   ]
   return messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : []))
