@@ -1,7 +1,8 @@
 /** A change whose base is broken. Only the cluster can then show what the change deletes. */
 
 import type { Cluster } from '#objects/model/cluster'
-import { type Doubt, policiesByName, type Side } from '#policies/change/side'
+import type { Doubt, Side } from '#policies/change/side'
+import { policiesByName } from '#policies/files/deployed-state'
 
 /** Adds a doubt, which a decision can accept, for each unread namespace in which the head lacks something applied. */
 export function withPossibleDeletions(head: Side, base: Side, applied: Cluster): Side {

@@ -2,6 +2,7 @@
 
 import { join, resolve } from 'node:path'
 import { badArgument } from '#base/failure'
+import type { Finding } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap } from '#flows/capture-gaps'
@@ -9,7 +10,8 @@ import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
 import { noChange, queryChange } from '#policies/change/review-change'
-import { policiesByName, type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { policiesByName } from '#policies/files/deployed-state'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
@@ -22,6 +24,7 @@ import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
 import { withPossibleDeletions } from './repairing-change'
+import { unjudgedChanges } from './unjudged-changes'
 
 type ChangeSetting = {
   readonly base: string
@@ -57,14 +60,14 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
       const after = sideOf(filesOf(head, candidate), names)
       return compareSides(before, withPossibleDeletions(after, before, context.cluster))
     })
+  const compareEach = (names: readonly string[]): readonly Difference[] =>
+    candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
+  const unjudgedIn = (names: readonly string[]): readonly Finding[] =>
+    errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)
   const ofObjects = directoryOfCluster(context.cluster)
   const listed = context.hasObjects ? namesIn(ofObjects) : []
-  if (
-    listed.length > 0 &&
-    candidatesIn(stores, listed).indexes.every((at) => isEmpty(compare(listed, at))) &&
-    errors.size === 0
-  )
-    return printChange(io, { ...noChange, written: [] }, [], setting)
+  if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)
+    return printChange(io, { ...noChange, findings: unjudgedIn(listed), written: [] }, [], setting)
 
   const { source, request } = await setting.openRecord()
   const known = joinDirectories(ofObjects, source.directory)
@@ -95,7 +98,8 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
   const status = ofBase.length > 0 && !hasApplied && result.status === 'ready' ? 'unknown' : result.status
-  return printChange(io, { ...result, status, findings: [...ofBase, ...result.findings], written }, warnings, setting)
+  const findings = [...ofBase, ...result.findings, ...unjudgedIn(names)]
+  return printChange(io, { ...result, status, findings, written }, warnings, setting)
 }
 
 async function openSides({

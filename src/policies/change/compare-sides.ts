@@ -3,11 +3,18 @@
 import type { Cluster } from '#objects/model/cluster'
 import type { Decision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
-import { hookPhaseOf, meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
+import {
+  hookPhaseOf,
+  meaningOf,
+  nameOfPolicy,
+  policiesByName,
+  policiesOf,
+  policyKinds,
+} from '#policies/files/deployed-state'
 import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
-import { type Doubt, effectOf, nameOfPolicy, objectTextsOf, policiesByName, type Side } from './side'
+import { type Doubt, effectOf, objectTextsOf, type Side } from './side'
 
 export type Difference = {
   readonly base: Side
@@ -36,11 +43,13 @@ export function compareSides(base: Side, head: Side): Difference {
     withObjects: new Set(objects.map(([, namespace]) => namespace)),
     addedDecisions: onlyIn(head.decisions.all, base.decisions.all, printDecision),
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
-    changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
-    removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
+    changedSources: onlyIn(head.unread, base.unread, (source) => `${scopeOf(source)} ${source.name} ${source.digest}`),
+    removedSources: onlyIn(base.unread, head.unread, (source) => `${scopeOf(source)} ${source.mark ?? source.name}`),
     newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
   }
 }
+
+const scopeOf = ({ isClusterWide, namespace }: Side['unread'][number]): string => (isClusterWide ? '' : namespace)
 
 export function onlyIn<Entry>(
   entries: readonly Entry[],

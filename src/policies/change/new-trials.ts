@@ -2,13 +2,13 @@
 
 import { printDay } from '#flows/instant'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { nameOfPolicy } from '#policies/files/deployed-state'
 import type { ListedItem } from '#policies/items/item'
 import { forgottenTrialItems } from '#policies/items/trial-items'
 import type { Trial } from '#policies/trial/list-trials'
 import type { Change } from './assess-change'
 import { closedDirections } from './isolation'
 import { riskItem } from './risk-item'
-import { nameOfPolicy } from './side'
 
 export function newTrials({ after, policies }: Change): readonly Trial[] {
   return after.enforced.trials.filter((trial) => trial.policies.some((meta) => policies.has(nameOfPolicy({ meta }))))

@@ -4,7 +4,6 @@ import { printRef } from '#base/finding'
 import { sortedJson } from '#base/json'
 import { QueryError } from '#diagnosis/context/query-error'
 import { type Cluster, emptyCluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
 import {
   appliedInput,
   decisionsOfWorkspace,
@@ -81,13 +80,6 @@ export function toleratingErrors(files: SideFiles, errors: Set<string>): SideFil
     }
   }
   return { ...files, inputOf }
-}
-
-export const nameOfPolicy = ({ meta }: Policy): string => printRef(refOf(meta))
-
-export function policiesByName(cluster: Cluster): ReadonlyMap<string, Policy> {
-  const all = policyKinds.flatMap((kind) => [...policiesOf(cluster, kind).values()])
-  return new Map(all.map((policy) => [nameOfPolicy(policy), policy]))
 }
 
 /** The labels of a network set or a CIDR group decide which rules name it. */

@@ -49,6 +49,13 @@ export type ClusterFiles = {
 export const policiesOf = (cluster: Cluster, kind: (typeof policyKinds)[number]): ReadonlyMap<string, Policy> =>
   cluster[kind]
 
+export const nameOfPolicy = ({ meta }: Policy): string => printRef(refOf(meta))
+
+export function policiesByName(cluster: Cluster): ReadonlyMap<string, Policy> {
+  const all = policyKinds.flatMap((kind) => [...policiesOf(cluster, kind).values()])
+  return new Map(all.map((policy) => [nameOfPolicy(policy), policy]))
+}
+
 /** A file replaces the applied policy of the same name. */
 export function deployedState(applied: Cluster, { parsed, judged, deployed }: ClusterFiles): DeployedState {
   const views = [...parsed.values()]

@@ -39,6 +39,8 @@ export type UnreadSource = {
   readonly isNew?: boolean
   /** The names that its policies can have. */
   readonly policyNames?: readonly string[]
+  /** Every namespace lists such a source, but a change to it is one item. */
+  readonly isClusterWide?: boolean
 }
 
 export type Rendering = {

@@ -5,10 +5,18 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
-import { compareWithCluster, equalsCluster, keyOfObject, type Presence } from './compare-with-cluster'
-import { type EntryPoint, holds, isUnplaced, type Repository, type Scope, slotsIn } from './group-pieces'
+import {
+  clusterWidePoliciesOf,
+  compareWithCluster,
+  equalsCluster,
+  type Presence,
+  wholeCluster,
+} from './compare-with-cluster'
+import { type AreRivals, appliedKeysOf, commonKeys, rivalryIn } from './find-rivals'
+import { type EntryPoint, holds, type Repository, type Scope, slotsIn } from './group-pieces'
 
 type Entries = readonly EntryPoint[]
+type Evidence = (entry: EntryPoint, rivals: Entries) => boolean
 
 export type Choice = {
   readonly considered: Entries
@@ -37,19 +45,25 @@ export function chooseDeployments(repository: Repository, scope: Scope): Choice 
   const near = nearDirectory(repository, holding, scope)
   const presenceOf = compareWithCluster(repository, holding, scope)
   const unrefuted = withoutRefuted(considered, near, presenceOf)
+  const areVersions = rivalryIn(repository, scope)
+  const areRivals: AreRivals = (first, second) => first.cluster !== second.cluster || areVersions(first, second)
   const listed = preferring(
-    near.filter((entry) => unrefuted.includes(entry)),
+    near.length > 0 ? near.filter((entry) => unrefuted.includes(entry)) : withClusterWidePolicies(unrefuted),
     ({ isOmitted }) => !isOmitted,
   )
   const declared = preferring(listed, ({ isDeclared }) => isDeclared)
-  const marked = withoutOutvoted(declared, scope, (entry) => presenceOf(entry) === 'marked')
-  const remaining = withoutOutvoted(marked, scope, (entry, rivals) => equalsCluster(repository, entry, rivals, scope))
+  const evidence: readonly Evidence[] = [
+    (entry) => presenceOf(entry) === 'marked',
+    (entry, rivals) => equalsCluster(repository, entry, rivals, scope),
+    (entry, rivals) => equalsCluster(repository, entry, rivals, wholeCluster),
+  ]
+  const remaining = evidence.reduce((entries, hasIt) => withoutOutvoted(entries, areRivals, hasIt), declared)
   const outvoted = declared.filter((entry) => !remaining.includes(entry))
-  const candidates = combine(remaining, scope)
+  const candidates = combine(remaining, areRivals)
   const chosen = candidates[scope.candidate ?? 0] ?? candidates[0] ?? []
   const rest = unrefuted.filter((entry) => !declared.includes(entry))
   const peers = rest.filter((entry) => isDeployedLike(entry, chosen[0]) && (entry.isRelated || !entry.isPlain))
-  const taken = chosen.length === 0 ? [] : [...chosen, ...undisputed(peers, declared, scope)]
+  const taken = chosen.length === 0 ? [] : [...chosen, ...undisputed(peers, declared, areVersions)]
   const beside = considered.filter(
     (entry) =>
       entry.isPlain &&
@@ -98,6 +112,13 @@ function nearDirectory(repository: Repository, holding: Entries, { namespace }: 
   )
 }
 
+/** A cluster-wide policy also applies to a namespace of which the directory has nothing. */
+function withClusterWidePolicies(entries: Entries): Entries {
+  return preferring(entries, ({ isDeclared }) => isDeclared).filter(
+    (entry) => entry.isRelated && !entry.isOmitted && clusterWidePoliciesOf(entry).length > 0,
+  )
+}
+
 export const isRefuted = (presence: Presence): boolean => presence === 'foreign' || presence === 'absent'
 
 /** If the cluster has nothing of the directory, its entry points stay, because they can be new. */
@@ -111,24 +132,20 @@ function preferring(entries: Entries, hasEvidence: (entry: EntryPoint) => boolea
 }
 
 /** Removes each entry point that lacks the evidence which one of its rivals has. */
-function withoutOutvoted(
-  entries: Entries,
-  scope: Scope,
-  hasEvidence: (entry: EntryPoint, rivals: Entries) => boolean,
-): Entries {
-  const rivalsOf = memoize((entry: EntryPoint) => entries.filter((other) => areRivals(entry, other, scope)))
+function withoutOutvoted(entries: Entries, areRivals: AreRivals, hasEvidence: Evidence): Entries {
+  const rivalsOf = memoize((entry: EntryPoint) => entries.filter((other) => areRivals(entry, other)))
   const proven = new Set(entries.filter((entry) => rivalsOf(entry).length > 0 && hasEvidence(entry, rivalsOf(entry))))
   return entries.filter((entry) => proven.has(entry) || !rivalsOf(entry).some((rival) => proven.has(rival)))
 }
 
 /** Sets without rivals, until each entry point is in one. */
-function combine(entries: Entries, scope: Scope): readonly Entries[] {
+function combine(entries: Entries, areRivals: AreRivals): readonly Entries[] {
   const sets: Entries[] = []
   const waiting = new Set(entries)
   while (waiting.size > 0) {
     const together: EntryPoint[] = []
     for (const entry of new Set([...waiting, ...entries]))
-      if (!together.some((other) => areRivals(entry, other, scope))) together.push(entry)
+      if (!together.some((other) => areRivals(entry, other))) together.push(entry)
     for (const entry of together) waiting.delete(entry)
     sets.push(together)
   }
@@ -142,17 +159,14 @@ function isDeployedLike(entry: EntryPoint, chosen: EntryPoint | undefined): bool
   return entry.isDeclared === (chosen?.isDeclared ?? false) && entry.cluster === (chosen ?? entry).cluster
 }
 
-function undisputed(peers: Entries, others: Entries, scope: Scope): Entries {
+function undisputed(peers: Entries, others: Entries, areVersions: AreRivals): Entries {
   const all = [...peers, ...others]
-  return peers.filter((entry) => !all.some((other) => isVersionOf(entry, other, scope)))
+  return peers.filter((entry) => !all.some((other) => areVersions(entry, other)))
 }
 
-function isRunning({ marks }: Repository, entry: EntryPoint): boolean {
+function isRunning(repository: Repository, entry: EntryPoint): boolean {
   if (entry.isDeclared || entry.isOmitted) return false
-  return (
-    entry.pieces.some(({ installed }) => installed) ||
-    [...marks.values()].some((applied) => [...keysOf(entry)].some((key) => applied.has(key)))
-  )
+  return entry.pieces.some(({ installed }) => installed) || appliedKeysOf(repository)(entry).length > 0
 }
 
 function byDistance({ directory, root }: Repository, entries: Entries): readonly Entries[] {
@@ -160,33 +174,4 @@ function byDistance({ directory, root }: Repository, entries: Entries): readonly
     relative(directory, slotsIn(entry)[0]?.directory ?? root).lastIndexOf('..'),
   )
   return [...groups].sort(([first], [second]) => first - second).map(([, group]) => group)
-}
-
-function areRivals(first: EntryPoint, second: EntryPoint, scope: Scope): boolean {
-  return first.cluster !== second.cluster || isVersionOf(first, second, scope) || isVersionOf(second, first, scope)
-}
-
-/** Two entry points that define the same objects are alternatives. Large ones can share a few of other namespaces by mistake. */
-function isVersionOf(entry: EntryPoint, other: EntryPoint, { namespace }: Scope): boolean {
-  const common = commonKeys(entry, other)
-  return (
-    common.length * 5 > keysOf(entry).size ||
-    common.some((key) => key.includes(` ${namespace}/`) || /^(?:Kustomization|Application) /.test(key))
-  )
-}
-
-const exclusiveKind =
-  /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Rollout|CronJob|Job|Kustomization|HelmRelease|Application)$/
-
-const keysOf = memoize(({ pieces }: EntryPoint) => {
-  const objects = pieces.flatMap((piece) => piece.objects)
-  return new Set(objects.filter((one) => exclusiveKind.test(one.kind) && !isUnplaced(one)).map(keyOfObject))
-})
-
-const overlapsOf = memoize((entry: EntryPoint) =>
-  memoize((other: EntryPoint) => [...keysOf(entry)].filter((key) => keysOf(other).has(key))),
-)
-
-function commonKeys(entry: EntryPoint, other: EntryPoint): readonly string[] {
-  return entry === other ? [] : overlapsOf(entry)(other)
 }

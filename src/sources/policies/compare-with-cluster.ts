@@ -5,7 +5,7 @@ import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { unappliedPolicies } from '#policies/files/deployed-state'
-import { isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { isClusterWide, isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { markOfPiece } from './applied-marks'
 import { validCluster } from './deployed-objects'
 import { type EntryPoint, holds, place, type Repository, type Scope, slotsIn } from './group-pieces'
@@ -35,6 +35,18 @@ export function objectsIn(
       piece.objects.flatMap((one) => (markedKind.test(one.kind) && place(repository, piece, one, scope)) || []),
     )
     .filter((object) => namespaceOf(object) === scope.namespace)
+}
+
+/** The scope of the policies that have no namespace. */
+export const wholeCluster: Scope = { namespace: '', isOnly: false }
+
+export const clusterWidePoliciesOf = memoize(({ pieces }: EntryPoint): readonly RawObject[] =>
+  pieces.flatMap(({ policies }) => policies.map(({ object }) => object).filter(isClusterWide)),
+)
+
+export function policiesIn(repository: Repository, entry: EntryPoint, scope: Scope): readonly RawObject[] {
+  if (scope === wholeCluster) return clusterWidePoliciesOf(entry)
+  return objectsIn(repository, entry, scope).filter(isNetworkPolicy)
 }
 
 export function compareWithCluster(
@@ -100,9 +112,7 @@ export function equalsCluster(
 ): boolean {
   const repository = given.base ?? given
   const policiesOf = ({ name }: EntryPoint): readonly RawObject[] =>
-    repository.entryPoints
-      .flatMap((one) => (one.name === name ? objectsIn(repository, one, scope) : []))
-      .filter(isNetworkPolicy)
+    repository.entryPoints.flatMap((one) => (one.name === name ? policiesIn(repository, one, scope) : []))
   const isAppliedAsItIs = (policy: RawObject): boolean => {
     const cluster = validCluster(policy)
     return cluster !== false && unappliedPolicies(repository.applied, { cluster }, scope.namespace).length === 0

@@ -6,7 +6,7 @@ import { contentOf, isNetworkPolicy } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Choice, isRefuted } from './choose-deployments'
-import { objectsIn } from './compare-with-cluster'
+import { clusterWidePoliciesOf, objectsIn, policiesIn } from './compare-with-cluster'
 import { type EntryPoint, isUnplaced, namesService, type Repository, type Scope, slotsIn } from './group-pieces'
 import { ownDirectoryOf, type Piece } from './trace-policies'
 
@@ -45,8 +45,7 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   if (first === undefined || second === undefined) return undefined
   const contents = candidates.map((entries) =>
     entries
-      .flatMap((entry) => objectsIn(repository, entry, scope))
-      .filter(isNetworkPolicy)
+      .flatMap((entry) => [...policiesIn(repository, entry, scope), ...clusterWidePoliciesOf(entry)])
       .map(contentOf)
       .sort()
       .join(),

@@ -2,13 +2,13 @@
 
 import { relative } from 'node:path'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
+import { isClusterWide, isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { UnreadSource } from '#policies/files/rendering'
 import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
 import { markOfPiece } from './applied-marks'
-import { keyOfObject } from './compare-with-cluster'
-import type { Repository, Scope } from './group-pieces'
+import { clusterWidePoliciesOf, keyOfObject } from './compare-with-cluster'
+import type { EntryPoint, Repository, Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
 
 export function listUnread(repository: Repository, pieces: readonly Piece[], scope: Scope): readonly UnreadSource[] {
@@ -18,6 +18,11 @@ export function listUnread(repository: Repository, pieces: readonly Piece[], sco
     ...piece.objects.flatMap((object) => templateOf(object, scope) ?? []),
   ])
   return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
+}
+
+/** The cluster-wide policies with a variable. Their pieces need not have any object of a namespace. */
+export function listUnreadClusterWide(taken: readonly EntryPoint[], scope: Scope): readonly UnreadSource[] {
+  return taken.flatMap(clusterWidePoliciesOf).flatMap((policy) => templateOf(policy, scope) ?? [])
 }
 
 function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespace }: Scope): readonly UnreadSource[] {
@@ -50,5 +55,5 @@ function templateOf(object: RawObject, { namespace }: Scope): UnreadSource | und
   const text = JSON.stringify(object.value)
   if (!mayHavePolicy(text) || (written !== namespace && !written.includes('{'))) return undefined
   const policyNames = isGenerator ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
-  return { name: keyOfObject(object), digest: digestOf(text), policyNames }
+  return { name: keyOfObject(object), digest: digestOf(text), policyNames, isClusterWide: isClusterWide(object) }
 }

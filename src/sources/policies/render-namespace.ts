@@ -22,8 +22,9 @@ import { deployedBy, validCluster } from './deployed-objects'
 import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
 import { findSharer } from './find-sharer'
+import { findStrays } from './find-strays'
 import { holds, place, type Repository, type Scope } from './group-pieces'
-import { listUnread } from './list-unread'
+import { listUnread, listUnreadClusterWide } from './list-unread'
 import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -47,14 +48,11 @@ export function renderNamespace(
   const isHolding = (piece: Piece): boolean => holds(repository, piece, scope)
   const pieces = taken.flatMap((entry) => entry.pieces)
   const holding = pieces.filter(isHolding)
+  const mayHold = possible.flat().flatMap((entry) => entry.pieces.filter(isHolding))
   const common: PlainDirectory = {
     doubts: [...doubts, ...doubtRendering(repository, possible.flat(), taken, scope)],
     deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
-    unread: listUnread(
-      repository,
-      possible.flat().flatMap((entry) => entry.pieces.filter(isHolding)),
-      scope,
-    ),
+    unread: [...listUnread(repository, mayHold, scope), ...listUnreadClusterWide(taken, scope)],
     outvoted: choice.outvoted.map(({ name }) => name),
     owners: ownersOf(repository, pieces, scope),
   }
@@ -67,9 +65,10 @@ export function renderNamespace(
 
 function renderPieces(repository: Repository, choice: Choice, scope: Scope, common: PlainDirectory): RenderedNamespace {
   const sharerOf: SharerOf = (path) => findSharer(repository, path, choice.chosen[0])
-  const pieces = choice.taken.flatMap((entry) => entry.pieces)
-  const { policies, doubts } = collectPolicies(repository, [...pieces, ...repository.ownPieces], scope, sharerOf)
-  const ours = policies.filter(({ object }) => namespaceOf(object) === scope.namespace)
+  const strays = findStrays(repository, choice.taken, scope)
+  const pieces = [...choice.taken.flatMap((entry) => entry.pieces), ...repository.ownPieces, ...strays.pieces]
+  const { policies, doubts } = collectPolicies(repository, pieces, scope, sharerOf)
+  const ours = policies.filter(({ object, piece }) => namespaceOf(object) === scope.namespace && !piece.isStray)
   const contents = { pieces: writablePieces(repository, choice, scope), policies: ours }
   const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
   const existing = repository.ownPieces.find(({ slots: [top] }) => top.namespace === scope.namespace)
@@ -90,6 +89,7 @@ function renderPieces(repository: Repository, choice: Choice, scope: Scope, comm
       files,
       homes: { namespace: home, workloads: home },
       doubts: [...common.doubts, ...doubts],
+      unread: [...(common.unread ?? []), ...strays.unread],
     },
     places: [
       slot.kind === 'chart' ? slot.directory : home.directory,
@@ -132,7 +132,7 @@ function collectPolicies(
         if (isOurs && contentOf(first) !== contentOf(object))
           doubts.push(`${first.origin.file} and ${object.origin.file} both define ${key}`)
       } else if (isOurs || validCluster(object)) {
-        const lock = lockOf(traced, sharerOf)
+        const lock = piece.isStray ? `nothing is known to deploy ${object.origin.file}` : lockOf(traced, sharerOf)
         policies.set(key, {
           ...traced,
           object: inNamespace(object, namespaceOf(object) ?? ''),

@@ -61,6 +61,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by'> & {
   readonly isSample: boolean
   /** Set for the directory that Portolan adds where the repository has no place for a policy. The user applies it. */
   readonly isOwn?: true
+  /** Set if only the cluster shows that these policies are applied, and nothing shows how. */
+  readonly isStray?: true
 }
 
 type OwnPiece = Piece & { readonly slots: readonly [Slot] }

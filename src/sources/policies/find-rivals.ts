@@ -1,0 +1,45 @@
+/** Finds the entry points that are alternatives, of which a cluster has only one. */
+
+import { memoize } from '#base/memoize'
+import { keyOfObject } from './compare-with-cluster'
+import { type EntryPoint, isUnplaced, type Repository, type Scope } from './group-pieces'
+
+export type AreRivals = (first: EntryPoint, second: EntryPoint) => boolean
+
+/**
+ * Two entry points that define the same object are alternatives. They can also share an object of another namespace by mistake.
+ * The cluster shows that, because it then has objects that only the one defines, and objects that only the other defines.
+ */
+export function rivalryIn(repository: Repository, { namespace }: Scope): AreRivals {
+  const isDecisive = (key: string): boolean =>
+    key.includes(` ${namespace}/`) || /^(?:Kustomization|Application) /.test(key)
+  const isAppliedBeside = (entry: EntryPoint, other: EntryPoint): boolean =>
+    appliedKeysOf(repository)(entry).some((key) => !keysOf(other).has(key))
+  return (first, second) => {
+    const common = commonKeys(first, second)
+    if (common.length === 0) return false
+    return common.some(isDecisive) || !isAppliedBeside(first, second) || !isAppliedBeside(second, first)
+  }
+}
+
+/** The workloads and policies of an entry point that the cluster has. */
+export const appliedKeysOf = memoize(({ marks }: Repository) => {
+  const applied = new Set([...marks.values()].flatMap((ofNamespace) => [...ofNamespace.keys()]))
+  return memoize((entry: EntryPoint): readonly string[] => [...keysOf(entry)].filter((key) => applied.has(key)))
+})
+
+const exclusiveKind =
+  /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Rollout|CronJob|Job|Kustomization|HelmRelease|Application)$/
+
+const keysOf = memoize(({ pieces }: EntryPoint) => {
+  const objects = pieces.flatMap((piece) => piece.objects)
+  return new Set(objects.filter((one) => exclusiveKind.test(one.kind) && !isUnplaced(one)).map(keyOfObject))
+})
+
+const overlapsOf = memoize((entry: EntryPoint) =>
+  memoize((other: EntryPoint) => [...keysOf(entry)].filter((key) => keysOf(other).has(key))),
+)
+
+export function commonKeys(entry: EntryPoint, other: EntryPoint): readonly string[] {
+  return entry === other ? [] : overlapsOf(entry)(other)
+}

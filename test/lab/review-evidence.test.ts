@@ -1,0 +1,141 @@
+/** `policy review` follows what the cluster shows about a directory, whatever its name or its neighbors. */
+import { cpSync, rmSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { change, copyRepositories, path, read, write } from '../support/review-repositories'
+import { describeLab } from './describe-lab'
+import { base, open } from './operated-repositories'
+import { useRenderTools } from './repository-fixtures'
+import { flux, list, workload } from './review-fixtures'
+
+copyRepositories()
+
+const cut = { code: 1, titles: ['denied shop/web → shop/db:5432'] }
+
+/** An empty repository, and a cluster with the policies `web` and `db` in shop. */
+function start() {
+  const review = open('shared')
+  const [web, db] = read('r/base/policies.yaml').split('---\n')
+  rmSync(path('r'), { recursive: true })
+  write('r/.git/HEAD', '')
+  return { review, web, db }
+}
+
+function commit() {
+  rmSync(path('base'), { recursive: true })
+  cpSync(path('r'), path('base'), { recursive: true })
+}
+
+const apply = (text: string) => change('cluster.yaml', /$/, `---\n${text}`)
+
+describeLab('the only source of an applied policy', () => {
+  useRenderTools()
+
+  test.each([
+    ['has the name of a sample', 'extras', false],
+    ['has the name of a sample, beside Flux', 'hack', true],
+    ['is applied by hand beside Flux', 'manual', true],
+  ])('is judged if it %s', async (_, directory, hasFlux) => {
+    const { review, web, db } = start()
+    list('shop', 'shop', web)
+    if (hasFlux) write('r/cluster/sync.yaml', flux('shop'))
+    write(`r/${directory}/db.yaml`, db)
+    commit()
+    expect((await review('-A')).code).toBe(0)
+    change(`r/${directory}/db.yaml`, 'name: db', 'name: database')
+    expect((await review(...base())).code).toBe(0)
+    write(`r/${directory}/db.yaml`, db.replace('5432', '5433'))
+    expect(await review(...base())).toMatchObject(cut)
+    expect((await review('-A')).code).toBe(1)
+  })
+
+  test('needs a decision for a change if an owner outside the repository has applied it', async () => {
+    const { review, web, db } = start()
+    list('shop', 'shop', web)
+    write('r/extras/db.yaml', db)
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{name: db/, '$&, labels: {argocd.argoproj.io/instance: extras}')
+    commit()
+    change('r/extras/db.yaml', '5432', '5433')
+    const unread = { code: 3, titles: ['unseen extras/db.yaml changes, and was not read'] }
+    expect(await review(...base())).toMatchObject(unread)
+    rmSync(path('r/extras'), { recursive: true })
+    expect(await review(...base())).toMatchObject(unread)
+  })
+
+  test('is not an example that repeats a deployed policy', async () => {
+    const { review, web, db } = start()
+    list('shop', 'shop', `${web}---\n${db}`)
+    write('r/examples/db.yaml', db)
+    commit()
+    change('r/examples/db.yaml', '5432', '5433')
+    expect(await review(...base())).toMatchObject({ code: 0, text: expect.stringMatching(/not judged.*examples.db/) })
+    write('r/examples/db.yaml', db)
+    write('r/shop/all.yaml', web.replace('matchLabels: {app: web}', '{}'))
+    expect(await review(...base())).toMatchObject(cut)
+  })
+})
+
+describeLab('a cluster-wide policy', () => {
+  useRenderTools()
+  const denying = (port: number): string =>
+    `{apiVersion: cilium.io/v2, kind: CiliumClusterwideNetworkPolicy, metadata: {name: guard}, spec: {endpointSelector: {matchLabels: {app: db}}, enableDefaultDeny: {ingress: false}, ingressDeny: [{fromEntities: [all], toPorts: [{ports: [{port: "${port}", protocol: TCP}]}]}]}}\n`
+  const guard = (directory: string, bases = ''): void => {
+    write(`r/${directory}/kustomization.yaml`, `resources: [guard.yaml, ${bases}]\n`)
+    write(`r/${directory}/guard.yaml`, denying(22))
+  }
+
+  test.each([false, true])('counts in a namespace that the repository lacks (Flux: %s)', async (hasFlux) => {
+    const { review } = start()
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{/g, '$&annotations: {meta.helm.sh/release-name: shop}, ')
+    guard('global')
+    if (hasFlux) write('r/cluster/sync.yaml', flux('global'))
+    apply(denying(22))
+    commit()
+    expect((await review()).titles).not.toContain(cut.titles[0])
+    write('r/global/guard.yaml', denying(5432))
+    expect(await review(...base())).toMatchObject(cut)
+    expect(await review(...base(), '-n', 'shop')).toMatchObject(cut)
+    expect((await review()).titles).toContain(cut.titles[0])
+  })
+
+  test('with a variable has one item for a change, however many namespaces it applies to', async () => {
+    const { review } = start()
+    guard('global')
+    change('r/global/guard.yaml', 'app: db', `app: "\${DATABASE}"`)
+    write('r/cluster/sync.yaml', flux('global'))
+    commit()
+    change('r/global/guard.yaml', '22', '5432')
+    const { titles, items } = await review(...base())
+    expect(titles).toEqual(['unseen CiliumClusterwideNetworkPolicy guard changes, and was not read'])
+    expect((await review(...base(), '--allow', items[0].id, '--reason', 'checked')).code).toBe(0)
+    expect((await review(...base())).code).toBe(0)
+  })
+
+  test.each(['east', 'west'])('is judged in %s if nothing else tells two overlays apart', async (overlay) => {
+    const { review, web, db } = start()
+    list('shop', 'shop', `${web}---\n${db}`)
+    for (const name of ['east', 'west']) guard(name, '../shop')
+    apply(denying(22))
+    commit()
+    write(`r/${overlay}/guard.yaml`, denying(5432))
+    expect(await review(...base())).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('depends on the deployment'),
+    })
+  })
+})
+
+describeLab('two kustomizations that share an object of another namespace', () => {
+  useRenderTools()
+
+  test('are both judged if the cluster has objects of each', async () => {
+    const { review, web, db } = start()
+    list('tools', 'tools', workload('agent', ''))
+    for (const [name, policy] of Object.entries({ web, db })) {
+      write(`r/${name}/kustomization.yaml`, 'resources: [policy.yaml, ../tools]\n')
+      write(`r/${name}/policy.yaml`, policy)
+    }
+    commit()
+    change('r/db/policy.yaml', '5432', '5433')
+    expect(await review(...base())).toMatchObject(cut)
+  })
+})
