@@ -35,6 +35,9 @@ const ReviewItem = Type.Object({
   isUsual: Type.Boolean({ description: 'Whether allow: [usual] takes it' }),
   isBlocked: Type.Boolean({ description: 'Whether its connections fail under the applied policies' }),
   isBaseline: Type.Boolean({ description: 'Whether it offers a rule for every pod' }),
+  internetId: Type.Optional(
+    Type.String({ description: 'Allows the internet on that port, in place of the recorded addresses' }),
+  ),
   isOnTrial: Type.Optional(Type.Boolean({ description: 'Whether it concerns a workload on trial' })),
   command: Type.Optional(Type.String({ description: 'A command that is the way forward' })),
   connections: Type.Array(

@@ -312,3 +312,24 @@ test.each([
   expect(await page.evaluate('getComputedStyle(document.body).colorScheme')).toBe('dark')
   expect(await seriousViolations(page)).toEqual([])
 })
+
+test('a server on the internet is a choice between its address and the internet', async () => {
+  const { page } = await open(demo.url)
+  const flow = {
+    pod_name: 'db-0',
+    pod_namespace: 'shop',
+    pod_ip: '10.244.2.20',
+    pod_port: '0',
+    ip_protocol: 'TCP',
+    traffic_type: 'EGRESS',
+    traffic_in_out_ip: '203.0.113.77',
+    traffic_in_out_port: '8883',
+    decision: 'ALLOW',
+    time_stamp: new Date().toISOString(),
+  }
+  expect((await page.request.post(`${demo.url}/pod/traffic/batch`, { data: [flow] })).status()).toBe(200)
+  await page.goto(`${demo.url}/?select=shop/StatefulSet/db`)
+  await link(page, 'Review namespace').click()
+  await button(page, /^Allow the internet for .*:8883/).click()
+  await textOf(page.getByRole('region', { name: 'Files' })).toMatch(/0\.0\.0\.0\/0.*8883/s)
+})

@@ -62,7 +62,7 @@ export function ReviewItems({ items, period, decide }: Props): ReactNode {
 
 function ItemRow({ item, period, decide }: Omit<Props, 'items'> & { readonly item: Item }): ReactNode {
   const { link } = useUrl()
-  const { id, title, connections, recorded } = item
+  const { id, title, connections, recorded, internetId } = item
   const buttons = (own: string, name: string, choices: Item['decisions']): ReactNode =>
     choices.map((verb) => (
       <button
@@ -80,7 +80,7 @@ function ItemRow({ item, period, decide }: Omit<Props, 'items'> & { readonly ite
       <div>
         <b>{title}</b>
         {recorded && <DayStrip days={recorded.days} period={period} />}
-        <small>{[...item.rules.map(placeOf), ...item.evidence].join('; ')}</small>
+        <small>{[...item.rules.map(placeOf), ...evidenceOf(item)].join('; ')}</small>
         {item.command !== undefined && <CommandLine command={item.command} />}
         {item.kind === 'denied' && connections.length > 1 && (
           <details>
@@ -99,7 +99,19 @@ function ItemRow({ item, period, decide }: Omit<Props, 'items'> & { readonly ite
           Flows
         </Link>
       )}
-      {buttons(id, title, item.decisions)}
+      <span className="row">
+        {internetId !== undefined && (
+          <button
+            type="button"
+            className="button"
+            aria-label={`Allow the internet for ${title}`}
+            onClick={() => decide({ allow: [internetId] })}
+          >
+            Allow the internet
+          </button>
+        )}
+        {buttons(id, title, item.decisions)}
+      </span>
     </li>
   )
 }
@@ -125,6 +137,14 @@ function DayStrip({ days, period }: { readonly days: readonly string[]; readonly
         <i key={day} title={day} className={days.includes(day) ? 'seen' : undefined} />
       ))}
     </span>
+  )
+}
+
+/** The page has buttons where the CLI has ids. */
+function evidenceOf({ id, internetId, evidence }: Item): readonly string[] {
+  if (internetId === undefined) return evidence
+  return evidence.map((text) =>
+    text.replace(`--allow ${internetId}`, '"Allow the internet"').replace(`--allow ${id}`, '"Allow"'),
   )
 }
 
