@@ -11,6 +11,7 @@ import { isDeniedToday, leftOutAllowing } from '#policies/assessment/denied-toda
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { theInternet } from '#policies/needs/address-ranges'
+import { mostlyFails } from '#policies/needs/count-use'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import {
   addressesOf,
@@ -36,7 +37,7 @@ import { describeBlocked } from './describe-blocked'
 import { type Grouped, groupNeeds } from './group-needs'
 import type { Item } from './item'
 import { canBeAllowed } from './listing'
-import { describeUse, describeVolume, mostlyFails, whyUnusual } from './usual'
+import { describeUse, describeVolume, whyUnusual } from './usual'
 
 export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonly Item[] {
   const isPlain = memoize(

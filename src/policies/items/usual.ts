@@ -25,11 +25,6 @@ export function describeVolume(needs: readonly Need[]): readonly string[] {
   return [...time, ...(failed > 0 ? [failures] : []), ...(bytes > 0 && failed < count ? [printBytes(bytes)] : [])]
 }
 
-export function mostlyFails(needs: readonly Need[]): boolean {
-  const use = countUse(needs)
-  return use !== undefined && use.failed * 2 > use.count
-}
-
 export function whyUnusual(assessed: Assessed, need: Need): string | undefined {
   const isGuest =
     namespacesOf(need).length > 1 && removableObstacles(assessed, need).some(({ direction }) => direction === 'ingress')

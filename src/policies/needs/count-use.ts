@@ -1,6 +1,7 @@
 /** Adds up the traffic of needs. */
 
 import { groupBy } from '#base/group-by'
+import { microsPerSecond } from '#flows/instant'
 import type { Traffic } from '#policies/record/traffic'
 import type { Need } from './need'
 
@@ -43,6 +44,20 @@ export function countUse(needs: readonly Pick<Need, 'facts'>[]): UseCounts | und
     for (const day of days) total.days.add(day)
   }
   return facts.length === 0 ? undefined : total
+}
+
+const minRecoveryMicros = 20 * microsPerSecond
+
+/**
+ * A client retries quickly while its server starts, and then keeps one connection open. So failures do not count once it
+ * has worked for clearly longer than the usual pause between them.
+ */
+export function mostlyFails(needs: readonly Pick<Need, 'facts'>[]): boolean {
+  const use = countUse(needs)
+  if (use === undefined || use.failed * 2 <= use.count) return false
+  const failures = countUse(needs.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => !isAllowed) }))) ?? use
+  const pause = (failures.lastSeen - failures.firstSeen) / failures.count
+  return use.lastSeen - failures.lastSeen < Math.max(minRecoveryMicros, 3 * pause)
 }
 
 /** The most days from one day with traffic to the next. */

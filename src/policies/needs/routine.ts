@@ -6,7 +6,7 @@ import { pluralize } from '#base/text'
 import type { Period } from '#flows/directory'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
-import { countUse, longestPause } from './count-use'
+import { countUse, longestPause, mostlyFails } from './count-use'
 import { type Need, ownersOf } from './need'
 
 /** The needs of a namespace, and the times of its first and last flow. */
@@ -24,7 +24,7 @@ export function whyNotRoutine(routine: Routine, need: Need, isGuest: boolean): s
   const { period } = routine
   if (need.group?.isStandard) return undefined
   if (use === undefined || period === undefined) return 'only declared'
-  if (use.failed * 2 > use.count) return 'it mostly fails'
+  if (mostlyFails([need])) return 'it mostly fails'
   const { days, firstSeen, lastSeen } = use
   const window = Math.min(period.until - period.from, windowDays * dayMicros)
   // A silence before its first day that is longer than any later one is no part of its routine.
