@@ -48,6 +48,11 @@ export const reviewFindings = {
       'The applied policies allow a connection that has stopped working. Its server or the network plugin can be at fault.',
     fix: 'Run portolan explain with its client and its server.',
   },
+  'review.deleted-client': {
+    severity: 'warning',
+    meaning: 'A client that no longer exists tried a connection that never worked. It can have been an intruder.',
+    fix: 'Find out who ran it. --deny ID ends the warning, and --allow ID adds its rule.',
+  },
   'review.left-out': {
     severity: 'warning',
     meaning: '--allow usual or --allow all left an item out, because its rule would change other access too.',

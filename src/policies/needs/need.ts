@@ -116,6 +116,8 @@ export type Need = {
   hasNoService?: boolean
   /** The evidence that nothing needs it any more. */
   obsolete?: string | undefined
+  /** It never worked, and nothing will create its deleted client again. Unlike an obsolete need, it can be an intruder's. */
+  isAbandoned?: boolean
   /** It has been silent for so long that it keeps no rule in use. */
   isIdle?: boolean
 }

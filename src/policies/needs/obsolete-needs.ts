@@ -1,6 +1,7 @@
 /** Marks the needs that nothing has any more. Age alone is no evidence: a yearly call is as old as a deleted one. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { type Instant, printDay } from '#flows/instant'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -36,11 +37,13 @@ export function markObsoleteNeeds(needs: readonly Need[], lifetimes: Lifetimes):
     if (need.facts.length === 0 || need.follows !== undefined) continue
     if (need.reasons.size === 0) need.obsolete ??= whyObsolete(history, need)
     need.isIdle = isIdle(history, need)
+    if (isAbandoned(history, need)) need.isAbandoned = true
   }
   for (const need of needs) {
     if (need.follows === undefined) continue
     need.obsolete = need.follows.obsolete
     need.isIdle = need.follows.isIdle === true
+    if (need.follows.isAbandoned) need.isAbandoned = true
   }
 }
 
@@ -70,6 +73,21 @@ function whyObsolete(history: History, need: Need): string | undefined {
   const isSilent = end - need.lastSeen > silence.obsolete * longestPause(use.days) * dayMicros
   return isSilent ? `it was regular, and stopped on ${printDay(need.lastSeen)}` : undefined
 }
+
+/** Jobs, hooks and the pods of operators come back, and would fail again. */
+function isAbandoned(history: History, need: Need): boolean {
+  const { owner, key } = need.source
+  if (owner === undefined || hasPassed(need) || need.reasons.size > 0 || need.obsolete !== undefined) return false
+  if (owner.isScheduled || owner.members.size > 0 || !listedKind.test(owner.kind)) return false
+  if (owner.kind !== 'Pod') return hasEnded(history, owner)
+  return isGone(history, owner) && wasOneVisit(history.byClient.get(key) ?? [])
+}
+
+/** A pod without an owner that was active for longer can be one that a script starts every day. */
+const wasOneVisit = memoize((needs: readonly Need[]): boolean => {
+  const use = countUse(needs)
+  return use !== undefined && use.lastSeen - use.firstSeen < dayMicros / 2
+})
 
 /** No Service leads to its port any more, and the regular call stopped when one began on the port of the server's Service. */
 function hasMovedPort({ byClient }: History, need: Need): boolean {

@@ -76,8 +76,7 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
 function partOfItem(assessed: Assessed, id: string): Item | undefined {
   const denied = needsWith(assessed, 'denied')
   const need = needOfId(assessed, id)
-  const isObsolete =
-    need?.obsolete !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
+  const isObsolete = need !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
   if (need !== undefined && (denied.includes(need) || isObsolete)) return deniedItem(assessed, alone(need))
   const [first, ...others] = denied.filter(
     ({ source, target, port, protocol }) =>

@@ -75,6 +75,34 @@ test('an allowed connection that has stopped working is a warning, and a few ref
   expect(codesWith('05:00', '05:01', '05:02')).toEqual(['ready', false])
 })
 
+test('the blocked attempt of a deleted pod is a warning, unless that pod keeps coming back', () => {
+  const reviewWith = (...days: number[]) => {
+    const attempts = days.flatMap((day) =>
+      call('debug', 'api', 9000, { decision: 'DROP', time: `2026-12-${day}T06:00:00` }),
+    )
+    return closedFor(9000, objectsWith('api', 9000), [...daily(9000, 10, 20), ...attempts])
+  }
+  const [item] = reviewWith(19, 20).run().items
+  expect(item).toMatchObject({ title: 'pay/debug-0 → pay/api:9000', isBlocked: true })
+  const warning = expect.objectContaining({ code: 'review.deleted-client', message: expect.stringContaining(item.id) })
+  expect(reviewWith(20).run()).toMatchObject({ status: 'ready', findings: expect.arrayContaining([warning]) })
+  expect(reviewWith(20).run({ deny: [item.id] }).findings).not.toContainEqual(warning)
+})
+
+test('--allow all takes a connection that has worked since its refusals, and not one that still fails', () => {
+  const listWith = (success: string) => {
+    const refusals = [1, 2, 3, 4].flatMap((second) =>
+      call('api', 'shop', 80, { decision: 'DROP', time: `2026-12-20T06:01:0${second}` }),
+    )
+    const flows = [...refusals, ...call('api', 'shop', 80, { time: `2026-12-20T06:${success}` })]
+    return reviewer({ flows: [...daily(9000, 10, 20), ...flows], objects: objectsWith('api', 9000) }).list({
+      allow: ['all'],
+    })
+  }
+  expect(listWith('03:00')).toEqual([])
+  expect(listWith('01:02')).toEqual(['denied pay/api → pay/shop:80'])
+})
+
 test.each([
   ['every port for another namespace', 'other', '', 1],
   ['a connection that the user denied', 'lab', ', ports: [{port: 80}]', 1],

@@ -13,6 +13,7 @@ import { printLength } from '#flows/recorded-period'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { closedToday } from '#policies/assessment/denied-today'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
+import { idOfNeed } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { needsWith } from '#policies/items/listing'
 import { pluginNotes } from '#policies/items/plugin-notes'
@@ -46,6 +47,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
   return [
     ...stillBlocked(assessed),
     ...allowedFailing(assessed),
+    ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),
     ...outcome.leftOut.flatMap(({ namespace: own, message }) =>
@@ -84,6 +86,15 @@ function allowedFailing(assessed: Assessed): readonly Finding[] {
       hint: 'portolan explain CLIENT SERVER tells a fault of the network plugin from one of the server',
     }),
   ]
+}
+
+function deletedClients(assessed: Assessed): readonly Finding[] {
+  const attempts = needsWith(assessed, 'obsolete')
+    .filter(({ isAbandoned, facts }) => isAbandoned && facts.length > 0)
+    .map((need) => `${needTitle(need)} (${idOfNeed(need)})`)
+  if (attempts.length === 0) return []
+  const message = `a client that no longer exists tried and failed to connect: ${joinWithLimit(attempts, 5)}`
+  return [reviewFinding('review.deleted-client', { message })]
 }
 
 function deniedElsewhere(assessed: Assessed): readonly Finding[] {

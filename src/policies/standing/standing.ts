@@ -14,7 +14,7 @@ export function standingOf(sources: StandingSources, need: Need): Standing {
   const { kind, change, obstacles } = sources.verdictOf(need)
   if (kind === 'allowed' || kind === 'exempt') return kind
   if (isDecided(sources, need)) return 'decided'
-  if (need.obsolete !== undefined) return 'obsolete'
+  if (need.obsolete !== undefined || need.isAbandoned) return 'obsolete'
   if (kind === 'denied') return kind
   if (idsOfNeed(need, 'unseen', change, sources.namespaces).some((id) => sources.decisions.byId.has(id)))
     return 'decided'
