@@ -7,7 +7,8 @@ import type { AppliedReview, WantedEvent } from '#wire/applied-record'
 import { type AnalysisLimits, startAnalysis } from '../analysis/start-analysis'
 import type { TaskArguments, TaskName, TaskResult } from '../analysis/tasks'
 import type { Broker } from '../broker'
-import { type Suspects, trackSuspects, withinBudget } from './track-suspects'
+import { trackFailureRuns } from './track-failure-runs'
+import { type Round, type Suspects, trackSuspects, withinBudget } from './track-suspects'
 
 export type AppliedResult = { readonly review: AppliedReview; readonly events: WantedEvent[] }
 
@@ -31,6 +32,7 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
   const { store, clock, log } = broker
   const analysis = startAnalysis({ ...limits, megabytes: Math.ceil(limits.megabytes / 2) })
   const updateSuspects = trackSuspects(store.suspects)
+  const updateRuns = trackFailureRuns(store.traffic)
   const recordStarts = new Map<string, string | null>()
   let latest: Promise<AppliedResult> | undefined
   let previous: { readonly result: AppliedResult; readonly time: Instant } | undefined
@@ -43,10 +45,11 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
     const run = <Name extends TaskName>(name: Name, ...args: TaskArguments<Name>) =>
       analysis.run({ snapshot, name, args }) as Promise<TaskResult<Name>>
     const namespaces = [...new Set([...snapshot.cluster.pods.values()].map(({ meta }) => meta.namespace))]
+    const round: Round = { now, namespaces, screen: (flows) => run('screenFlows', flows) }
     const suspects: Suspects = hasPolicies(snapshot.cluster)
-      ? await updateSuspects({ now, namespaces, screen: (flows) => run('screenFlows', flows) })
-      : { flows: [], notes: [] }
-    const { events, ...state } = await run('appliedReview', suspects.flows, now)
+      ? await updateSuspects(round)
+      : { flows: [], history: [], notes: [] }
+    const { events, ...state } = await run('appliedReview', suspects.flows, now, await updateRuns(round, suspects))
     const warning = objects.warning()
     return {
       events,

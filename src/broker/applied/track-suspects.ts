@@ -15,9 +15,15 @@ import type { AppliedReview } from '#wire/applied-record'
 /** Whether the applied policies deny each flow. */
 type Screen = (flows: readonly StoredFlow[]) => Promise<readonly boolean[]>
 
-type Round = { readonly now: Instant; readonly namespaces: readonly string[]; readonly screen: Screen }
+export type Round = { readonly now: Instant; readonly namespaces: readonly string[]; readonly screen: Screen }
 
-export type Suspects = { readonly flows: readonly StoredFlow[]; readonly notes: AppliedReview['notes'] }
+export type Suspects = {
+  /** The record of the workloads that have a denied connection. */
+  readonly flows: readonly StoredFlow[]
+  /** The record of every connection that has failed recently, whatever the policies say. */
+  readonly history: readonly StoredFlow[]
+  readonly notes: AppliedReview['notes']
+}
 
 type Suspect = {
   readonly recorder: Recorder
@@ -119,7 +125,11 @@ export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Su
     await readHistories(round.now)
     const denied = await keepDenied(round)
     const unread = [...suspects.values()].filter(({ history }) => history === undefined)
-    return { flows: denied.flatMap(flowsOf), notes: notesOf(denied, unread.length) }
+    return {
+      flows: denied.flatMap(flowsOf),
+      history: [...suspects.values()].flatMap(flowsOf),
+      notes: notesOf(denied, unread.length),
+    }
   }
 }
 

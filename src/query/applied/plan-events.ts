@@ -1,6 +1,6 @@
 /**
- * Chooses the Events that tell owners about blocked connections and forgotten trials. Their names follow from their
- * subjects, so every broker and every controller renews the same ones.
+ * Chooses the Events that tell owners about blocked or failing connections and forgotten trials. Their names follow from
+ * their subjects, so every broker and every controller renews the same ones.
  */
 import { groupBy } from '#base/group-by'
 import { sha256Hex } from '#base/hash'
@@ -8,19 +8,27 @@ import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
 import { compareText, escapeControlCharacters } from '#base/text'
 import { isIgnoredByAnnotation } from '#diagnosis/checks/suppression'
+import { totalOf } from '#flows/failure-runs'
+import { dependencyKeyOf } from '#flows/group-dependencies'
 import { type Instant, microsPerSecond, parseInstant, printInstant } from '#flows/instant'
 import { workloadIdOfPod } from '#flows/pod-workload'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { workloadKey } from '#objects/model/workload'
-import { type Need, ownersOf } from '#policies/needs/need'
+import { type Need, ownersOf, portTitle } from '#policies/needs/need'
 import type { Trial } from '#policies/trial/list-trials'
 import type { BlockedConnection, WantedEvent } from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
 import { printDenyingEnds, printPast } from './blocked-text'
+import type { Interruption } from './find-interrupted'
 import { takeInTurns } from './take-in-turns'
 
 type BlockedNeed = { readonly need: Need; readonly connection: BlockedConnection }
+type Problems = {
+  readonly blocked: readonly BlockedNeed[]
+  readonly interrupted: readonly Interruption[]
+  readonly trials: readonly Trial[]
+}
 type Subject = Pick<Meta, 'namespace' | 'kind' | 'name'>
 type Notice = Omit<WantedEvent, 'name' | 'object'>
 
@@ -31,11 +39,7 @@ const maxMessageLength = 1000
 const maxCount = 2 ** 31 - 1
 
 /** `blocked` has the most urgent connections first. */
-export function planEvents(
-  cluster: Cluster,
-  { blocked, trials }: { readonly blocked: readonly BlockedNeed[]; readonly trials: readonly Trial[] },
-  now: Instant,
-): WantedEvent[] {
+export function planEvents(cluster: Cluster, { blocked, interrupted, trials }: Problems, now: Instant): WantedEvent[] {
   const expected: WantedEvent[][] = []
   const others: WantedEvent[][] = []
   for (const [owner, own] of groupBy(blocked, ({ need }) => ownersOf(need)[0])) {
@@ -59,6 +63,8 @@ export function planEvents(
         .flatMap((connection, place) => eventsOf(`other ${place}`, connection)),
     )
   }
+  for (const own of groupBy(interrupted, ({ client }) => workloadIdOfPod(client.meta)).values())
+    expected.push(eventsOfInterrupted(cluster, own))
   const ofTrials = trials.map((trial) => eventsOfTrial(cluster, trial, now))
   return [
     ...takeInTurns(expected, maxOfCluster.expected),
@@ -135,6 +141,48 @@ function noticeOfBlocked(connection: BlockedConnection, namespace: string): Noti
     count: Math.min(maxCount, Math.max(1, connection.attempts)),
     firstTime: connection.since,
     lastTime: connection.lastAttempt,
+  }
+}
+
+/** The interruptions are those of one workload. Its replicas that still get through have no Event. */
+function eventsOfInterrupted(cluster: Cluster, interrupted: readonly Interruption[]): WantedEvent[] {
+  // A steady order keeps the messages the same from one review to the next.
+  const byPodName = interrupted.toSorted((a, b) => compareText(a.client.meta.name, b.client.meta.name))
+  const connections = [...groupBy(byPodName, ({ flow }) => dependencyKeyOf(flow))].sort(([a], [b]) => compareText(a, b))
+  return connections.slice(0, maxOfWorkload.expectedConnections).flatMap(([key, ofPods]) => {
+    const [first] = ofPods
+    const { namespace } = first.client.meta
+    const owner = first.flow.pod.workload
+    const workload = owner && cluster.workloads.get(workloadKey(owner.kind, { namespace, name: owner.name }))
+    const ofWorkload = workload ? [workload.meta] : []
+    if ([...ofWorkload, first.client.meta].some((meta) => isIgnoredByAnnotation(cluster, meta, 'flow.failing')))
+      return []
+    const failures = totalOf(ofPods.map((one) => one.failures))
+    return [
+      ...eventsOn(ofWorkload, key, noticeOfInterruption({ ...first, failures })),
+      ...ofPods
+        .slice(0, maxOfWorkload.pods)
+        .flatMap((one) => eventsOn([one.client.meta], key, noticeOfInterruption(one))),
+    ]
+  })
+}
+
+function noticeOfInterruption({ client: { meta }, server, flow, failures }: Interruption): Notice {
+  const source = `${meta.namespace}/pod/${meta.name}`
+  const port = portTitle({ port: flow.peerPort ?? 0, protocol: flow.protocol })
+  const target = `${server.namespace}/${server.kind === 'service' ? 'svc' : 'pod'}/${server.name}${port}`
+  const command = shellCommand`portolan explain ${source} ${target} --broker`
+  const sentences = [
+    `Every new connection from ${source} to ${target} fails, although the network policies allow it.`,
+    'The server is ready, and no attempt was seen to reach it.',
+    `To check the network plugin and the path, run: ${command}`,
+  ]
+  return {
+    reason: 'AllowedConnectionFailing',
+    message: sentences.join(' '),
+    count: Math.min(maxCount, failures.count),
+    firstTime: printInstant(failures.first),
+    lastTime: printInstant(failures.last),
   }
 }
 

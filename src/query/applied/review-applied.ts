@@ -5,10 +5,11 @@ import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { type FailureRuns, noFailureRuns } from '#flows/failure-runs'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { createFlowEvaluator, evaluateFlow } from '#network/policy/audit/evaluate-flow'
+import { createFlowEvaluator, evaluateFlow, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { Cluster } from '#objects/model/cluster'
 import { type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
@@ -21,14 +22,22 @@ import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import { contradictionOf } from '#policies/standing/contradiction'
 import type { AppliedConnection, AppliedReview, BlockedConnection, WantedEvent } from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
+import { findInterrupted } from './find-interrupted'
 import { planEvents } from './plan-events'
 
 export type AppliedState = Omit<AppliedReview, 'time' | 'notes'> & { readonly events: WantedEvent[] }
 
 /** A client that has not tried for more than a day has given up, unless it is a job that waits for its next run. */
 const givenUpMicros = 26 * 3600 * microsPerSecond
+/** A deleted client can have been an intruder, so it stays until its alert has fired. */
+const deletedClientMicros = 3600 * microsPerSecond
 
-export function reviewApplied(context: Context, flows: readonly ObservedFlow[], now: Instant): AppliedState {
+export function reviewApplied(
+  context: Context,
+  flows: readonly ObservedFlow[],
+  now: Instant,
+  runs: FailureRuns = noFailureRuns,
+): AppliedState {
   const assessment = assess(context, flows, now)
   const { today, trials, workspace } = assessment
   const recorded = [...assessment.clusterNeeds.all.values()].filter(({ facts }) => facts.length > 0)
@@ -38,6 +47,7 @@ export function reviewApplied(context: Context, flows: readonly ObservedFlow[], 
       return found && isCurrent(need, found, now) ? { need, connection: describeBlocked(need, found) } : []
     })
     .sort((a, b) => compareUrgency(a.connection, b.connection))
+  const interrupted = findInterrupted(evaluatorOf(context), runs, now)
   return {
     namespaces: [...workspace.keys()].map((name) => ({
       name,
@@ -49,19 +59,23 @@ export function reviewApplied(context: Context, flows: readonly ObservedFlow[], 
       .filter((need) => contradictionOf(today, need, now)?.kind === 'not-enforced')
       .map(describeConnection),
     trials: trials.map(describeAppliedTrial),
-    events: planEvents(context.cluster, { blocked, trials }, now),
+    events: planEvents(context.cluster, { blocked, interrupted, trials }, now),
   }
 }
 
 /** Whether the applied policies deny each flow. It is much cheaper than a review, and tells which flows one needs. */
 export function screenFlows(context: Context, flows: readonly ObservedFlow[]): readonly boolean[] {
   const index = indexOf(context.cluster)
-  const evaluator = createFlowEvaluator(preparedPoliciesOf(context).base, index)
+  const evaluator = evaluatorOf(context)
   return flows.map((recorded) => {
     const flow = withPresentService(context.cluster, recorded)
     if (flow === undefined || leftoverOf(index, flow) !== undefined) return false
     return evaluateFlow(evaluator, flow).kind === 'denied'
   })
+}
+
+function evaluatorOf(context: Context): FlowEvaluator {
+  return createFlowEvaluator(preparedPoliciesOf(context).base, indexOf(context.cluster))
 }
 
 /** A Service that was created again keeps its history. A call to a deleted one fails whatever the policies say, and is left out. */
@@ -94,9 +108,14 @@ function assess(context: Context, flows: readonly ObservedFlow[], now: Instant):
   return createAssessor({ ...evidence, context, namespaces, declared })(workspace, new Set())
 }
 
-function isCurrent({ source: { owner, kind } }: Need, { lastAttempt, isExpected }: Blocked, now: Instant): boolean {
+function isCurrent(
+  { source: { owner, kind }, isAbandoned }: Need,
+  { lastAttempt, isExpected }: Blocked,
+  now: Instant,
+): boolean {
   // A client outside the cluster that has never been usual can be a scanner. The nodes and the API server are inside.
   if (owner === undefined && kind !== 'moving' && !isExpected) return false
+  if (isAbandoned) return now - lastAttempt < deletedClientMicros
   const exists = owner === undefined || owner.running.size > 0
   if (owner?.isScheduled) return (isExpected && exists) || now - lastAttempt < givenUpMicros
   return (exists || !isExpected) && now - lastAttempt < givenUpMicros
