@@ -82,7 +82,7 @@ export function shownFindings(findings: ReviewReport['result']['findings']): Rev
 /** Suggests only what is safe without a closer look, and never a command that writes nothing but the default deny. */
 export function nextDecision(items: readonly ReviewItem[]): string | undefined {
   const repairs = items.filter(({ isExpected }) => isExpected)
-  if (repairs.length > 0) return repairs.map(({ id }) => `--allow ${id}`).join(' ')
+  if (repairs.length > 0) return repairDecision(repairs, items)
   const blocking = items.filter(isBlocking)
   const [first] = blocking.filter(({ isUsual, decisions }) => !isUsual && decisions.length > 0)
   const usual = blocking.filter(({ isUsual }) => isUsual)
@@ -90,7 +90,26 @@ export function nextDecision(items: readonly ReviewItem[]): string | undefined {
     return items.some(({ isBaseline }) => isBaseline)
       ? '--allow usual  # with --allow ID for each baseline that you want'
       : '--allow usual'
-  return first && `--${first.decisions.join(' ID or --')} ID`
+  const closing = first?.kind === 'open' && first.command ? `  # or close it: ${first.command}` : ''
+  return first && `--${first.decisions.join(' ID or --')} ID${closing}`
+}
+
+function allowFlags(items: readonly ReviewItem[]): string {
+  return items.map(({ id }) => `--allow ${id}`).join(' ')
+}
+
+/** A server that no request has reached has not made its own calls yet, and these would be blocked next. */
+function repairDecision(repairs: readonly ReviewItem[], items: readonly ReviewItem[]): string {
+  const servers = new Set(repairs.flatMap(({ connections }) => connections.map(({ destination }) => destination)))
+  const onward = items.filter(
+    ({ kind, recorded, decisions, connections }) =>
+      (kind === 'denied' || kind === 'unseen') &&
+      recorded === undefined &&
+      decisions.includes('allow') &&
+      connections.some(({ source }) => servers.has(source)),
+  )
+  const advice = onward.length === 0 ? '' : `  # with ${allowFlags(onward)}, or the server's own calls fail next`
+  return allowFlags(repairs) + advice
 }
 
 /** `command` ends the trial, and is given only once that cuts nothing off. */
