@@ -21,7 +21,7 @@ import { findDegradation, severeLossShare } from './find-degradation'
 import type { StoredFlow } from './flow'
 import { type FlowHistory, failuresOf, signalsSince } from './flow-history'
 import type { FlowSignals } from './flow-signals'
-import { type DependencyFlows, serverAddressOf } from './group-dependencies'
+import { type DependencyFlows, isFromOwnNode, serverAddressOf } from './group-dependencies'
 import { type Instant, microsPerSecond, parseInstant, printInstant } from './instant'
 import { type Measure, measureFailures } from './measure-failures'
 
@@ -108,6 +108,8 @@ export function assessDependency(
     const failures = flatMapped(measure.histories, measure.failures)
     const endsBySilence =
       isGone ||
+      // A probe repeats. A pod's refused call to its own Service also comes from its node, and succeeds under another client.
+      isFromOwnNode(flows.own[0].flow) ||
       flows.own[0].flow.outcome?.kind === 'rejected' ||
       failures.every(({ kind }) => ['unresolved', 'stalled', 'slow', 'lossy'].includes(kind))
     return assessHealth(

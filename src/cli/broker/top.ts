@@ -127,6 +127,17 @@ function statusOf(top: TopRecord): ExitCode {
   return top.failing.current > 0 ? 1 : top.captureGaps.length > 0 || top.largest.total === 0 || isStale(top) ? 3 : 0
 }
 
+const ongoingMs = 120_000
+
+/** A failure stays current for some minutes after its client has stopped trying. */
+function isOngoing(
+  { isCurrent, lastSeen }: { isCurrent: boolean; lastSeen: string },
+  { newestFlow, until }: TopRecord,
+): boolean {
+  const end = Math.min(Date.parse(until), Date.parse(newestFlow ?? until))
+  return isCurrent && end - Date.parse(lastSeen) < ongoingMs
+}
+
 const ago = (time: string): string => `${printAge((Date.now() - Date.parse(time)) / 1000)} ago`
 const ends = ({ from, to, port }: TopConnection): string[] => [printMapNode(from), printMapNode(to), port]
 const volume = (one: TopConnection): string[] => [
@@ -200,7 +211,7 @@ function printTop(io: Io, top: TopRecord, flags: TopFlags): string {
         String(one.connections),
         printRate(one.perHour),
         hasKnownStart(one) ? ago(one.firstSeen) : '-',
-        one.state === 'intermittent' ? one.state : one.isCurrent ? 'ongoing' : ago(one.lastSeen),
+        one.state === 'intermittent' ? one.state : isOngoing(one, top) ? 'ongoing' : ago(one.lastSeen),
       ]),
     ),
     ...section(
