@@ -74,7 +74,7 @@ export function printReviewMarkdown(report: PrintedReport, command: string): str
     ...shownFindings(findings)
       .slice(0, 10)
       .map((finding) => `> **Warning:** ${cell(sentenceOf(finding))}`),
-    ...(next === undefined ? [] : [`    ${command.replaceAll('\n', ' ')} ${next}`]),
+    ...(next === undefined ? [] : [`    ${command} ${next}`.replaceAll(/[\r\n]/g, ' ')]),
     ...report.sentences.map(escapeMarkdown),
     ...(report.commands.length === 0
       ? []
