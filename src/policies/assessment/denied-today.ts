@@ -1,12 +1,14 @@
 /** Compares the files with the policies that the cluster has now. */
 
 import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { unappliedPolicies } from '#policies/files/deployed-state'
 import type { Need } from '#policies/needs/need'
 import { directions, hopOf } from '#policies/standing/judge-need'
 import { belongsToTrial } from '#policies/trial/list-trials'
@@ -39,6 +41,10 @@ export function enforcedToday(assessed: Assessed): readonly Direction[] {
   })
 }
 
+const editedPoliciesOf = memoize(({ today, parsed, namespace }: Assessed): readonly string[] =>
+  unappliedPolicies(today.policyIndex.cluster, parsed, namespace),
+)
+
 /** The applied policies that decide a need, and that the deployment may prune or change. */
 export function leftOutAllowing(assessed: Assessed, need: Need): readonly string[] {
   const { today, leftOut } = assessed
@@ -54,7 +60,7 @@ export function leftOutAllowing(assessed: Assessed, need: Need): readonly string
   const edited = (isDeniedToday(assessed, need) ? [] : allowing).filter(
     ({ policy, name }) =>
       obstacles.some(({ direction }) => direction === policy.direction) &&
-      viewOfPolicy(assessed, policy).parsed.manifests.has(name),
+      editedPoliciesOf(viewOfPolicy(assessed, policy)).includes(name),
   )
   const denying = obstacles.flatMap(({ policies }) => {
     const names = policies.map(printRef)
