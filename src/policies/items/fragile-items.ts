@@ -59,7 +59,7 @@ export function fragileItems(assessed: Assessed): readonly Item[] {
         formerIds: idsOfNeed(need, 'fragile'),
         kind: 'fragile',
         title: needTitle(need),
-        evidence: [evidence, ...(lost.length > 0 && !isPinned ? [] : ['no rule lasts, so --allow only hides this'])],
+        evidence: [evidence, ...(lost.length > 0 && !isPinned ? [] : ['--allow changes no rule, and accepts that'])],
         connections: [need],
         parts: partsOf(rules),
         ...(lost.length > 0 && !isPinned && { adds: 'next' }),

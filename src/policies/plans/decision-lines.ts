@@ -88,6 +88,8 @@ function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly Pla
   return item.connections.flatMap((need): readonly Placed[] => {
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
+    // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
+    if (item.alternative) return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
     if (item.kind !== 'unseen' || kind !== 'unknown') return []
     return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
   })
