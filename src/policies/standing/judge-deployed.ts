@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
-import type { KnownService, KnownWorkload } from '#flows/directory'
+import type { KnownPort, KnownService, KnownWorkload } from '#flows/directory'
 import { backendPortNumbers } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
@@ -17,7 +17,11 @@ import { judgeNeed, type NeedVerdict } from './judge-need'
 import type { ClassifiedUse, Judging } from './judging'
 
 /** `why` says why an allowed need may fail after the deployment, and `uses` are its connections then. */
-type Later = Pick<NeedVerdict, 'why' | 'change'> & { readonly uses: readonly ClassifiedUse[] }
+type Later = Pick<NeedVerdict, 'why' | 'change'> & {
+  readonly uses: readonly ClassifiedUse[]
+  /** Set if it is allowed at the next pods of its server, and the present ones will never get it. */
+  readonly isOnlyLater?: boolean
+}
 
 /** The present pods run until they are replaced, so each pair of old and new pods must pass. */
 export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs: ClusterNeeds): (need: Need) => Later {
@@ -131,10 +135,20 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
       [...new Set(targets)].map((target) => ({ ...use, pair: { ...use.pair, source, target, isPortUnknown: false } })),
     )
   const both = (end: AuditEndpoint): readonly AuditEndpoint[] => [end, next(end)]
+  /** Whether the pods of one version have the port under a name, by which a Service finds another port or none in the other version. */
+  const isOnlyAt = (version: 0 | 1, { pair: { target, port, protocol } }: ClassifiedUse): boolean => {
+    const [own, other] = version === 0 ? templatesOf(target) : templatesOf(target).toReversed()
+    const isPort = (one: KnownPort): boolean => one.port === port && one.protocol === protocol
+    const name = own?.ports.find(isPort)?.name
+    if (other === undefined || other.ports.some(isPort)) return false
+    return servicesOf(target).some(({ ports }) => ports.some(({ targetPort }) => targetPort === name))
+  }
   const replacing = (use: ClassifiedUse, isServer: boolean): readonly ClassifiedUse[] => {
     const { source, target } = use.pair
-    if (isServer) return next(target) === target ? [] : between(use, both(source), [next(target)])
-    return next(source) === source ? [] : between(use, [next(source)], both(target))
+    const isRenumbered = isOnlyAt(0, use)
+    if (isServer) return next(target) === target || isRenumbered ? [] : between(use, both(source), [next(target)])
+    const servers = isRenumbered ? [target] : isOnlyAt(1, use) ? [next(target)] : both(target)
+    return next(source) === source ? [] : between(use, [next(source)], servers)
   }
   return memoize((need: Need): Later => {
     const changes = [
@@ -159,7 +173,10 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
     )
     const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards, or between old and new pods; allow both versions until the rollout ends`
     const uses = changes.flatMap((one) => one.uses)
-    return failing.length === 0 ? { uses } : { uses, why, change: sortedJson(failing.map(({ to }) => to)) }
+    if (failing.length > 0) return { uses, why, change: sortedJson(failing.map(({ to }) => to)) }
+    const isOnlyLater =
+      uses.length > 0 && need.facts.length === 0 && sources.usesOf(need).every((use) => isOnlyAt(1, use))
+    return { uses, isOnlyLater }
   })
 }
 

@@ -36,7 +36,7 @@ type Port = Pick<Need, 'protocol' | 'port'>
 
 export const directions = ['ingress', 'egress'] as const
 
-const allowed: NeedVerdict = { kind: 'allowed', obstacles: [], isPartlyAllowed: true }
+export const allowed: NeedVerdict = { kind: 'allowed', obstacles: [], isPartlyAllowed: true }
 const probed: NeedVerdict = { ...allowed, kind: 'exempt', why: 'no policy filters the probes of the kubelet' }
 
 /** Other `uses` than its own can give the pods other labels, such as those of the next release. */

@@ -7,7 +7,7 @@ import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
 import type { Need } from '#policies/needs/need'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { judgeDeployed } from './judge-deployed'
-import { judgeNeed, type NeedVerdict, type Obstacle } from './judge-need'
+import { allowed, judgeNeed, type NeedVerdict, type Obstacle } from './judge-need'
 import { type ClassifiedUse, createJudging, type Judging, type JudgingSources } from './judging'
 
 /** What else can be true while the policies are deployed. */
@@ -50,8 +50,14 @@ export function createLedger(
     early !== undefined &&
     earlyJobs.has(need.source.key) &&
     (judgeNeed(early.judging, need).kind === 'denied' || early.afterDeployment(need).some(({ why }) => why))
+  const isOnlyLater = (need: Need): boolean =>
+    versions.length > 0 &&
+    need.facts.length === 0 &&
+    judges.every((judge) => judge.afterDeployment(need).every((later) => later.isOnlyLater)) &&
+    !isTooEarly(need)
   const verdictOf = (need: Need): NeedVerdict => {
     const verdict = judges.map(({ judging }) => judgeNeed(judging, need)).reduce(worse)
+    if (verdict.kind === 'denied' && isOnlyLater(need)) return allowed
     if (verdict.kind !== 'allowed') return verdict
     const { why, change } = judges.flatMap((judge) => judge.afterDeployment(need)).find((one) => one.why) ?? {}
     if (why !== undefined) return { ...verdict, kind: 'unknown', why, ...(change && { change }) }
