@@ -139,3 +139,76 @@ describeLab('two kustomizations that share an object of another namespace', () =
     expect(await review(...base())).toMatchObject(cut)
   })
 })
+
+describeLab('the overlays of two clusters', () => {
+  useRenderTools()
+  const owner = (name: string, directory: string): string => flux(name).replace(`./${name}`, `./${directory}`)
+  const deleteDb = (overlay: string): void =>
+    change(
+      `r/${overlay}/kustomization.yaml`,
+      /$/,
+      'patches: [{patch: "{$patch: delete, apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: db, namespace: shop}}"}]\n',
+    )
+  function overlays(mark: string) {
+    const { review, web, db } = start()
+    list('common', 'shop', `${web.replace('matchLabels: {app: web}', '{}')}---\n${db}`)
+    for (const name of ['east', 'west']) list(name, 'shop', '', '../common')
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{/g, `$&labels: {kustomize.toolkit.fluxcd.io/name: ${mark}}, `)
+    return review
+  }
+
+  test.each([[['west']], [['east', 'west']], [[]]])(
+    'stay apart if %j have a root, and the printed line chooses one',
+    async (roots) => {
+      const review = overlays('shop')
+      for (const name of ['east', 'west']) write(`r/clusters/${name}/shop.yaml`, owner('shop', name))
+      for (const name of roots) write(`r/clusters/${name}/system/sync.yaml`, owner('root', `clusters/${name}`))
+      commit()
+      deleteDb('west')
+      const { code, text } = await review(...base())
+      expect(code).toBe(2)
+      write('base/.portolan.yaml', /"([^"]+)" for clusters\/west/.exec(text)?.[1] ?? '')
+      expect(await review(...base())).toMatchObject(cut)
+    },
+  )
+
+  test.each(['flux', 'common/flux'])('are told apart by the names of their owners in %s', async (directory) => {
+    const review = overlays('west')
+    for (const name of ['east', 'west']) write(`r/${directory}/${name}.yaml`, flux(name))
+    commit()
+    deleteDb('east')
+    expect(await review(...base())).toMatchObject({ code: 0, text: expect.stringContaining('not judged') })
+    list('east', 'shop', '', '../common')
+    deleteDb('west')
+    expect(await review(...base())).toMatchObject(cut)
+  })
+
+  test('share their base even if the repository deploys only one', async () => {
+    const review = overlays('west')
+    write('r/flux/west.yaml', flux('west'))
+    deleteDb('west')
+    expect((await review('--allow', '88f73924')).folders).toEqual(['west'])
+  })
+
+  test('cannot replace a policy with one that a merge does not deploy', async () => {
+    const review = overlays('west')
+    write('r/flux/west.yaml', flux('west'))
+    commit()
+    deleteDb('west')
+    const successor = read('r/common/all.yaml').split('---\n')[1].replace('name: db', 'name: database')
+    write('r/portolan-policies/shop/db.yaml', successor)
+    expect(await review(...base())).toMatchObject({ ...cut, text: expect.stringContaining('until you apply them') })
+    apply(successor)
+    expect((await review(...base())).code).toBe(0)
+  })
+})
+
+describeLab('the render of a Helm release', () => {
+  test('gets its rule', async () => {
+    const { review, web, db } = start()
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{/g, '$&annotations: {meta.helm.sh/release-name: shop}, ')
+    write('r/all.yaml', `${web}---\n${db.replace('5432', '5433')}`)
+    expect((await review('--allow', '88f73924')).text).not.toContain('Release')
+    expect(read('r/all.yaml')).toContain('5432')
+  })
+})

@@ -174,7 +174,11 @@ export function printDeployment(
     ...(isDue && trial?.opens.length ? [describeOpened(trial.opens)] : []),
     ...differences,
     ...(isReady && !isDue && differences.length === 0 ? ['It has the policies of the files.'] : []),
-    ...(isDue && by.length > 0 ? [`Merge the files into Git, for ${joinWithLimit(by, 3)} to deploy them.`] : []),
+    ...(isDue && by.length > 0
+      ? [
+          `Merge ${separate ? `any change outside ${separate}` : 'the files'} into Git, for ${joinWithLimit(by, 3)} to deploy ${separate ? 'it' : 'them'}.`,
+        ]
+      : []),
     ...(isDue && pipeline ? [`Deploy ${pipeline.join(', then ')} with your pipeline, which has all the values.`] : []),
     ...(isDue && trial && apply.length === 0
       ? [

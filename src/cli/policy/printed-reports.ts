@@ -17,6 +17,7 @@ import type { ReviewReport, ReviewResult } from '#policies/review/report-namespa
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { isOnlyAddition } from '#policies/review/rollout'
 import type { NamespaceFiles, PolicyStore } from '#sources/policies/open-policies'
+import { isWithin } from '#sources/repository/boundary'
 import {
   type ApplyFlags,
   clusterOptions,
@@ -62,13 +63,23 @@ export function printedReports(
   /** An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks. */
   const deployEdit = (namespace: string): ReturnType<typeof printDeployment> => {
     if (pathsOf(namespace).every((path) => path === decisionsFile)) return { sentences: [], commands: [] }
-    const earlier = unappliedPolicies(context.cluster, parseInput(namespace, store.filesOf(namespace)), namespace)
+    const view = editedView(namespace)
+    const parsed = parseInput(namespace, store.filesOf(namespace))
+    // Portolan's own directory is applied alone, so the other files do not matter to an edit there.
+    const separate = view.pieces.find(
+      ({ isOwn, entry }) =>
+        isOwn && pathsOf(namespace).every((path) => path === decisionsFile || isWithin(entry, path)),
+    )
+    const earlier = unappliedPolicies(context.cluster, parsed, namespace).filter(
+      (name) => separate === undefined || isWithin(separate.entry, parsed.manifests.get(name)?.origin.file ?? ''),
+    )
     if (earlier.length > 0 && !onlyAdds(namespace))
       return {
         sentences: [`The files of ${namespace} have other changes too. Apply them once its review is READY.`],
         commands: [],
       }
-    return printDeployment(describeDeployment(context, namespace, editedView(namespace), flags, []), true)
+    const deployed = separate === undefined ? view : { ...view, pieces: [separate] }
+    return printDeployment(describeDeployment(context, namespace, deployed, flags, []), true)
   }
   return review.reports.map((report) => {
     const { namespace } = report.result

@@ -24,7 +24,7 @@ import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
 import { withPossibleDeletions } from './repairing-change'
-import { unjudgedChanges } from './unjudged-changes'
+import { changedInputs, unjudgedChanges } from './unjudged-changes'
 
 type ChangeSetting = {
   readonly base: string
@@ -62,8 +62,10 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     })
   const compareEach = (names: readonly string[]): readonly Difference[] =>
     candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
-  const unjudgedIn = (names: readonly string[]): readonly Finding[] =>
-    errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)
+  const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
+    ...(errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)),
+    ...changedInputs(base.repository, head.repository),
+  ]
   const ofObjects = directoryOfCluster(context.cluster)
   const listed = context.hasObjects ? namesIn(ofObjects) : []
   if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)

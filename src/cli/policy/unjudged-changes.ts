@@ -1,19 +1,21 @@
-/** Names the changed policies that the review of a change has left out, so that it never passes over one in silence. */
+/** Names the changed files that the review of a change has left out, so that it never passes over one in silence. */
 
-import { relative } from 'node:path'
+import { join, relative } from 'node:path'
 import type { Finding } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import { joinWithLimit } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput } from '#policies/assessment/workspace'
 import { type Difference, onlyIn } from '#policies/change/compare-sides'
 import type { Side } from '#policies/change/side'
-import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
+import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isUnplaced, type Repository } from '#sources/policies/group-pieces'
 import { isTemplate } from '#sources/repository/apply-gitops'
+import { isWithin } from '#sources/repository/boundary'
 
-type Written = { readonly entry: string; readonly file: string; readonly object: RawObject }
+type Written = { readonly file: string; readonly object: RawObject }
 
 /** `differences` has one element for each deployment that was judged. */
 export function unjudgedChanges(
@@ -22,18 +24,24 @@ export function unjudgedChanges(
   differences: readonly Difference[],
   namespace: string | undefined,
 ): readonly Finding[] {
-  const before = writtenIn(base, namespace)
-  const after = writtenIn(head, namespace)
-  const keyOf = ({ entry, object }: Written): string => `${entry} ${contentOf(object)}`
-  const changed = [...onlyIn(after, before, keyOf), ...onlyIn(before, after, keyOf)]
+  const before = groupBy(writtenIn(base, namespace), ({ object }) => contentOf(object))
+  const after = groupBy(writtenIn(head, namespace), ({ object }) => contentOf(object))
+  // Several overlays can render one policy, and a file that only moves changes no count.
+  const changed = [...before, ...after].flatMap(([content, written]) =>
+    before.get(content)?.length === after.get(content)?.length ? [] : written,
+  )
   if (changed.length === 0) return []
-  const judged = differences.flatMap((one) => [one.base, one.head]).flatMap(manifestsIn)
+  const judged = differences.flatMap(changedManifestsOf)
   const judgedRules = new Set(judged.map(rulesOf))
   const judgedFiles = new Set(judged.map(({ origin }) => origin.file))
   // The rules of a chart can name its namespace, which is filled in only when it is judged.
   const isJudged = ({ object }: Written): boolean =>
     judgedRules.has(rulesOf(object)) || (isUnplaced(object) && judgedFiles.has(object.origin.file))
-  const files = new Set(changed.filter((one) => !isJudged(one)).map(({ file }) => file))
+  const textOf = (repository: Repository, file: string): string | undefined =>
+    repository.textOf(join(repository.root, file))
+  const unjudged = changed.filter((one) => !isJudged(one))
+  const edited = unjudged.filter(({ file }) => textOf(base, file) !== textOf(head, file))
+  const files = new Set((edited.length > 0 ? edited : unjudged).map(({ file }) => file))
   if (files.size === 0) return []
   const message = `changed but not judged, because nothing shows that this cluster gets that version: ${joinWithLimit([...files], 5)}. If it does, review the directory that deploys it`
   return [reviewFinding('review.not-read', { message })]
@@ -45,12 +53,19 @@ function writtenIn({ entryPoints, root }: Repository, namespace: string | undefi
     namespace === undefined || isUnplaced(object) || (namespaceOf(object) ?? namespace) === namespace
   return entryPoints
     .filter(({ isRelated }) => isRelated)
-    .flatMap(({ name, pieces }) =>
+    .flatMap(({ pieces }) =>
       pieces
         .flatMap(({ policies }) => policies)
         .filter(({ object }) => isInScope(object) && !isTemplate(object))
-        .map(({ object }) => ({ entry: name, file: relative(root, object.origin.file), object })),
+        .map(({ object }) => ({ file: relative(root, object.origin.file), object })),
     )
+}
+
+function changedManifestsOf({ base, head }: Difference): readonly RawObject[] {
+  const before = manifestsIn(base)
+  const after = manifestsIn(head)
+  const keyOf = (policy: RawObject): string => `${refOfManifest(policy).name} ${contentOf(policy)}`
+  return [...onlyIn(before, after, keyOf), ...onlyIn(after, before, keyOf)]
 }
 
 function manifestsIn({ workspace }: Side): readonly RawObject[] {
@@ -58,3 +73,27 @@ function manifestsIn({ workspace }: Side): readonly RawObject[] {
 }
 
 const rulesOf = ({ value }: RawObject): string => sortedJson([value.spec, value.specs])
+
+/** A YAML file without objects can be the input of a generator, such as the list from which an ApplicationSet installs charts. */
+export function changedInputs(base: Repository, head: Repository): readonly Finding[] {
+  const before = inputsOf(base)
+  const after = inputsOf(head)
+  const names = [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name))
+  if (names.length === 0) return []
+  const message = `changed, and not read as a manifest or as values: ${joinWithLimit(names, 5)}. If a pipeline renders manifests from such a file, review that render`
+  return [reviewFinding('review.not-read', { message })]
+}
+
+function inputsOf({ separateFiles, pieces, root, directory, textOf }: Repository): ReadonlyMap<string, string> {
+  const valueFiles = pieces.flatMap(({ by, values }) => [
+    ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),
+    ...(values?.given ?? []),
+  ])
+  const read = new Set(valueFiles.map((file) => relative(root, file)))
+  const texts = separateFiles
+    .filter((file) => /\.ya?ml$/.test(file) && isWithin(directory, file))
+    .map((file) => [relative(root, file), textOf(file) ?? ''] as const)
+  const isManifestOrEmpty = (text: string): boolean =>
+    /^(?:- +|\{)?["']?apiVersion\b/m.test(text) || !/^[^#\n]*\w/m.test(text)
+  return new Map(texts.filter(([name, text]) => !read.has(name) && !isManifestOrEmpty(text)))
+}

@@ -71,7 +71,9 @@ export function assessChange(difference: Difference, ofBase: Evidence, ofHead: E
   const lingering = states.lingering && stageOf(common, states.lingering, { deployed: head.deployed })
   const after = stageOf(common, states.after, {
     deployed: head.deployed,
-    alternatives: lingering ? [lingering.enforced.policyIndex] : [],
+    alternatives: [lingering?.enforced.policyIndex, states.onlyMerged && indexOf(states.onlyMerged)].filter(
+      (index) => index !== undefined,
+    ),
     before: head.deployed?.workloads.some(({ isEarly }) => isEarly) ? indexOf(states.early) : undefined,
   })
   return { ...difference, states, before, after, lingering, touched: touchedNamespaces(difference, names) }

@@ -43,13 +43,11 @@ export function compareSides(base: Side, head: Side): Difference {
     withObjects: new Set(objects.map(([, namespace]) => namespace)),
     addedDecisions: onlyIn(head.decisions.all, base.decisions.all, printDecision),
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
-    changedSources: onlyIn(head.unread, base.unread, (source) => `${scopeOf(source)} ${source.name} ${source.digest}`),
-    removedSources: onlyIn(base.unread, head.unread, (source) => `${scopeOf(source)} ${source.mark ?? source.name}`),
+    changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
+    removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
     newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
   }
 }
-
-const scopeOf = ({ isClusterWide, namespace }: Side['unread'][number]): string => (isClusterWide ? '' : namespace)
 
 export function onlyIn<Entry>(
   entries: readonly Entry[],
@@ -69,6 +67,9 @@ export type States = Readonly<Record<'before' | 'after', Cluster>> & {
   /** The deleted policies that nothing is known to prune, and the state with them. */
   readonly unpruned: readonly string[]
   readonly lingering: Cluster | undefined
+  /** The changed policies that a merge does not deploy and that the cluster lacks, and the state without that part of the change. */
+  readonly undeployed: readonly string[]
+  readonly onlyMerged: Cluster | undefined
   /** The policies under which a Job of the change can run. */
   readonly early: Cluster
   /** The changed policies that the cluster does not have as the base has them. */
@@ -91,8 +92,14 @@ export function statesOf(applied: Cluster, difference: Difference): States {
   const merged = withNamespaces(overlay(before, head.policies), base, head)
   const without = (names: readonly string[]): Cluster =>
     filterPolicies(merged, (policy) => !names.includes(nameOfPolicy(policy)))
+  const undeployed = [...policies.keys()].filter(
+    (name) => head.appliedByHand.has(name) && meaningOf(inCluster.get(name)) !== meaningOf(inHead.get(name)),
+  )
+  const unchanged = filterPolicies(before, (policy) => undeployed.includes(nameOfPolicy(policy)))
   return {
     before,
+    undeployed,
+    onlyMerged: undeployed.length === 0 ? undefined : overlay(without([...deleted, ...undeployed]), unchanged),
     after: without(deleted),
     unpruned,
     lingering: unpruned.length === 0 ? undefined : without(deleted.filter((name) => !unpruned.includes(name))),

@@ -1,6 +1,7 @@
 /** The query of `policy review --base`: what a change opens and closes, and what it breaks. */
 
 import type { Finding } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -25,6 +26,7 @@ import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, isCut } from './cut-items'
+import { lostServiceItems } from './lost-services'
 import { newTrialItems, newTrials } from './new-trials'
 import { openedItems } from './opened-items'
 import { replacedClientItems } from './replaced-clients'
@@ -100,6 +102,7 @@ function judge(
   const access = changedAccess(change)
   const ofNamespaces = [...change.after.lasting.workspace.keys()].flatMap((namespace) =>
     [
+      ...lostServiceItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),
       ...replacedClientItems(change, namespace),
@@ -107,7 +110,8 @@ function judge(
       ...unreadSourceItems(change, namespace),
     ].map((item) => ({ ...item, namespace })),
   )
-  const items = [...cutItems(change), ...newTrialItems(change), ...ofNamespaces].sort(
+  const distinct = [...groupBy(ofNamespaces, ({ id }) => id).values()].map(([item]) => item)
+  const items = [...cutItems(change), ...newTrialItems(change), ...distinct].sort(
     (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind),
   )
   const result: ChangeResult = {
@@ -165,6 +169,11 @@ function notesOf(change: Change): readonly Finding[] {
       'review.cluster-differs',
       'nothing is known to prune these, so they leave open what they opened until you delete them',
       states.unpruned,
+    ),
+    ...note(
+      'review.cluster-differs',
+      'a merge does not deploy these, so they allow nothing until you apply them',
+      states.undeployed,
     ),
     ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
     ...note(

@@ -15,7 +15,7 @@ import type { Decisions } from '#policies/decisions/decisions'
 import { meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
 import type { Policy } from '#policies/files/policy-fate'
 import { refOfManifest } from '#policies/files/policy-manifest'
-import type { UnreadSource } from '#policies/files/rendering'
+import type { RenderedPolicy, UnreadSource } from '#policies/files/rendering'
 import { type Deployed, joinDeployed, versionsOf } from '#policies/needs/deployed-objects'
 import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 
@@ -33,6 +33,8 @@ export type Side = {
   readonly policies: Cluster
   /** The names of those whose deployment would also delete them. */
   readonly prunable: ReadonlySet<string>
+  /** The names of those that a merge does not deploy. */
+  readonly appliedByHand: ReadonlySet<string>
   readonly deployed: Deployed | undefined
   readonly decisions: Decisions
   readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
@@ -51,9 +53,8 @@ export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly st
   return {
     workspace,
     policies: { ...emptyCluster, ...Object.fromEntries(joined) },
-    prunable: new Set(
-      rendered.flatMap(({ object, isPrunable }) => (isPrunable ? printRef(refOfManifest(object)) : [])),
-    ),
+    prunable: namesOf(rendered.filter(({ isPrunable }) => isPrunable)),
+    appliedByHand: namesOf(rendered.filter(({ isAppliedByHand }) => isAppliedByHand)),
     deployed: joinDeployed(new Map(parsed.map(({ namespace, deployed }) => [namespace, deployed]))),
     decisions: decisionsOfWorkspace(workspace),
     unread: parsed.flatMap(({ namespace, sources }) =>
@@ -63,6 +64,10 @@ export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly st
       doubts.map(({ message }) => ({ namespace, message: message.replaceAll(/[^\s'"(]+/g, withoutPrefix) })),
     ),
   }
+}
+
+function namesOf(policies: readonly RenderedPolicy[]): ReadonlySet<string> {
+  return new Set(policies.map(({ object }) => printRef(refOfManifest(object))))
 }
 
 /** A change must be able to repair a broken file. The applied policies then take the place of the base's. */

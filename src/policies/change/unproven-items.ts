@@ -120,7 +120,8 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
   const removed = change.removedSources
     .filter(({ policyNames }) => policyNames)
     .map((one) => ({ ...one, digest: 'removed' }))
-  const sources = [...change.changedSources, ...removed].filter(isOwn)
+  const all = [...change.changedSources, ...removed]
+  const sources = all.filter(isOwn)
   const doubts = change.newDoubts.filter(isOwn)
   if (sources.length + doubts.length === 0) return []
   const view = viewOf(change.after.lasting, namespace)
@@ -134,10 +135,11 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
     return riskItem(view, {
       kind: 'unseen',
       meaning: `changed ${name}`,
-      extent: versions.map(({ digest }) => digest),
+      isCommon: true,
+      extent: [...new Set(all.flatMap((source) => (source.name === name ? source.digest : [])))],
       title: `${name} changes, and was not read`,
       evidence: [
-        'it can change labels, ports or policies; add --download or --charts for a chart, or review the rendered manifests',
+        'it can change labels, ports or policies; add --download or --charts for a remote chart, --values for a local one, or review the rendered manifests',
       ],
     })
   })
@@ -145,6 +147,7 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
     riskItem(view, {
       kind: 'unseen',
       meaning: message,
+      isCommon: true,
       title: `the files of ${namespace} cannot be evaluated`,
       evidence: [message],
     }),

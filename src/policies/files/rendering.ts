@@ -19,6 +19,8 @@ export type Homes = Readonly<Record<'namespace' | 'workloads', Home>>
 
 /** `object` is as it is deployed, and `source` as it is written. `lock` is the reason why the text must not be edited. */
 export type RenderedPolicy = {
+  /** Set if a merge does not deploy it. */
+  readonly isAppliedByHand?: boolean
   readonly object: RawObject
   readonly source?: RawObject | undefined
   readonly lock?: string | undefined
@@ -39,8 +41,6 @@ export type UnreadSource = {
   readonly isNew?: boolean
   /** The names that its policies can have. */
   readonly policyNames?: readonly string[]
-  /** Every namespace lists such a source, but a change to it is one item. */
-  readonly isClusterWide?: boolean
 }
 
 export type Rendering = {

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import type { Cluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
 import { ownerMarkOf } from '#policies/files/policy-fate'
+import { refOfManifest } from '#policies/files/policy-manifest'
 import type { InstalledRelease } from '../read-text'
 import type { Piece } from './trace-policies'
 
@@ -68,7 +69,7 @@ export function readMarks(applied: Cluster, reviewed: string | undefined): Appli
 }
 
 /** The mark that the applied objects of a piece have, as `ownerMarkOf` writes it. */
-export function markOfPiece({ by, installed }: Piece): string | undefined {
+export function markOfPiece({ by, installed }: Pick<Piece, 'by' | 'installed'>): string | undefined {
   if (by === undefined) return installed?.owner
   const [kind = '', id = ''] = by.owner.split(' ')
   return kind === 'HelmRelease' ? `Release ${by.release?.name}` : `${kind} ${basename(id)}`
@@ -77,4 +78,20 @@ export function markOfPiece({ by, installed }: Piece): string | undefined {
 /** Helm always deletes what a release no longer has. */
 export function prunes(piece: Piece): boolean {
   return piece.by?.prunes ?? markOfPiece(piece)?.startsWith('Release ') === true
+}
+
+/** The pieces that have applied none of their policies, while the cluster has some of those from another of these pieces. */
+export function supersededPieces(pieces: readonly Piece[], marks: Marks): ReadonlySet<Piece> {
+  const definitions = pieces.flatMap((piece) =>
+    piece.policies.map(({ object }) => {
+      const ref = refOfManifest(object)
+      const key = printRef(ref)
+      return { piece, key, appliedMark: marks.get(ref.namespace ?? '')?.get(key) }
+    }),
+  )
+  const owned = definitions.filter(({ piece, appliedMark }) => piece.by && appliedMark === markOfPiece(piece))
+  const owners = new Set(owned.map(({ piece }) => piece))
+  const keys = new Set(owned.map(({ piece, key }) => `${piece.by?.cluster} ${key}`))
+  const copies = definitions.filter(({ piece, key }) => !owners.has(piece) && keys.has(`${piece.by?.cluster} ${key}`))
+  return new Set(copies.map(({ piece }) => piece))
 }

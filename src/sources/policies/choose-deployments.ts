@@ -9,6 +9,7 @@ import {
   clusterWidePoliciesOf,
   compareWithCluster,
   equalsCluster,
+  isPathOfOwner,
   type Presence,
   wholeCluster,
 } from './compare-with-cluster'
@@ -54,6 +55,7 @@ export function chooseDeployments(repository: Repository, scope: Scope): Choice 
   const declared = preferring(listed, ({ isDeclared }) => isDeclared)
   const evidence: readonly Evidence[] = [
     (entry) => presenceOf(entry) === 'marked',
+    (entry) => isPathOfOwner(repository, entry, scope),
     (entry, rivals) => equalsCluster(repository, entry, rivals, scope),
     (entry, rivals) => equalsCluster(repository, entry, rivals, wholeCluster),
   ]

@@ -1,6 +1,6 @@
 /** What the applied objects show about the entry points that could deploy a namespace. */
 
-import { relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
@@ -72,7 +72,9 @@ export function compareWithCluster(
     const isChart = slotsIn(entry).some(({ kind }) => kind === 'chart')
     const found = foundMarksOf(entry)
     if (found.length === 0) return !isNamed(entry) && (isChart || hasWorkload(entry)) ? 'absent' : 'unknown'
-    const fitting = found.filter((mark) => !ofRepository.has(mark) && (isChart || !mark.startsWith('Release')))
+    // Where there is nothing to render, the plain files can be the output of a chart.
+    const mayBeRelease = isChart || repository.entryPoints.every(({ isPlain }) => isPlain)
+    const fitting = found.filter((mark) => !ofRepository.has(mark) && (mayBeRelease || !mark.startsWith('Release')))
     if (fitting.length === 0) return 'foreign'
     return fitting.some(Boolean) ? 'marked' : 'unmarked'
   })
@@ -98,6 +100,16 @@ export function compareWithCluster(
 
   const presences = new Map(entries.map((entry) => [entry, isLoose(entry) ? 'loose' : presenceOf(entry)]))
   return (entry) => presences.get(entry) ?? 'unknown'
+}
+
+/** Whether a Kustomization or an Application that nothing deploys names its path, and has marked objects of the namespace. */
+export function isPathOfOwner({ writtenTargets, marks, root }: Repository, entry: EntryPoint, scope: Scope): boolean {
+  const [top] = slotsIn(entry)
+  if (top === undefined || entry.isDeclared) return false
+  const owners = new Set(marks.get(scope.namespace)?.values())
+  return writtenTargets.some(
+    (by) => by.path && relative(join(root, by.path), top.directory) === '' && owners.has(markOfPiece({ by })),
+  )
 }
 
 /**

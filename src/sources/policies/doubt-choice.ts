@@ -6,7 +6,7 @@ import { contentOf, isNetworkPolicy } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Choice, isRefuted } from './choose-deployments'
-import { clusterWidePoliciesOf, objectsIn, policiesIn } from './compare-with-cluster'
+import { clusterWidePoliciesOf, isPathOfOwner, objectsIn, policiesIn } from './compare-with-cluster'
 import { type EntryPoint, isUnplaced, namesService, type Repository, type Scope, slotsIn } from './group-pieces'
 import { ownDirectoryOf, type Piece } from './trace-policies'
 
@@ -51,14 +51,17 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
       .join(),
   )
   const disputed = [...new Set(candidates.flat())].filter((entry) => !candidates.every((set) => set.includes(entry)))
-  const pathOf = (entry: EntryPoint): string =>
-    relative(repository.root, slotsIn(entry)[0]?.directory ?? repository.root) || '.'
-  const kept = new Set(first.map(pathOf))
-  const unwanted = [...new Set(disputed.map(pathOf))].filter((path) => !kept.has(path))
+  const pathOf = (entry: EntryPoint): string => relative(repository.root, entry.location) || '.'
+  const lines = candidates.flatMap((entries) => {
+    const kept = new Set(entries.map(pathOf))
+    const unwanted = [...new Set(disputed.map(pathOf))].filter((path) => !kept.has(path))
+    const own = entries.find((entry) => disputed.includes(entry))
+    return own && unwanted.length > 0 ? `"exclude: [${unwanted.join(', ')}]" for ${pathOf(own)}` : []
+  })
   const advice =
-    unwanted.length === 0
+    lines.length === 0
       ? 'render the one of this cluster into a directory, and review that'
-      : `review the directory of the right one, or list the others in .portolan.yaml, as in "exclude: [${unwanted.join(', ')}]"`
+      : `review the directory of the right one, or add a line to .portolan.yaml, such as ${lines.slice(0, 3).join(', or ')}`
   const names = joinWithLimit(
     disputed.map(({ name }) => name),
     12,
@@ -70,17 +73,17 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   }
 }
 
-function doubtUndeclared({
-  repository: { root, directory },
-  considered,
-  chosen: [first],
-  near,
-}: Facts): readonly string[] {
+function doubtUndeclared({ repository, considered, chosen: [first], near, scope }: Facts): readonly string[] {
+  const { root, directory } = repository
   if (first?.isDeclared || isSideline(relative(root, directory)) || isWithin(ownDirectoryOf(root), directory)) return []
   const hasGitOps = considered.some(({ isDeclared }) => isDeclared)
   // The repository has nothing of this namespace, so its policies get a directory of their own.
   if (near.length === 0 && relative(root, directory) === '') return []
   if (!hasGitOps && !first?.isOmitted) return []
+  if (first !== undefined && isPathOfOwner(repository, first, scope))
+    return [
+      `nothing in the repository deploys the Kustomization or Application of ${first.name}; if you apply that by hand, list the directories that are deployed under paths in .portolan.yaml`,
+    ]
   const lack = hasGitOps
     ? 'no Flux Kustomization or Application of the repository deploys'
     : 'the kustomization above does not list'

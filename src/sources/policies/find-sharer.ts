@@ -14,7 +14,7 @@ type Use = {
   readonly piece: Piece
 }
 
-/** An entry point that nothing deploys, such as one that a test builds, shares a file only if it has another namespace. */
+/** An entry point that only collects what is deployed, such as one that a test builds, shares a file only if it has another namespace. */
 export function findSharer(repository: Repository, path: string, chosen: EntryPoint | undefined): string | undefined {
   const excluded = repository.excludedUsers.get(join(path)) ?? repository.excludedUsers.get(dirname(path))
   if (excluded !== undefined) return excluded
@@ -24,7 +24,17 @@ export function findSharer(repository: Repository, path: string, chosen: EntryPo
   const isDeployed = ({ isDeclared, isOmitted, isSample }: EntryPoint): boolean =>
     isDeclared || (chosen?.isDeclared === false && (!isOmitted || chosen.isOmitted) && (!isSample || chosen.isSample))
   const [first, second] = uses.filter(({ entry }) => isDeployed(entry))
-  const other = second ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
+  // Another repository can deploy an overlay that this one does not.
+  const top = first?.piece.slots[0]?.kustomization
+  const sibling = uses.find(
+    ({ entry, piece }) =>
+      top !== undefined &&
+      !entry.isOmitted &&
+      !entry.isSample &&
+      piece.slots.every(({ kustomization }) => kustomization !== top),
+  )
+  const other =
+    second ?? sibling ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)
   if (first === undefined || other === undefined) return undefined
   return [first, other]
     .map(({ piece, entry }) => (first.entry === other.entry && piece.by?.owner) || entry.name)

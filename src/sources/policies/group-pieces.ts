@@ -8,12 +8,14 @@ import type { Cluster } from '#objects/model/cluster'
 import { inNamespace, isClusterWide, namespaceOf } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
-import { type Marks, markOfPiece } from './applied-marks'
+import { type Marks, markOfPiece, supersededPieces } from './applied-marks'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
 /** What one entry point deploys to one cluster. */
 export type EntryPoint = {
   readonly name: string
+  /** The path that the settings must exclude to leave it out. */
+  readonly location: string
   readonly cluster: string
   readonly pieces: readonly Piece[]
   /** A Flux Kustomization or an Application names its paths. */
@@ -70,7 +72,7 @@ const startOf = (pieces: readonly Piece[]): Piece | undefined => pieces.find(({ 
 function splitByCluster(
   together: readonly [Piece, ...Piece[]],
   isSample: boolean,
-  { root, directory }: Surroundings,
+  { root, directory, marks }: Surroundings,
 ): readonly EntryPoint[] {
   const [
     {
@@ -89,18 +91,28 @@ function splitByCluster(
   const isCollection = start?.slots.slice(1).some(({ kustomization = '' }) => deployed.has(kustomization))
   const isInDirectory = (slot: Slot): boolean =>
     [slot.directory, ...slot.files].some((path) => isWithin(directory, path))
-  return [...groupBy(together, ({ by }) => by?.cluster ?? (isCollection ? undefined : ''))].map(
-    ([cluster, pieces]) => ({
-      name: cluster ? `${title} on ${cluster}` : title,
-      cluster: cluster ?? '',
-      pieces,
-      isSample,
-      isDeclared: !isSample && targets.length > 0 && cluster !== undefined,
-      isOmitted: false,
-      isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
-      isRelated: pieces.some(({ slots }) => slots.some(isInDirectory)),
-    }),
-  )
+  const superseded = supersededPieces(together, marks)
+  const clusterOf = (piece: Piece): string | undefined =>
+    superseded.has(piece) ? 'another cluster' : (piece.by?.cluster ?? (isCollection ? undefined : ''))
+  return [...groupBy(together, clusterOf)].map(([cluster, pieces]) => ({
+    name: cluster ? `${title} on ${cluster}` : title,
+    location: locationOf(pieces, root),
+    cluster: cluster ?? '',
+    pieces,
+    isSample,
+    isDeclared: !isSample && targets.length > 0 && cluster !== undefined,
+    isOmitted: false,
+    isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
+    isRelated: pieces.some(({ slots }) => slots.some(isInDirectory)),
+  }))
+}
+
+/** The root of a Flux cluster deploys the directory around itself, whose other files would become an entry point without it. */
+function locationOf(pieces: readonly [Piece, ...Piece[]], root: string): string {
+  const [{ definedIn, slots }] = pieces
+  const start = definedIn ?? slots[0]?.directory ?? root
+  const paths = pieces.flatMap(({ by }) => (by?.path === undefined || by.path === '.' ? [] : join(root, by.path)))
+  return paths.find((path) => isWithin(path, start)) ?? start
 }
 
 function isOmitted(entry: EntryPoint, all: readonly EntryPoint[]): boolean {

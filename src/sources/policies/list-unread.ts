@@ -2,7 +2,7 @@
 
 import { relative } from 'node:path'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { isClusterWide, isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
+import { isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { UnreadSource } from '#policies/files/rendering'
 import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
@@ -44,8 +44,11 @@ function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespa
 
 function unknownValues({ root, textOf }: Repository, { values }: Piece): readonly UnreadSource[] {
   const files = [...(values?.unused ?? []), ...(values?.policy !== undefined && !values.given ? [values.policy] : [])]
-  return files.map((file) => ({ name: relative(root, file), digest: digestOf(textOf(file)) }))
+  return files.map((file) => ({ name: relative(root, file), digest: digestOf(withoutComments(textOf(file))) }))
 }
+
+/** Helm runs the actions in a comment too, so a line with one stays. */
+const withoutComments = (text = ''): string => text.replaceAll(/^ *#[^{}\n]*\n/gm, '')
 
 /** A policy with a variable, or an object from which OpenShift, Kyverno or the Flux Operator creates policies. */
 function templateOf(object: RawObject, { namespace }: Scope): UnreadSource | undefined {
@@ -55,5 +58,5 @@ function templateOf(object: RawObject, { namespace }: Scope): UnreadSource | und
   const text = JSON.stringify(object.value)
   if (!mayHavePolicy(text) || (written !== namespace && !written.includes('{'))) return undefined
   const policyNames = isGenerator ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
-  return { name: keyOfObject(object), digest: digestOf(text), policyNames, isClusterWide: isClusterWide(object) }
+  return { name: keyOfObject(object), digest: digestOf(text), policyNames }
 }

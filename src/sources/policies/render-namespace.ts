@@ -139,6 +139,7 @@ function collectPolicies(
           lock,
           piece,
           isPrunable: prunes(piece),
+          isAppliedByHand: piece.isOwn === true,
         })
       }
     }

@@ -17,7 +17,7 @@ import { isRenderedAsWritten } from '#policies/files/rendering'
 import { isDirectory } from '../optional-files'
 import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isWithin } from '../repository/boundary'
-import type { Delivery, RepositoryLayout, SkippedUnit } from '../repository/find-units'
+import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
 import { openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
@@ -43,7 +43,7 @@ export type Slot = {
 export type TracedPolicy = { readonly object: RawObject; readonly source?: RawObject; readonly slot?: Slot }
 
 /** What is rendered in one piece. `failures` are the reasons why some of it is missing. */
-export type Piece = Pick<Delivery, 'entry' | 'by'> & {
+export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly installed?: InstalledRelease | undefined
   /** Set for a chart that no object of the repository deploys. `given` are the user's value files. */
   readonly values: (ValueFiles & { readonly given: readonly string[] | undefined }) | undefined
@@ -74,7 +74,9 @@ export type TraceOptions = ReadOptions & {
 }
 
 /** `textOf` returns a file as it was when it was first read, and nothing for one that is absent or outside the repository. */
-export type Traced = {
+export type Traced = Pick<TracedRepository, 'writtenTargets'> & {
+  /** The YAML and JSON files that no kustomization or chart includes. */
+  readonly separateFiles: readonly string[]
   readonly pieces: readonly Piece[]
   readonly ownPieces: readonly OwnPiece[]
   readonly excludedUsers: ReadonlyMap<string, string>
@@ -92,9 +94,18 @@ type Tracer = Pick<Traced, 'textOf'> & {
   readonly parse: ReadOptions['parse']
 }
 
+const nothing: Traced = {
+  pieces: [],
+  ownPieces: [],
+  writtenTargets: [],
+  separateFiles: [],
+  excludedUsers: new Map(),
+  textOf: () => undefined,
+  isExcluded: () => false,
+}
+
 export async function tracePolicies(root: string, options: TraceOptions): Promise<Traced> {
-  if (!existsSync(root))
-    return { pieces: [], ownPieces: [], excludedUsers: new Map(), textOf: () => undefined, isExcluded: () => false }
+  if (!existsSync(root)) return nothing
   const reader = await openRepository(root, { ...options, namespace: unplaced }, options.settingsFrom)
   const repository = await reader.read(root, options.without)
   const { layout, deliveries } = repository
@@ -113,6 +124,8 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
   return {
     pieces,
     textOf,
+    writtenTargets: repository.writtenTargets,
+    separateFiles: [...layout.plainFiles, ...layout.looseFiles],
     ownPieces: readOwnPieces(root, used, tracer),
     excludedUsers: await findExcludedUsers(root, settings, used, textOf),
     isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)),
@@ -134,7 +147,7 @@ function piecesOf(delivery: Delivery, tracer: Tracer): readonly Piece[] {
 
 /** With `files`, the piece has only their objects. */
 function pieceOf(
-  { entry, by, parts }: Delivery,
+  { entry, by, definedIn, parts }: Delivery,
   slots: readonly Slot[],
   tracer: Tracer,
   files?: ReadonlySet<string | undefined>,
@@ -160,7 +173,7 @@ function pieceOf(
   const chart = !by && slots[0]?.kind === 'chart' ? slots[0].directory : undefined
   return {
     entry,
-    ...(by && { by }),
+    ...(by && { by, definedIn }),
     installed: parts[0]?.installed,
     values: chart === undefined ? undefined : { ...tracer.valueFilesOf(chart, objects), given: parts[0]?.given },
     slots,

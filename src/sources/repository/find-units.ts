@@ -50,6 +50,8 @@ export type Repository = { readonly units: readonly Unit[]; readonly skipped: re
 
 /** What an entry point is itself, or one of its targets deploys. `paths` name its kustomizations, charts or plain files. */
 export type Delivery = {
+  /** The file that has the Kustomization, HelmRelease or Application. */
+  readonly definedIn?: string | undefined
   /** The name of the entry point. */
   readonly entry: string
   readonly by?: GitOpsTarget
@@ -60,6 +62,8 @@ export type Delivery = {
 export type TracedRepository = Repository & {
   readonly layout: RepositoryLayout
   readonly deliveries: readonly Delivery[]
+  /** The targets of the files that no kustomization includes, whether anything deploys those files or not. */
+  readonly writtenTargets: readonly GitOpsTarget[]
 }
 
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {

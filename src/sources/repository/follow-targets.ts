@@ -125,6 +125,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         deliveries.push({
           entry: title,
           by: target,
+          definedIn: unit.text.value.find((object) => ownerName(object) === target.owner)?.origin.file,
           paths: own.length > 0 ? names : [target.path ?? []].flat(),
           parts: delivered,
         })
@@ -170,14 +171,27 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
       [...one.text.value, ...one.text.findings].some((item) => own.has(item)) ? one.name : [],
     )
   }
-  for (const entry of combineFiles(files.filter((one) => !isApart(one)))) await follow(entry, filesOf(entry))
+  const ownersBelow = (file: Unit): readonly string[] =>
+    targetsIn(file)
+      .flatMap((target) => partsAt(parts, target).filter((part) => part !== file && isDeployed(parts, target, part)))
+      .flatMap((part) => targetsIn(part).map(({ owner }) => owner))
+  const regular = files.filter((one) => !isApart(one))
+  const definers = groupBy(
+    regular.flatMap((file) => [...new Set([...targetsIn(file).map(({ owner }) => owner), ...ownersBelow(file)])]),
+    (owner) => owner,
+  )
+  // Files that lead to two definitions of one Kustomization or Application belong to different clusters.
+  const roots = regular.filter((file) => ownersBelow(file).some((owner) => (definers.get(owner)?.length ?? 0) > 1))
+  for (const root of roots) await follow(root)
+  for (const entry of combineFiles(regular.filter((one) => !roots.includes(one)))) await follow(entry, filesOf(entry))
   for (const [directory, own] of groupBy(files.filter(isApart), ({ name }) => sidelineOf(name)))
     for (const entry of combineFiles(own, directory)) await follow(entry, filesOf(entry))
   for (const entry of parts.rendered.filter(isEntry))
     for (const one of await parts.variantsOf(entry)) await follow(one, [entry.name])
   // Also follow parts that only deploy each other, which no top-level object reaches.
   for (const part of targeted) if (!reached.has(part) && parts.isSelected(part.name)) await follow(part)
-  return { units: withUniqueNames(units), skipped, deliveries }
+  const writtenTargets = [...parts.files, ...parts.looseFiles].flatMap((file) => targetsIn(file))
+  return { units: withUniqueNames(units), skipped, deliveries, writtenTargets }
 }
 
 /** Hashes what a target would deploy. The patches of its parent count, because they are not applied to a remote release. */

@@ -75,7 +75,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     return file === undefined || target.release === undefined ? undefined : renderChart(file, deployer, target)
   }
   const bases = new Map<string, Promise<Part>>()
-  const { units, skipped, deliveries } = await followGitOpsTargets({
+  const { units, skipped, ...traced } = await followGitOpsTargets({
     rendered: [...results, ...helmfiles.map(({ unit }) => unit)],
     files,
     looseFiles: await readFiles(layout.looseFiles, reader),
@@ -113,7 +113,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     units: units.map(withoutTemplates),
     skipped: mergeSkipped([...skipped, ...omitted, ...links]),
     layout,
-    deliveries,
+    ...traced,
   }
 }
 
