@@ -60,6 +60,8 @@ function whyObsolete(history: History, need: Need): string | undefined {
   if (source.owner && hasEnded(history, source.owner)) return `${source.title} no longer exists`
   if (target.owner && hasEnded(history, target.owner) && !mayHaveSuccessor(history, need, target.owner))
     return `${target.title} no longer exists`
+  const calls = need.uses.filter(({ fact }) => fact?.isEgress)
+  if (calls.length > 0 && calls.every(({ fact }) => fact?.isFormerPort)) return 'its Service now leads to another port'
   if (hasMovedPort(history, need)) return 'its client now calls the port of the Service instead'
   if (isRecent) return undefined
   if (source.kind === 'public' && !hasPassed(need)) return 'a client on the internet failed, and has not returned'

@@ -15,6 +15,7 @@ import type { PodInventory } from '#policies/record/select-pods'
 import type { Traffic } from '#policies/record/traffic'
 import type { SetAside, TrafficRecord } from '#policies/record/traffic-record'
 import { serviceWithoutBackends } from '#policies/rules/peer-rules'
+import { findProbes } from './find-probes'
 import {
   addNeed,
   type End,
@@ -43,7 +44,9 @@ export type NeedSources = {
 export function addRecordedNeeds(needs: Map<string, Need>, sources: NeedSources): void {
   const { collector, ownNode, setAside } = sources.record
   for (const fact of collectedConnections(collector)) addConnection(needs, sources, fact, fact)
-  for (const fact of collectedConnections(ownNode)) addConnection(needs, sources, fact, fact, true)
+  const fromOwnNode = [...collectedConnections(ownNode)]
+  const probes = findProbes(fromOwnNode, sources.inventory, sources.probePortsOf)
+  for (const fact of fromOwnNode) addConnection(needs, sources, fact, fact, probes.has(fact))
   for (const { protocol, connection } of collector.pings.values())
     addConnection(
       needs,
@@ -61,14 +64,14 @@ function addConnection(
   sources: NeedSources,
   fact: ObservedConnection,
   at: Port,
-  isOwnNode = false,
+  isProbe = false,
 ): void {
   const { inventory, evaluator, revisions } = sources
   const { own, peer, isEgress, lastSeen } = fact
   const { identity } = peer
   const connect = (near: End, far: End, { protocol, port }: Port): Need =>
     withTraffic(addNeed(needs, { source: isEgress ? near : far, target: isEgress ? far : near, protocol, port }), fact)
-  const pairs = endpointPairsOfConnection(evaluator, fact)
+  const pairs = endpointPairsOfConnection(evaluator, fact.isFormerPort ? { ...fact, backendPort: fact.port } : fact)
   const service = serviceWithoutBackends(inventory, identity, fact)
   const hasBackends = service === undefined || (identity.kind === 'service' && identity.selector !== null)
   if (pairs.length === 0 || !hasBackends) {
@@ -92,12 +95,7 @@ function addConnection(
     const named: UsePeer = local.isOnHost
       ? { kind: 'host-network', pod: own }
       : { kind: 'recorded', identity, at: fact }
-    // A refusal deletes the conntrack entry, so a pod's refused call to its own Service keeps the address of its node.
-    const isProbe =
-      isOwnNode &&
-      near.owner !== undefined &&
-      (!fact.isAllowed || sources.probePortsOf(near.owner)?.includes(pair.port) === true)
-    need.uses.push({ pair, lastSeen, peer: named, fact, isProbe })
+    need.uses.push({ pair, lastSeen, peer: named, fact, isProbe: isProbe && near.owner !== undefined })
     if (identity.kind === 'service' && pairs.length > 1)
       need.group ??= serviceGroup(need, `${identity.namespace}/svc/${identity.name}`)
   }

@@ -33,6 +33,8 @@ export type ObservedConnection = Traffic & {
   readonly port: number
   /** Set if `port` is the recorded port of the Service's backend, and not the port that the client called. */
   servicePort?: number
+  /** Set if the Service led to this port then, and leads to another now. */
+  isFormerPort?: true
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
   mayBeDenied?: boolean
   datagramPath?: string
@@ -238,6 +240,7 @@ function mergeFact({ kinds, facts }: FlowCollector, flow: ObservedFlow, connecti
   if (known === undefined) {
     const fact: ObservedConnection = { ...trafficOf(flow), own, peer, protocol, port }
     if (port !== calledPort || formerPort !== undefined) fact.servicePort = calledPort
+    if (formerPort !== undefined) fact.isFormerPort = true
     if (datagramPath !== undefined) fact.datagramPath = datagramPath
     facts[ownKind]?.set(key, fact)
     return fact
