@@ -459,9 +459,21 @@ describe('a change beside the policies', () => {
     expect(await withRules(rule('db-next', 'web-next'), rule('db', 'web-next'), rule('db-next', 'web'))).toEqual([])
   })
 
-  test('is accepted only as it is', async () => {
+  test.each([
+    ['the labels of the server', /app: db\b/g, 'app: db-next'],
+    ['the labels of both ends', /app: (web|db)\b/g, 'app: $1-next'],
+    ['the target port', /targetPort: sql/, 'targetPort: 5433'],
+  ])('to %s gets its rules, and no acceptance of an outage', async (_, from, to) => {
+    change('p/app.yaml', from, to)
+    const ids = (await review('p')).items.flatMap(({ id }) => ['--allow', id])
+    const { status, needs } = await review('p', ...ids)
+    expect([status, needs.decided ?? 0]).toEqual(['ready', 0])
+  })
+
+  test('that is accepted stays so only as it is', async () => {
     change('p/app.yaml', 'targetPort: sql', 'targetPort: 5433')
-    expect((await review('p', '--allow', (await review('p')).items[0].id)).status).toBe('ready')
+    write('p/portolan-decisions.txt', `accept ${(await review('p')).items[0].id} desk/web → desk/db:5432\n`)
+    expect((await review('p')).status).toBe('ready')
     change('p/app.yaml', '5433', '5434')
     expect(await review('p')).toMatchObject({ status: 'unknown', titles: [webToDb] })
   })

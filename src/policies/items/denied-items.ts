@@ -61,7 +61,8 @@ function describeOtherEnd(assessed: Assessed, needs: readonly Need[]): readonly 
       return removable.includes(obstacle) || assessed.judged.has(namespace ?? '') ? [] : { ...obstacle, namespace }
     })
   })
-  if (ends.length === 0) return []
+  // Without files, nothing shows which ends a decision can edit.
+  if (ends.length === 0 || assessed.input.isApplied) return []
   const reviews = joinWithLimit([...new Set(ends.flatMap(({ namespace }) => (namespace ? `-n ${namespace}` : [])))], 3)
   return [`${namePolicies(ends)} denies it at the other end, so allow it there${reviews && ` too, with ${reviews}`}`]
 }
@@ -266,6 +267,6 @@ function cautionsOf(assessed: Assessed, need: Need): readonly string[] {
       hasPassed(need) &&
       isDeniedToday(assessed, need) &&
       blockedOf(assessed.today, need) === undefined &&
-      'the applied policies deny it too',
+      'the applied policies deny it too, so if it still succeeds, the network plugin does not enforce them',
   ].filter((text) => text !== false)
 }

@@ -35,8 +35,8 @@ export type Item = {
   /** The needs that the item is about. For an unseen workload, the declared ones that the files deny. */
   readonly connections: readonly Need[]
   readonly parts: readonly RulePart[]
-  /** Set if `--allow` adds rules for `connections`, and says for which revision of their ends. */
-  readonly adds?: 'current' | 'next'
+  /** Set if `--allow` adds rules for `connections`, and says for which revision of their ends. `later` is that of the repository. */
+  readonly adds?: 'current' | 'next' | 'later'
   /** Set if those rules name more than `connections`. */
   readonly widening?: Widening | undefined
   /** Set if it takes other decisions than the rest of its kind. */

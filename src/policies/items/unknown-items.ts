@@ -2,9 +2,10 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import type { Assessed } from '#policies/assessment/namespace-view'
+import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
 import { idOfNeed, itemId } from '#policies/decisions/ids'
 import { type Need, needTitle, portTitle } from '#policies/needs/need'
+import type { LaterObstacle } from '#policies/standing/judge-deployed'
 import type { Grouped } from './group-needs'
 import type { Item } from './item'
 import { canBeAllowed, needsWith } from './listing'
@@ -19,7 +20,7 @@ export function unknownItems(assessed: Assessed): readonly Item[] {
 export function unknownItem(assessed: Assessed, needs: Grouped['needs'], why: string): Item {
   const [first, second] = needs
   const servers = [...new Set(needs.map((need) => need.target.title + portTitle(need)))]
-  const canAllow = needs.every((need) => canBeAllowed(assessed, need))
+  const adds = additionFor(assessed, needs)
   return {
     id: second === undefined ? unknownId(assessed, first) : itemId('unseen', assessed.namespace, why),
     kind: 'unseen',
@@ -27,16 +28,30 @@ export function unknownItem(assessed: Assessed, needs: Grouped['needs'], why: st
       needs.length > 3 && servers.length < needs.length
         ? `${needs.length} connections to ${joinWithLimit(servers, 5)}`
         : joinWithLimit(needs.map(needTitle), 3),
-    evidence: [
-      why,
-      ...describeUse(needs),
-      canAllow ? '--allow adds a rule that is certain to match' : '--allow accepts that the files may cut it off',
-    ],
+    evidence: [why, ...describeUse(needs), effects[adds ?? 'none']],
     connections: needs,
     parts: [],
-    ...(canAllow && { adds: 'current' }),
+    ...(adds && { adds }),
     isDecidedByNeed: true,
   }
+}
+
+const effects = {
+  current: '--allow adds a rule that is certain to match',
+  later: '--allow adds the rules between these workloads; apply them before the new version',
+  none: '--allow writes no rule, and accepts that the files may cut it off',
+}
+
+function additionFor(assessed: Assessed, needs: readonly Need[]): 'current' | 'later' | undefined {
+  if (needs.every((need) => canBeAllowed(assessed, need))) return 'current'
+  return needs.some((need) => removableLaterObstacles(assessed, need).length > 0) ? 'later' : undefined
+}
+
+/** A rule for a peer outside the cluster was a choice, such as the internet or one address, so none is written for it. */
+export function removableLaterObstacles(assessed: Assessed, need: Need): readonly LaterObstacle[] {
+  if (need.source.owner === undefined || need.target.owner === undefined) return []
+  const editable = editableDirections(assessed, need)
+  return assessed.laterObstaclesOf(need).filter(({ direction, isByRule }) => !isByRule && editable.includes(direction))
 }
 
 export function unknownId({ verdictOf }: Assessed, need: Need): string {

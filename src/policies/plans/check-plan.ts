@@ -220,7 +220,14 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
       one.widening?.peer?.kind === 'pods' ||
       (named.includes(one) &&
         (one.widening !== undefined || one.connections.some((own) => sideEffectsOf(before, own).length > 0)))
-    if (near.some(isStated) || need.group?.isStandard) return []
+    // The repository declares the same call at its new port or backend.
+    const isSuccessor =
+      need.facts.length === 0 &&
+      rules.some(
+        ({ item: { adds }, owner, other }) =>
+          adds === 'later' && [owner, other.owner].every((one) => one && ownersOf(need).includes(one)),
+      )
+    if (isSuccessor || near.some(isStated) || need.group?.isStandard) return []
     return [
       {
         effect: `also allow ${title} (${idOfNeed(need)}); allow both, or edit the rule by hand`,

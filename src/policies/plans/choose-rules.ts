@@ -10,6 +10,7 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { isUnnamable } from '#policies/items/denied-items'
 import { obstaclesOfNextRelease } from '#policies/items/fragile-items'
 import type { Item } from '#policies/items/item'
+import { removableLaterObstacles } from '#policies/items/unknown-items'
 import { describeUse } from '#policies/items/usual'
 import {
   type End,
@@ -45,6 +46,7 @@ export function chooseRules(
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
       (comment) => comment + note,
     )
+    if (item.adds === 'later') return rulesForNextPods(assessed, item, need, comments)
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {
       const [own, other] = direction === 'ingress' ? [need.target, need.source] : [need.source, need.target]
       if (own.owner === undefined) return []
@@ -85,6 +87,39 @@ export function chooseRules(
         (isPlatform || isPing(need) || lookups.length > 0 || uses.some(({ pair }) => pair.target.isOnHost))
       return { owner: own.owner, direction, needsCilium, lookups, rules, item, other }
     })
+  })
+}
+
+/** Allows each pair of old and new pods that is denied, at the port and the backend to which the Service will lead. */
+function rulesForNextPods(
+  assessed: Assessed,
+  item: Item,
+  need: Need,
+  comments: readonly string[],
+): readonly ChosenRules[] {
+  return removableLaterObstacles(assessed, need).flatMap(({ direction, selectors, use: { pair } }) => {
+    const [near, far] = direction === 'ingress' ? (['target', 'source'] as const) : (['source', 'target'] as const)
+    const owner = assessed.revisions.ownerOf(pair[near])
+    const other = assessed.revisions.ownerOf(pair[far])
+    if (owner === undefined || other === undefined) return []
+    const { matchLabels: labels, matchExpressions: expressions } =
+      selectors[far] ?? selectTarget(assessed, other).selector
+    const rule: RuleDraftAddition = {
+      peer: { kind: 'pods', namespace: other.namespace, labels, expressions },
+      ports: [{ protocol: pair.protocol, port: pair.port }],
+      comments,
+      time: need.lastSeen,
+      isOwn: true,
+    }
+    return {
+      owner,
+      selector: selectors[near],
+      direction,
+      needsCilium: false,
+      rules: () => [rule],
+      item,
+      other: workloadEnd(other),
+    }
   })
 }
 

@@ -90,7 +90,7 @@ function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly Pla
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
     // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
     if (item.alternative) return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
-    if (item.kind !== 'unseen' || kind !== 'unknown') return []
+    if (item.kind !== 'unseen' || kind !== 'unknown' || item.adds === 'later') return []
     return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
   })
 }

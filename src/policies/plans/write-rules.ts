@@ -11,6 +11,7 @@ import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import type { Meta } from '#objects/model/meta'
+import type { LabelSelector } from '#objects/model/selector'
 import { takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, defaultDenyName, hasDefaultDeny, isEditable } from '#policies/assessment/namespace-view'
 import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
@@ -206,6 +207,8 @@ function createPolicy(assessment: Assessed, edits: Edits, policy: NewPolicy): vo
 /** The rules that one workload gains in one direction. */
 export type Addition = {
   readonly owner: PodOwner
+  /** Set if the rules are for next pods that have other labels. */
+  readonly selector?: LabelSelector | undefined
   readonly direction: Direction
   readonly needsCilium: boolean
   /** The names of Services that its DNS proxy must pass. */
@@ -217,14 +220,14 @@ export function writeAllowRules(assessed: Assessed, additions: readonly Addition
   // With a baseline, the policies are applied under a trial, so none has to work without the others.
   const hasBaseline = takenBaselines(assessed).length > 0
   const isClosed = directions.some((direction) => hasDefaultDeny(assessed, direction))
-  for (const [, own] of groupBy(additions, ({ owner }) => owner.key)) {
-    const [{ owner }] = own
+  for (const [, own] of groupBy(additions, ({ owner, selector }) => `${owner.key} ${JSON.stringify(selector)}`)) {
+    const [{ owner, selector }] = own
     const needsCilium = own.some((addition) => addition.needsCilium)
-    const host = hostPolicy(assessed, owner, needsCilium)
+    const host = selector === undefined ? hostPolicy(assessed, owner, needsCilium) : undefined
     const isCilium =
       host === undefined ? needsCilium || usualKind(assessed) !== 'networkpolicy' : host.kind !== 'NetworkPolicy'
     const kind = isCilium ? 'ciliumnetworkpolicy' : 'networkpolicy'
-    const drafts = emptyRuleDrafts(selectTarget(assessed, owner))
+    const drafts = emptyRuleDrafts({ ...selectTarget(assessed, owner), ...(selector && { selector }) })
     for (const { direction, rules } of own) for (const rule of rules(kind)) addRule(drafts[direction], rule)
     for (const direction of directions) dropCoveredRules(drafts[direction], kind)
     if (!isCilium) allowTunnelAddresses(drafts.ingress, clusterOptionsOf(assessed.context).tunnelAddresses)

@@ -8,17 +8,23 @@ import { backendPortNumbers } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
 import { labelsMatchSelector } from '#objects/model/meta'
+import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
 import type { DeployedObjects } from '#policies/needs/deployed-objects'
-import type { Need } from '#policies/needs/need'
+import type { Need, Side } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
 import { createRevisions, endpointOfOwner, isSetLater, type Revisions } from '#policies/record/revisions'
-import { judgeNeed, type NeedVerdict } from './judge-need'
+import { selectionOf } from '#policies/record/select-pods'
+import { judgeNeed, type NeedVerdict, type Obstacle } from './judge-need'
 import type { ClassifiedUse, Judging } from './judging'
+
+/** An end has a selector here if it is a next pod that the present selector of its workload does not match. */
+export type LaterObstacle = Obstacle & { readonly selectors: Readonly<Record<Side, LabelSelector | undefined>> }
 
 /** `why` says why an allowed need may fail after the deployment, and `uses` are its connections then. */
 type Later = Pick<NeedVerdict, 'why' | 'change'> & {
   readonly uses: readonly ClassifiedUse[]
+  readonly obstacles: readonly LaterObstacle[]
   /** Set if it is allowed at the next pods of its server, and the present ones will never get it. */
   readonly isOnlyLater?: boolean
 }
@@ -73,6 +79,15 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
     replaced.add(successor)
     return successor
   })
+  const newSelectorOf = (end: AuditEndpoint): LabelSelector | undefined => {
+    const owner = replaced.has(end) ? present.ownerOf(end) : undefined
+    const [, template] = templatesOf(end)
+    if (owner === undefined || template === undefined) return undefined
+    const selection = selectionOf(inventory, owner)
+    if (selection !== undefined && matchesSelector(selection.selector, end.of.labels)) return undefined
+    const hasLabels = Object.keys(template.labels).length > 0
+    return template.selector ?? (hasLabels ? { matchLabels: template.labels, matchExpressions: [] } : undefined)
+  }
   const selects = ({ selector }: KnownService, end: AuditEndpoint): boolean =>
     selector !== null && labelsMatchSelector(selector, end.of.labels)
   const oldOf = ({ namespace, name }: KnownService): KnownService | undefined =>
@@ -168,15 +183,22 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
         }),
       ),
     ]
-    const failing = changes.filter(
-      ({ uses }) => uses.length > 0 && /denied|unknown/.test(judgeNeed({ ...sources, revisions }, need, uses).kind),
-    )
+    const failing = changes
+      .filter(({ uses }) => uses.length > 0)
+      .map((change) => ({ ...change, verdict: judgeNeed({ ...sources, revisions }, need, change.uses) }))
+      .filter(({ verdict }) => verdict.kind === 'denied' || verdict.kind === 'unknown')
+    const obstacles = failing
+      .flatMap(({ verdict }) => verdict.obstacles)
+      .map((obstacle) => {
+        const { source, target } = obstacle.use.pair
+        return { ...obstacle, selectors: { source: newSelectorOf(source), target: newSelectorOf(target) } }
+      })
     const why = `the repository changes ${failing.map(({ what }) => what).join(' or ')}, and no rule allows it afterwards, or between old and new pods; allow both versions until the rollout ends`
     const uses = changes.flatMap((one) => one.uses)
-    if (failing.length > 0) return { uses, why, change: sortedJson(failing.map(({ to }) => to)) }
+    if (failing.length > 0) return { uses, obstacles, why, change: sortedJson(failing.map(({ to }) => to)) }
     const isOnlyLater =
       uses.length > 0 && need.facts.length === 0 && sources.usesOf(need).every((use) => isOnlyAt(1, use))
-    return { uses, isOnlyLater }
+    return { uses, obstacles, isOnlyLater }
   })
 }
 

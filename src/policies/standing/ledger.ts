@@ -6,7 +6,7 @@ import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
 import type { Need } from '#policies/needs/need'
 import { ownerOfPod } from '#policies/record/pod-owners'
-import { judgeDeployed } from './judge-deployed'
+import { judgeDeployed, type LaterObstacle } from './judge-deployed'
 import { allowed, judgeNeed, type NeedVerdict, type Obstacle } from './judge-need'
 import { type ClassifiedUse, createJudging, type Judging, type JudgingSources } from './judging'
 
@@ -23,6 +23,8 @@ export type Ledger = Judging & {
   readonly verdictOf: (need: Need) => NeedVerdict
   /** Its connections once the deployed workloads run. */
   readonly laterUsesOf: (need: Need) => readonly ClassifiedUse[]
+  /** What denies those. */
+  readonly laterObstaclesOf: (need: Need) => readonly LaterObstacle[]
 }
 
 /** A need is evaluated when its verdict is first read. */
@@ -67,6 +69,7 @@ export function createLedger(
     ...main.judging,
     verdictOf: memoize(verdictOf),
     laterUsesOf: (need) => main.afterDeployment(need).flatMap(({ uses }) => uses),
+    laterObstaclesOf: (need) => main.afterDeployment(need).flatMap(({ obstacles }) => obstacles),
   }
 }
 
