@@ -24,10 +24,11 @@ export function open(name: string, directory = 'r') {
       'json',
     ]
     const { code, out, err } = await runWords(['policy', 'review', path(directory), ...scope, ...input, ...words])
-    const { items = [], findings = [], written = [] } = JSON.parse(out || '{}')
+    const { items = [], findings = [], written = [], deployment } = JSON.parse(out || '{}')
     return {
       code,
       items,
+      deployment,
       titles: items.map(({ kind, title }) => `${kind} ${title}`),
       text: err + findings.map(({ message }) => message).join('\n'),
       folders: [...new Set(written.map((file: string) => file.slice(path('r/').length).replace(/\/[^/]*$/, '')))],

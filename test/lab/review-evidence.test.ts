@@ -181,6 +181,15 @@ describeLab('the overlays of two clusters', () => {
     list('east', 'shop', '', '../common')
     deleteDb('west')
     expect(await review(...base())).toMatchObject(cut)
+    expect((await review()).deployment).toMatchObject({ by: [expect.stringContaining('west')], apply: [] })
+  })
+
+  test('leave out a new workload that nothing deploys, and say so', async () => {
+    const review = overlays('west')
+    write('r/flux/west.yaml', flux('west'))
+    commit()
+    list('west/worker', 'shop', workload('worker'))
+    expect(await review(...base())).toMatchObject({ code: 0, text: expect.stringMatching(/not judged.*worker/) })
   })
 
   test('share their base even if the repository deploys only one', async () => {
@@ -208,7 +217,7 @@ describeLab('the render of a Helm release', () => {
     const { review, web, db } = start()
     change('cluster.yaml', /NetworkPolicy\nmetadata: \{/g, '$&annotations: {meta.helm.sh/release-name: shop}, ')
     write('r/all.yaml', `${web}---\n${db.replace('5432', '5433')}`)
-    expect((await review('--allow', '88f73924')).text).not.toContain('Release')
+    expect((await review('--allow', '88f73924')).deployment).toMatchObject({ isRender: true, apply: [] })
     expect(read('r/all.yaml')).toContain('5432')
   })
 })

@@ -6,14 +6,17 @@ import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Cluster } from '#objects/model/cluster'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
-import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
+import { type LeftOutPolicy, policiesByName, unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
+import { ownerMarkOf } from '#policies/files/policy-fate'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
 import type { RolloutOrder } from '#policies/review/rollout'
 import { trialIdOf, trialLabel } from '#policies/trial/trial-marks'
+import { keyOfObject } from '#sources/policies/compare-with-cluster'
 import { isUnplaced } from '#sources/policies/group-pieces'
 import type { NamespaceFiles } from '#sources/policies/open-policies'
 import type { Piece } from '#sources/policies/trace-policies'
@@ -28,6 +31,8 @@ export type Deployment = {
   readonly apply: readonly string[]
   /** Replaces the commands if a chart has values: all directories with policies, the default deny's last. */
   readonly pipeline?: readonly string[]
+  /** Set if Helm has applied the policies, and the files are only its output. */
+  readonly isRender?: true
   /** The directory with policies that nothing in the repository deploys. */
   readonly separate?: string
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
@@ -122,7 +127,13 @@ export function describeDeployment(
   const separate = view.pieces.find(
     ({ isOwn, entry }) => isOwn && own.some(({ origin }) => isWithin(entry, origin.file)),
   )?.entry
-  const owners = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
+  const known = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
+  const isByKubectl =
+    known.length === 0 &&
+    (view.directory !== undefined || tops.length > 0) &&
+    tops.every(({ kind }) => kind !== 'chart')
+  const owners = isByKubectl ? appliedOwnersOf(context.cluster, own) : known
+  const isRender = isByKubectl && owners.some((owner) => owner.startsWith('Release '))
   const by = [...new Set(owners)].filter((owner) => !owner.startsWith('Release '))
   // Helm upgrades by kind, and then by the path of the template (releaseutil.SortManifests).
   const orderOf = ({ kind, origin }: RawObject): string => `${kind === 'NetworkPolicy' ? '' : kind} ${origin.file}`
@@ -139,10 +150,11 @@ export function describeDeployment(
     leftOut,
     by,
     ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources.map(({ directory }) => directory))] }),
+    ...(isRender && { isRender }),
     ...(separate !== undefined && { separate }),
     apply: underTrial(
       [
-        ...(by.length > 0 || needsPipeline || own.length === 0 ? [] : apply),
+        ...(by.length > 0 || needsPipeline || isRender || own.length === 0 ? [] : apply),
         ...(separate === undefined ? [] : applySeparate(separate)),
       ],
       isOnTrial ? [namespace] : [],
@@ -153,9 +165,18 @@ export function describeDeployment(
   }
 }
 
+/** An owner outside the files would undo an apply by hand. Any chart sets the label of the instance, so that shows none. */
+function appliedOwnersOf(cluster: Cluster, policies: readonly RawObject[]): readonly string[] {
+  return policies.flatMap((policy) => {
+    const { labels: all = {}, annotations = {} } = policiesByName(cluster).get(keyOfObject(policy))?.meta ?? {}
+    const { 'app.kubernetes.io/instance': _, ...labels } = all
+    return ownerMarkOf({ labels, annotations }) ?? []
+  })
+}
+
 /** The commands come only for files that are safe to apply. */
 export function printDeployment(
-  { unapplied, leftOut, by, apply, pipeline, separate, closesEarly, trial, isBaselineFirst }: Deployment,
+  { unapplied, leftOut, by, apply, pipeline, isRender, separate, closesEarly, trial, isBaselineFirst }: Deployment,
   isReady: boolean,
 ): Readonly<Record<'sentences' | 'commands', readonly string[]>> {
   const namesOf = (isWanted: (policy: LeftOutPolicy) => boolean): readonly string[] =>
@@ -180,6 +201,9 @@ export function printDeployment(
         ]
       : []),
     ...(isDue && pipeline ? [`Deploy ${pipeline.join(', then ')} with your pipeline, which has all the values.`] : []),
+    ...(isDue && isRender
+      ? ['Helm has applied these policies, so copy the changes into its chart or its values.']
+      : []),
     ...(isDue && trial && apply.length === 0
       ? [
           `No policy works without the baseline, so apply portolan policy trial -n ${trial.namespace} first, and end it afterwards.`,

@@ -9,13 +9,17 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput } from '#policies/assessment/workspace'
 import { type Difference, onlyIn } from '#policies/change/compare-sides'
 import type { Side } from '#policies/change/side'
-import { contentOf, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { contentOf, isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { versionsOf } from '#policies/needs/deployed-objects'
+import { keyOfObject } from '#sources/policies/compare-with-cluster'
 import { isUnplaced, type Repository } from '#sources/policies/group-pieces'
 import { isTemplate } from '#sources/repository/apply-gitops'
 import { isWithin } from '#sources/repository/boundary'
 
 type Written = { readonly file: string; readonly object: RawObject }
+
+const workloadKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Rollout)$/
 
 /** `differences` has one element for each deployment that was judged. */
 export function unjudgedChanges(
@@ -24,8 +28,40 @@ export function unjudgedChanges(
   differences: readonly Difference[],
   namespace: string | undefined,
 ): readonly Finding[] {
-  const before = groupBy(writtenIn(base, namespace), ({ object }) => contentOf(object))
-  const after = groupBy(writtenIn(head, namespace), ({ object }) => contentOf(object))
+  const files = new Set([
+    ...unjudgedPolicies(base, head, differences, namespace),
+    ...unjudgedWorkloads(base, head, differences, namespace),
+  ])
+  if (files.size === 0) return []
+  const message = `changed but not judged, because nothing shows that this cluster gets that version: ${joinWithLimit([...files], 5)}. If it does, review the directory that deploys it`
+  return [reviewFinding('review.not-read', { message })]
+}
+
+function unjudgedWorkloads(
+  base: Repository,
+  head: Repository,
+  differences: readonly Difference[],
+  namespace: string | undefined,
+): readonly string[] {
+  const workloadsIn = (repository: Repository): readonly Written[] =>
+    writtenIn(repository, namespace).filter(({ object }) => workloadKind.test(object.kind))
+  const judged = differences.flatMap((one) => versionsOf(one.head.deployed)).flatMap(({ objects }) => objects)
+  const judgedFiles = new Set(judged.map(({ origin }) => origin.file))
+  const added = onlyIn(workloadsIn(head), workloadsIn(base), ({ object }) => keyOfObject(object))
+  return added.filter(({ object }) => !judgedFiles.has(object.origin.file)).map(({ file }) => file)
+}
+
+function unjudgedPolicies(
+  base: Repository,
+  head: Repository,
+  differences: readonly Difference[],
+  namespace: string | undefined,
+): readonly string[] {
+  // A policy with a variable has an item of its own.
+  const policiesIn = (repository: Repository): readonly Written[] =>
+    writtenIn(repository, namespace).filter(({ object }) => isNetworkPolicy(object) && !isTemplate(object))
+  const before = groupBy(policiesIn(base), ({ object }) => contentOf(object))
+  const after = groupBy(policiesIn(head), ({ object }) => contentOf(object))
   // Several overlays can render one policy, and a file that only moves changes no count.
   const changed = [...before, ...after].flatMap(([content, written]) =>
     before.get(content)?.length === after.get(content)?.length ? [] : written,
@@ -41,13 +77,9 @@ export function unjudgedChanges(
     repository.textOf(join(repository.root, file))
   const unjudged = changed.filter((one) => !isJudged(one))
   const edited = unjudged.filter(({ file }) => textOf(base, file) !== textOf(head, file))
-  const files = new Set((edited.length > 0 ? edited : unjudged).map(({ file }) => file))
-  if (files.size === 0) return []
-  const message = `changed but not judged, because nothing shows that this cluster gets that version: ${joinWithLimit([...files], 5)}. If it does, review the directory that deploys it`
-  return [reviewFinding('review.not-read', { message })]
+  return (edited.length > 0 ? edited : unjudged).map(({ file }) => file)
 }
 
-/** A policy with a variable has an item of its own. */
 function writtenIn({ entryPoints, root }: Repository, namespace: string | undefined): readonly Written[] {
   const isInScope = (object: RawObject): boolean =>
     namespace === undefined || isUnplaced(object) || (namespaceOf(object) ?? namespace) === namespace
@@ -55,9 +87,9 @@ function writtenIn({ entryPoints, root }: Repository, namespace: string | undefi
     .filter(({ isRelated }) => isRelated)
     .flatMap(({ pieces }) =>
       pieces
-        .flatMap(({ policies }) => policies)
-        .filter(({ object }) => isInScope(object) && !isTemplate(object))
-        .map(({ object }) => ({ file: relative(root, object.origin.file), object })),
+        .flatMap(({ objects }) => objects)
+        .filter(isInScope)
+        .map((object) => ({ file: relative(root, object.origin.file), object })),
     )
 }
 

@@ -3,6 +3,7 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
+import { memoize } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
 import { emptyCluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
@@ -51,10 +52,10 @@ export const policiesOf = (cluster: Cluster, kind: (typeof policyKinds)[number])
 
 export const nameOfPolicy = ({ meta }: Policy): string => printRef(refOf(meta))
 
-export function policiesByName(cluster: Cluster): ReadonlyMap<string, Policy> {
+export const policiesByName = memoize((cluster: Cluster): ReadonlyMap<string, Policy> => {
   const all = policyKinds.flatMap((kind) => [...policiesOf(cluster, kind).values()])
   return new Map(all.map((policy) => [nameOfPolicy(policy), policy]))
-}
+})
 
 /** A file replaces the applied policy of the same name. */
 export function deployedState(applied: Cluster, { parsed, judged, deployed }: ClusterFiles): DeployedState {

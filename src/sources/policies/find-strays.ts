@@ -2,7 +2,6 @@
 
 import { relative } from 'node:path'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
 import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
@@ -23,8 +22,6 @@ export type Strays = {
 
 type Definition = TracedPolicy & { readonly key: string; readonly entry: EntryPoint; readonly piece: Piece }
 
-const appliedPoliciesOf = memoize(({ applied }: Repository) => policiesByName(applied))
-
 /** The cluster does not have a change yet, so its base shows which directories are sources. A policy that the change adds there counts too. */
 export function findStrays(repository: Repository, taken: readonly EntryPoint[], scope: Scope): Strays {
   const outside = definitionsIn(repository, scope).filter(({ entry }) => mayBeSource(entry, taken))
@@ -33,7 +30,7 @@ export function findStrays(repository: Repository, taken: readonly EntryPoint[],
   const takenBefore = base === repository ? taken : chooseDeployments(base, scope).taken
   const earlier = groupBy(definitionsIn(base, scope), ({ key }) => key)
   const sources = [...earlier.values()].flatMap(([{ key, entry }, second]) => {
-    const applied = appliedPoliciesOf(base).get(key)
+    const applied = policiesByName(base.applied).get(key)
     if (applied === undefined || second !== undefined || !mayBeSource(entry, takenBefore)) return []
     return { key, name: entry.name, hasOwner: ownerMarkOf(applied.meta) !== undefined }
   })
