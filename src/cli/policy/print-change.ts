@@ -65,7 +65,7 @@ function tablesOf({ access, decisions }: Printed): readonly Table[] {
         src,
         dst,
         [before, after].filter(Boolean).join(' → ') + (awaitsDeletion ? ' (once the policy is deleted)' : ''),
-        ...(change === 'added' ? [] : [lastUsed?.slice(0, 10) ?? 'not recorded']),
+        ...(change === 'added' ? [] : [lastUsed?.slice(0, 10) ?? (change === 'removed' ? 'not recorded' : 'none')]),
       ])
   const ends = ['Client', 'Server', 'Ports']
   return [

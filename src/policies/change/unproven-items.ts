@@ -80,11 +80,14 @@ export function missingRecordItems(
   ]
   if (reasons.length === 0) return lacks
   const names = [...losing].map(({ name }) => `${namespace}/${name}`)
+  // Name only the workloads that lack a record, unless the lack concerns them all.
+  const lacking =
+    hasFlows && unseen.length === reasons.length ? unseen.map(([{ name }]) => `${namespace}/${name}`) : names
   const unrecorded = riskItem(view, {
     kind: 'unseen',
     meaning: 'closed without a record',
     extent: [...names, ...[...change.policies.values()].map(effectOf)],
-    title: `the record cannot show whether ${joinWithLimit(names, 5)} needs the access that is lost`,
+    title: `the record cannot show whether ${joinWithLimit(lacking, 5)} needs the access that is lost`,
     evidence: reasons.slice(0, 6),
   })
   return [...unrecorded, ...lacks]
