@@ -75,6 +75,7 @@ function collectNotices(cluster, noticed: Set<string>): void {
     await report(isFull)
     const { blocked, notEnforced } = await cluster.request('/api/v1/applied-review')
     for (const { title } of [...blocked, ...notEnforced]) noticed.add(title)
+    for (const { message } of (await cluster.request('/api/v1/policy-events', {})).items) noticed.add(message)
   }
 }
 
