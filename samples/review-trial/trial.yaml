@@ -7,7 +7,7 @@ metadata:
   labels:
     portolan.dev/trial: shop.deployment.billing
   annotations:
-    portolan.dev/until: '2026-12-22T06:00:00Z'
+    portolan.dev/until: "2026-12-22T06:00:00Z"
     portolan.dev/trial-subject: shop/Deployment/billing
     portolan.dev/trial-ports: 8080/TCP
 spec:
@@ -29,7 +29,7 @@ metadata:
   labels:
     portolan.dev/trial: shop.deployment.billing
   annotations:
-    portolan.dev/until: '2026-12-22T06:00:00Z'
+    portolan.dev/until: "2026-12-22T06:00:00Z"
     portolan.dev/trial-subject: shop/Deployment/billing
     portolan.dev/trial-ports: 8080/TCP
 spec:
@@ -54,7 +54,7 @@ metadata:
   labels:
     portolan.dev/trial: shop.deployment.billing
   annotations:
-    portolan.dev/until: '2026-12-22T06:00:00Z'
+    portolan.dev/until: "2026-12-22T06:00:00Z"
     portolan.dev/trial-subject: shop/Deployment/billing
     portolan.dev/trial-ports: 8080/TCP
 spec:
@@ -78,7 +78,7 @@ metadata:
   labels:
     portolan.dev/trial: shop.deployment.billing
   annotations:
-    portolan.dev/until: '2026-12-22T06:00:00Z'
+    portolan.dev/until: "2026-12-22T06:00:00Z"
     portolan.dev/trial-subject: shop/Deployment/billing
     portolan.dev/trial-ports: 8080/TCP
 spec:
