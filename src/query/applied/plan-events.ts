@@ -93,10 +93,17 @@ const podsByWorkload = memoize(({ pods }: Cluster) => {
 /** kubectl describe does not show the Events of a workload on its pods, so both get them. */
 function objectsOf(cluster: Cluster, subject: Subject, firstPods: readonly string[] = []): readonly Meta[] {
   const { namespace, kind, name } = subject
-  const pods = new Set([
-    ...firstPods.flatMap((pod) => cluster.pods.get(`${namespace}/${pod}`)?.meta ?? []),
-    ...(podsByWorkload(cluster).get(`${namespace}/${kind}/${name}`) ?? []),
-  ])
+  const failed = firstPods.flatMap((pod) => cluster.pods.get(`${namespace}/${pod}`)?.meta ?? [])
+  // During a rollout, the pods of the earlier version may not make the call.
+  const isEarlierVersion = (pod: Meta): boolean =>
+    failed.length > 0 &&
+    failed.every(
+      (one) =>
+        one.ownerReferences[0]?.name !== pod.ownerReferences[0]?.name &&
+        (one.creationTimestamp ?? '') > (pod.creationTimestamp ?? ''),
+    )
+  const replicas = podsByWorkload(cluster).get(`${namespace}/${kind}/${name}`) ?? []
+  const pods = new Set([...failed, ...replicas.filter((pod) => !isEarlierVersion(pod))])
   const workload = cluster.workloads.get(workloadKey(kind, subject))
   return [...(workload ? [workload.meta] : []), ...[...pods].slice(0, maxOfWorkload.pods)]
 }
