@@ -1,5 +1,5 @@
 /** The days after the default deny: outages, their repair, and a cluster that is not what its files make it seem. */
-import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
@@ -117,6 +117,14 @@ describe('the real programs that 0.7.0 closed', () => {
     expect(blocking).toMatchObject([
       { kind: 'unseen', evidence: [expect.stringContaining('keeps succeeding'), expect.anything()] },
     ])
+  })
+
+  test('warn of a denied connection that has only begun to succeed', async () => {
+    const { print, root } = openPrograms()
+    const flows = join(root, 'recent.jsonl')
+    writeFileSync(flows, readFileSync(file('stray.jsonl'), 'utf8').replace('08:25:57', '08:28:27'))
+    const { out } = await print(...applied, '--flows', flows, '--deny', '6112aac0')
+    expect(out.replaceAll(/\s+/g, ' ')).toContain('has just succeeded')
   })
 
   test('fail beside a forgotten policy that allows everything', async () => {

@@ -24,7 +24,7 @@ import { needTitle } from '#policies/needs/need'
 import { isTooShort } from '#policies/needs/routine'
 import { flowGaps } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
-import { failsAlthoughAllowed } from '#policies/standing/contradiction'
+import { failsAlthoughAllowed, hasBegunToSucceed } from '#policies/standing/contradiction'
 import type { Outcome } from './close-namespaces'
 import { missingNamesNote } from './missing-names-note'
 
@@ -47,6 +47,7 @@ export function reviewNotes(outcome: Outcome, assessed: Assessed, length: Period
   return [
     ...stillBlocked(assessed),
     ...allowedFailing(assessed),
+    ...deniedSucceeding(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),
@@ -84,6 +85,18 @@ function allowedFailing(assessed: Assessed): readonly Finding[] {
     reviewFinding('review.allowed-failing', {
       message,
       hint: 'portolan explain CLIENT SERVER tells a fault of the network plugin from one of the server',
+    }),
+  ]
+}
+
+/** An undecided one has an item, which says the same. */
+function deniedSucceeding(assessed: Assessed): readonly Finding[] {
+  const needs = needsWith(assessed, 'decided').filter((need) => hasBegunToSucceed(assessed.today, need, assessed.now))
+  if (needs.length === 0) return []
+  return [
+    reviewFinding('review.cluster-differs', {
+      message: `${joinWithLimit(needs.map(needTitle), 3)} has just succeeded, although the applied policies deny that`,
+      hint: 'review again in two minutes, because the network plugin may be stuck',
     }),
   ]
 }

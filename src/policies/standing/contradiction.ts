@@ -25,14 +25,26 @@ const minAttempts = 3
 const maxPooledPerHour = 100
 
 /** `applied` is the ledger under the applied policies, with their trials. */
-export function contradictionOf(applied: Ledger, need: Need, now: Instant): Contradiction | undefined {
+export function contradictionOf(
+  applied: Ledger,
+  need: Need,
+  now: Instant,
+  grace = graceMicros,
+): Contradiction | undefined {
   if (applied.policyIndex.policies.length === 0 || need.lastSeen < now - dayMicros) return undefined
   // Its flows are those of another backend of the Service.
   if (need.standIn !== undefined && need.service !== undefined) return undefined
   const { kind } = applied.verdictOf(need)
   if (kind === 'allowed') return droppedOf(applied, need)
   // A sender of datagrams records no failure.
-  return kind === 'denied' && need.protocol === 'TCP' ? notEnforcedOf(applied, need, now) : undefined
+  return kind === 'denied' && need.protocol === 'TCP' ? notEnforcedOf(applied, need, now, grace) : undefined
+}
+
+/** Whether a denied connection succeeds, but not yet for longer than a plugin may need. */
+export function hasBegunToSucceed(applied: Ledger, need: Need, now: Instant): boolean {
+  return (
+    contradictionOf(applied, need, now, 0)?.kind === 'not-enforced' && contradictionOf(applied, need, now) === undefined
+  )
 }
 
 /** Only Hubble says who dropped a packet, so this is no proof against the plugin: the server can be down. */
@@ -53,7 +65,7 @@ function droppedOf(applied: Ledger, need: Need): Contradiction | undefined {
   return until - from > graceMicros ? { kind: 'dropped', period: { from, until } } : undefined
 }
 
-function notEnforcedOf(applied: Ledger, need: Need, now: Instant): Contradiction | undefined {
+function notEnforcedOf(applied: Ledger, need: Need, now: Instant, grace: number): Contradiction | undefined {
   const isDenied = ({ pair }: ClassifiedUse): boolean =>
     evaluateEndpointPair(applied.evaluator, pair)?.kind === 'denied'
   // A call to a Service can have reached a backend that is allowed.
@@ -73,7 +85,7 @@ function notEnforcedOf(applied: Ledger, need: Need, now: Instant): Contradiction
   // A connection that is older than the policy stays open.
   const hasNewConnections =
     firstSeen > lastChange || pause < hourMicros / maxPooledPerHour || lastSeen - from > dayMicros
-  return isGoingOn && hasNewConnections && lastSeen - from > graceMicros
+  return isGoingOn && hasNewConnections && lastSeen - from > grace
     ? { kind: 'not-enforced', period: { from, until: lastSeen } }
     : undefined
 }
