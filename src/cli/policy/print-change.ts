@@ -89,11 +89,13 @@ function nextCommands(
   { items }: Printed,
   { command, base }: Setting,
 ): readonly (readonly [label: string, command: string])[] {
-  const accept = ['To accept', `${command}${shellCommand` --base ${base}`} --allow ID --reason TEXT`] as const
+  const acceptable = items.filter(({ isAcceptable }) => isAcceptable).map(({ id }) => id)
+  const limit = acceptable.length < items.length ? `  # only for ${joinWithLimit(acceptable, 5)}` : ''
+  const accept = ['To accept', `${command}${shellCommand` --base ${base}`} --allow ID --reason TEXT${limit}`] as const
   const decide = ['To decide', `${command} --allow ID  # or --deny ID`] as const
   return [
     ...(items.some(({ isAcceptable, decisions }) => !isAcceptable && decisions.length > 0) ? [decide] : []),
-    ...(items.some(({ isAcceptable }) => isAcceptable) ? [accept] : []),
+    ...(acceptable.length > 0 ? [accept] : []),
   ]
 }
 

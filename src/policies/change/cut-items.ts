@@ -40,7 +40,14 @@ export function cutItems(change: Change): readonly ListedItem[] {
 
 export function isCut(change: Change, need: Need, state: keyof Stage): boolean {
   if (!['denied', 'unknown'].includes(change.after[state].standingOf(need))) return false
-  if (isRetired(change, need)) return false
+  // The Service of a removed server can lead its clients to another one.
+  const { owner: client } = need.source
+  const isRedirected =
+    !(client && change.states.retired.has(printOwner(client))) &&
+    change.after[state]
+      .laterObstaclesOf(need)
+      .some(({ use }) => change.after[state].revisions.ownerOf(use.pair.target) !== need.target.owner)
+  if (isRetired(change, need) && !isRedirected) return false
   return isNewlyDeclared(change, need) || (isWorse(change, need, state) && !isUndeclared(change, need))
 }
 

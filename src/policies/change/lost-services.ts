@@ -3,18 +3,23 @@
 import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
+import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
 import type { KnownService, KnownServicePort, KnownWorkload } from '#flows/directory'
 import { backendPortNumbers } from '#flows/service-backends'
-import { keyOf, labelsMatchSelector } from '#objects/model/meta'
+import { keyOf, labelsMatchSelector, refOf } from '#objects/model/meta'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { refOfManifest } from '#policies/files/policy-manifest'
 import type { Item } from '#policies/items/item'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { hasPassed, type Need, needTitle } from '#policies/needs/need'
+import { withoutPolicies } from '#policies/record/flow-engine'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { ownersMatching } from '#policies/record/select-pods'
 import type { Change } from './assess-change'
 import { onlyIn } from './compare-sides'
+import { isRetired } from './cut-items'
 import { riskItem } from './risk-item'
 
 type ServicePort = { readonly service: KnownService; readonly port: KnownServicePort }
@@ -32,13 +37,17 @@ export function lostServiceItems(change: Change, namespace: string): readonly It
       const nextPort = next?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
       if (next && !hasSelector(next)) return []
       if (next && nextPort && hasBackend(change, view, { service: next, port: nextPort })) return []
-      // A port is removed on purpose, so a client counts only if it is known to keep calling the Service itself.
-      const lost = needsBehind(change, view, { service, port }).filter(
-        (need) => nextPort !== undefined || (callsService(need, service) && !isEdited(change, need.source.owner)),
-      )
-      if (lost.length === 0) return []
+      const served = { service, port }
+      const needs = needsBehind(change, view, served)
+      const titles =
+        nextPort === undefined
+          ? [
+              ...remainingDeclarations(change, served, next === undefined),
+              ...needs.filter((need) => keepsCalling(change, need, service)).map(needTitle),
+            ]
+          : needs.map(needTitle)
+      if (titles.length === 0) return []
       const name = `Service ${keyOf(service)}`
-      const titles = lost.map(needTitle)
       return riskItem(viewOf(change.after.enforced, namespace), {
         kind: 'denied',
         meaning: `lost ${name} ${port.port}/${port.protocol}`,
@@ -90,11 +99,42 @@ function needsBehind({ base, states }: Change, view: Assessed, served: ServicePo
   })
 }
 
-function callsService({ uses, lookups = new Set() }: Need, service: KnownService): boolean {
-  return (
-    uses.some(({ fact, pair: { target } }) => fact && target.via && keyOf(target.via) === keyOf(service)) ||
-    [...lookups].some((name) => name.startsWith(`${service.name}.${service.namespace}.`))
+/** The settings and the routes that lead to a removed port, and still name it after the change. */
+function remainingDeclarations(change: Change, { service, port }: ServicePort, isDeleted: boolean): readonly string[] {
+  const { before, after, head, states } = change
+  const clientOf = ({ dependency: { client, from } }: Resolution): string =>
+    printRef(refOf(client.kind === 'workload' ? client.workload.meta : from))
+  const callers = resolutionsTo(deployedContextOf(before.enforced), service)
+    .filter(({ ports = [] }) => ports.some((one) => one.port === port.port))
+    .map(clientOf)
+  // Only the head shows whether a route stays, because the cluster still has the ones that the change deletes.
+  const written = new Set(head.deployed?.objects.map((object) => printRef(refOfManifest(object))))
+  const stays = (resolution: Resolution): boolean =>
+    resolution.dependency.client.kind === 'workload'
+      ? !states.retired.has(clientOf(resolution))
+      : written.has(clientOf(resolution))
+  const broken = resolutionsTo(deployedContextOf(after.enforced), service).filter(
+    (resolution) =>
+      (isDeleted || resolution.outcome.kind === 'no-port') &&
+      callers.includes(clientOf(resolution)) &&
+      stays(resolution),
   )
+  return [...new Set(broken.map(({ dependency: { path, from } }) => `${path} of ${printRef(refOf(from))}`))]
+}
+
+const deployedContextOf = memoize(({ context, later = [] }: ClusterAssessment) =>
+  withoutPolicies({ ...context, cluster: later[0] ?? context.cluster }),
+)
+
+/**
+ * Whether a client that has the address in its code is left behind. A flow that names only the pod can be a scrape,
+ * which ends with its server.
+ */
+function keepsCalling(change: Change, need: Need, service: KnownService): boolean {
+  if (need.reasons.size > 0 || isEdited(change, need.source.owner)) return false
+  const called = need.uses.flatMap(({ pair: { target } }) => (target.via ? keyOf(target.via) : []))
+  if (called.length > 0) return called.includes(keyOf(service))
+  return !isRetired(change, need) && need.service?.kind === 'service' && need.service.service === keyOf(service)
 }
 
 /** Whether the change edits the client, or a ConfigMap or a Secret that it uses. A client outside the cluster is unknown. */

@@ -55,7 +55,9 @@ function secretSettingsOf(assessed: Assessed, owner: PodOwner): readonly string[
 
 function trialCommand(assessed: Assessed, owner: PodOwner): string {
   const isDeployed = assessed.context.cluster.workloads.has(printOwner(owner))
-  const file = isDeployed ? undefined : workloadOf(assessed, owner)?.meta.origin.file
+  // The file of a chart or a base lacks the namespace and the labels that its pods will have.
+  const manifest = assessed.parsed.rendering ? 'RENDERED_MANIFEST' : workloadOf(assessed, owner)?.meta.origin.file
+  const file = isDeployed || workloadOf(assessed, owner) === undefined ? undefined : manifest
   const subject = `${owner.namespace}/${owner.kind.toLowerCase()}/${owner.name}`
   return `${shellCommand`portolan policy trial ${subject}`}${file === undefined ? '' : shellCommand` --from ${file}`} | kubectl apply -f -`
 }

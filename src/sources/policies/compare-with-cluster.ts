@@ -79,11 +79,12 @@ export function compareWithCluster(
     return fitting.some(Boolean) ? 'marked' : 'unmarked'
   })
 
-  /** One owner has one entry point, unless it deploys a tree of plain files. */
+  /** One owner has one entry point, unless it deploys a tree of plain files, or they are its render. */
   const hasOwnerOf = (other: EntryPoint, entry: EntryPoint): boolean => {
     const isOneTree =
       [entry, other].every(({ isPlain, isRelated }) => isPlain && isRelated) &&
-      relative(repository.root, repository.directory) !== ''
+      (relative(repository.root, repository.directory) !== '' ||
+        foundMarksOf(other).some((mark) => mark.startsWith('Release')))
     if (isOneTree || presenceOf(other) !== 'marked') return false
     if (keysOf(other).some((key) => keysOf(entry).includes(key))) return false
     return (

@@ -61,7 +61,7 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   const advice =
     lines.length === 0
       ? 'render the one of this cluster into a directory, and review that'
-      : `review the directory of the right one, or add a line to .portolan.yaml, such as ${lines.slice(0, 3).join(', or ')}`
+      : `review the directory of the right one, or merge a line into .portolan.yaml first, such as ${lines.slice(0, 3).join(', or ')}`
   const names = joinWithLimit(
     disputed.map(({ name }) => name),
     12,
@@ -69,7 +69,7 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   return {
     count: candidates.length,
     differ: new Set(contents).size > 1,
-    message: `nothing shows which of ${names} deploys ${scope.namespace} in this cluster; ${advice}`,
+    message: `the applied policies and workloads do not show which of ${names} deploys ${scope.namespace} in this cluster; ${advice}`,
   }
 }
 
