@@ -91,7 +91,7 @@ describe('the real programs that 0.7.0 closed', () => {
       const blocking = items.filter(
         ({ kind, title }) => !/unused|fragile/.test(kind) && !title.startsWith('less than a week'),
       )
-      return { code, blocking, titles: blocking.map(({ title }) => title) }
+      return { code, out, blocking, titles: blocking.map(({ title }) => title) }
     }
     return { root, review }
   }
@@ -120,11 +120,11 @@ describe('the real programs that 0.7.0 closed', () => {
   })
 
   test('warn of a denied connection that has only begun to succeed', async () => {
-    const { print, root } = openPrograms()
+    const { review, root } = openPrograms()
     const flows = join(root, 'recent.jsonl')
     writeFileSync(flows, readFileSync(file('stray.jsonl'), 'utf8').replace('08:25:57', '08:28:27'))
-    const { out } = await print(...applied, '--flows', flows, '--deny', '6112aac0')
-    expect(out.replaceAll(/\s+/g, ' ')).toContain('has just succeeded')
+    const { out } = await review(...applied, '--flows', flows, '--deny', '6112aac0')
+    expect(out).toContain('has just succeeded')
   })
 
   test('fail beside a forgotten policy that allows everything', async () => {

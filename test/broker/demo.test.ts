@@ -120,7 +120,8 @@ test('the demo’s text tour fits 80 columns, except for commands', async () => 
 test('the demo cleans up when its output is closed early', async () => {
   buildProgram()
   const directory = mkdtempSync(join(tmpdir(), 'portolan-demo-test-'))
-  const { child, ended } = startDemo(['--once'], { TMPDIR: directory })
+  // From version 22, Node.js keeps its compile cache in that directory too.
+  const { child, ended } = startDemo(['--once'], { TMPDIR: directory, NODE_DISABLE_COMPILE_CACHE: '1' })
   child.stdout?.once('data', () => child.stdout?.destroy())
   await ended
   expect(readdirSync(directory)).toEqual([])
