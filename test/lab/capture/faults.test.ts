@@ -4,7 +4,6 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { describeLab } from '../describe-lab'
-import { eventually } from '../eventually'
 import { type Lab, startLab } from '../lab'
 import type { LabPod } from '../pods'
 import { wirePod } from '../wire-pod'
@@ -58,10 +57,6 @@ describeLab('flow capture under faults', () => {
     server = await withPeer(lab.addPod({ name: 'server', node: 'b' }))
     client = await withPeer(lab.addPod({ name: 'client', node: 'a' }))
     ;[agent] = await Promise.all([recorder.startAgent('a'), recorder.startAgent('b')])
-    await eventually(
-      'the first report of node a',
-      async () => (await fetch(`${recorder.url}/pod/ip/${lab.node('a').ip}`)).ok,
-    )
   })
   afterAll(() => lab?.stop())
 

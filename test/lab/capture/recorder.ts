@@ -43,7 +43,7 @@ export async function startRecorder(
     url,
     broker,
     startBroker,
-    /** Resolves when the agent has listed its pods. The agent of an `other` checkout can run next to this one's. */
+    /** Resolves when the agent has reported its node. The agent of an `other` checkout can run next to this one's. */
     async startAgent(node: string, flags: readonly string[] = [], env: Env = {}, other?: string) {
       const command = other === undefined ? portolan : [process.execPath, join(other, 'bin/portolan.js')]
       const metricsPort = other === undefined ? 9179 : 9180
@@ -71,6 +71,11 @@ export async function startRecorder(
       await eventually('the agent', async () => (await metric('portolan_capture_pods')) > 0).catch((cause) => {
         throw new Error(agent.output(), { cause })
       })
+      // Flows do not wait for a node that has never reported, so they would get their peers only a minute later.
+      await eventually(
+        `the first report of ${node}`,
+        async () => (await fetch(`${url}/pod/ip/${lab.node(node).ip}`)).ok,
+      )
       async function readiness() {
         const response = await fetch(`http://127.0.0.1:${port}/healthz`)
         return `${response.status} ${await response.text()}`
