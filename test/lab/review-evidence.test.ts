@@ -5,7 +5,7 @@ import { change, copyRepositories, path, read, write } from '../support/review-r
 import { describeLab } from './describe-lab'
 import { base, open } from './operated-repositories'
 import { useRenderTools } from './repository-fixtures'
-import { flux, list, workload } from './review-fixtures'
+import { flux, list, service, workload } from './review-fixtures'
 
 copyRepositories()
 
@@ -209,6 +209,37 @@ describeLab('the overlays of two clusters', () => {
     expect(await review(...base())).toMatchObject({ ...cut, text: expect.stringContaining('until you apply them') })
     apply(successor)
     expect((await review(...base())).code).toBe(0)
+  })
+})
+
+describeLab('a workload that only the deployment of another namespace would include', () => {
+  useRenderTools()
+  const worker = workload('worker').replace('db.desk', 'db.shop').replace('name: worker', '$&, namespace: shop')
+
+  /** Flux deploys shop. Nothing says what deploys tools, so any plain directory could belong with it. */
+  function besideFlux() {
+    const { review, web, db } = start()
+    list('shop', 'shop', `${web}---\n${db}`)
+    write('r/cluster/sync.yaml', flux('shop'))
+    write('r/tools/agent.yaml', workload('agent', '').replace('name: agent', '$&, namespace: tools'))
+    apply(service.replace('desk', 'shop'))
+    return review
+  }
+
+  test('is unknown, and cuts nothing, in the change that drafts it', async () => {
+    const review = besideFlux()
+    commit()
+    write('r/planned/worker.yaml', worker)
+    expect(await review(...base())).toMatchObject({ code: 3, text: expect.stringMatching(/not judged.*worker/) })
+  })
+
+  test('does not excuse the change that deploys it', async () => {
+    const review = besideFlux()
+    write('r/planned/worker.yaml', worker)
+    commit()
+    change('r/shop/all.yaml', /$/, `---\n${worker}`)
+    for (const scope of [[], ['-n', 'shop']])
+      expect((await review(...base(), ...scope)).titles).toContain('denied shop/worker → shop/db:5432')
   })
 })
 

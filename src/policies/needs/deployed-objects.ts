@@ -29,7 +29,10 @@ export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObj
 export const workloadsOf = (deployed: Deployed | undefined): readonly KnownWorkload[] =>
   versionsOf(deployed).reduce<readonly KnownWorkload[]>((all, { workloads }) => joinWorkloads(all, workloads), [])
 
-/** Joins what is deployed with each namespace. For an object that several of them have, that of its own namespace counts. */
+/**
+ * Joins what is deployed with each namespace. Only the deployment of a namespace decides which objects it has, because
+ * that of another one can include a draft or the files of another cluster.
+ */
 export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefined>): Deployed | undefined {
   const distinct = [...new Set(byNamespace.values())].filter((one) => one !== undefined)
   if (distinct.length < 2) return distinct[0]
@@ -45,12 +48,14 @@ export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefin
       // Most namespaces have the very same objects.
       const keyOf = memoize((entry: Entry) => {
         const { kind, namespace, name } = nameOf(entry)
-        return { namespace, key: `${kind} ${namespace}/${name}` }
+        // A Namespace is often deployed apart from its contents.
+        const mayComeFromOthers = kind === 'Namespace' || byNamespace.get(String(namespace)) === undefined
+        return { namespace, key: `${kind} ${namespace}/${name}`, mayComeFromOthers }
       })
       for (const version of versions)
         for (const entry of pick(version)) {
-          const { namespace, key } = keyOf(entry)
-          if (namespace === version.namespace || !found.has(key)) found.set(key, entry)
+          const { namespace, key, mayComeFromOthers } = keyOf(entry)
+          if (namespace === version.namespace || (mayComeFromOthers && !found.has(key))) found.set(key, entry)
         }
       return [...found.values()]
     }
@@ -70,7 +75,7 @@ export function joinDeployed(byNamespace: ReadonlyMap<string, Deployed | undefin
       namespaces: new Map(
         join(
           (version) => [...version.namespaces],
-          ([name]) => ({ namespace: name }),
+          ([name]) => ({ kind: 'Namespace', namespace: name }),
         ),
       ),
     }
