@@ -165,6 +165,15 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
     const servers = isRenumbered ? [target] : isOnlyAt(1, use) ? [next(target)] : both(target)
     return next(source) === source ? [] : between(use, [next(source)], servers)
   }
+  /** Any Service in front of the server, unless all the flows of the client show which ones it calls. */
+  const calledServicesOf = (need: Need): readonly KnownService[] => {
+    if (need.target.owner === undefined) return []
+    const uses = sources.usesOf(need)
+    const inFront = [...new Set(uses.flatMap(({ pair }) => servicesOf(pair.target)))]
+    const called = uses.filter(({ fact }) => fact?.isEgress).map(({ pair }) => pair.target.via?.name)
+    const isShown = called.length > 0 && called.every((name) => inFront.some((one) => one.name === name))
+    return isShown ? inFront.filter(({ name }) => called.includes(name)) : inFront
+  }
   return memoize((need: Need): Later => {
     const changes = [
       ...[need.source, need.target].map(({ owner }, at) => ({
@@ -172,16 +181,14 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
         to: owner && templates.get(printOwner(owner)),
         uses: sources.usesOf(need).flatMap((use) => replacing(use, at === 1)),
       })),
-      ...[...new Set(need.target.owner ? sources.usesOf(need).flatMap(({ pair }) => servicesOf(pair.target)) : [])].map(
-        (one) => ({
-          what: `Service ${one.namespace}/${one.name}`,
-          to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
-          uses: sources
-            .usesOf(need)
-            .flatMap((use) => moved(use, one))
-            .flatMap((use) => between(use, both(use.pair.source), [next(use.pair.target)])),
-        }),
-      ),
+      ...calledServicesOf(need).map((one) => ({
+        what: `Service ${one.namespace}/${one.name}`,
+        to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
+        uses: sources
+          .usesOf(need)
+          .flatMap((use) => moved(use, one))
+          .flatMap((use) => between(use, both(use.pair.source), [next(use.pair.target)])),
+      })),
     ]
     const failing = changes
       .filter(({ uses }) => uses.length > 0)
