@@ -12,10 +12,11 @@ import { diffMatrices, type MatrixChange } from '#network/policy/matrix/diff-mat
 import type { ConnectivityMatrix } from '#network/policy/matrix/matrix'
 import { podsListedSeparately } from '#network/policy/matrix/workload-endpoints'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { hasPassed, type Need, type Side } from '#policies/needs/need'
+import { hasPassed, type Need, ownersOf, type Side } from '#policies/needs/need'
 import { ownerOfPod, printOwner } from '#policies/record/pod-owners'
 import { type Change, withPolicies } from './assess-change'
 import { isRetired, isWorse } from './cut-items'
+import { isScaledDown } from './service-pods'
 
 export type ChangedAccess = MatrixChange & {
   /** The last recorded connection that no longer passes. */
@@ -68,10 +69,12 @@ export function changedAccess(change: Change): readonly ChangedAccess[] {
 function indexLastUses(change: Change, { workloads }: ConnectivityMatrix): (row: MatrixChange) => number {
   const { clusterNeeds, inventory } = change.after.lasting
   const { cluster } = rolledOut(change.before.lasting)
-  const lost = [...clusterNeeds.all.values()].filter(
-    (need) => need.lastSeen > 0 && hasPassed(need) && (isRetired(change, need) || isWorse(change, need, 'lasting')),
-  )
-  const byOwners = groupBy(lost, ({ source, target }) => `${source.owner?.key} ${target.owner?.key}`)
+  const used = [...clusterNeeds.all.values()].filter((need) => need.lastSeen > 0 && hasPassed(need))
+  const byOwners = groupBy(used, ({ source, target }) => `${source.owner?.key} ${target.owner?.key}`)
+  const isLost = (need: Need): boolean =>
+    isRetired(change, need) ||
+    ownersOf(need).some((owner) => isScaledDown(change, printOwner(owner))) ||
+    isWorse(change, need, 'lasting')
   const owners = new Map<string, string>()
   for (const {
     name,
@@ -86,6 +89,7 @@ function indexLastUses(change: Change, { workloads }: ConnectivityMatrix): (row:
   }
   return ({ src, dst }) =>
     (byOwners.get(`${owners.get(src)} ${owners.get(dst)}`) ?? [])
+      .filter(isLost)
       .filter(
         (need) =>
           (owners.has(src) || isInRange(need, 'source', src)) && (owners.has(dst) || isInRange(need, 'target', dst)),

@@ -5,9 +5,8 @@ import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
-import type { KnownService, KnownServicePort, KnownWorkload } from '#flows/directory'
-import { backendPortNumbers } from '#flows/service-backends'
-import { keyOf, labelsMatchSelector, refOf } from '#objects/model/meta'
+import type { KnownService } from '#flows/directory'
+import { keyOf, refOf } from '#objects/model/meta'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { refOfManifest } from '#policies/files/policy-manifest'
@@ -16,141 +15,152 @@ import { workloadsOf } from '#policies/needs/deployed-objects'
 import { hasPassed, type Need, needTitle } from '#policies/needs/need'
 import { withoutPolicies } from '#policies/record/flow-engine'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
-import { ownersMatching } from '#policies/record/select-pods'
 import type { Change } from './assess-change'
-import { onlyIn } from './compare-sides'
 import { isRetired } from './cut-items'
 import { riskItem } from './risk-item'
-
-type ServicePort = { readonly service: KnownService; readonly port: KnownServicePort }
+import {
+  editedObjectsOf,
+  hasSelector,
+  isScaledDown,
+  keepsBackend,
+  type ServicePort,
+  samePortOf,
+  successorOf,
+  targetPortsAt,
+} from './service-pods'
 
 export function lostServiceItems(change: Change, namespace: string): readonly Item[] {
-  const { base, head, withObjects, changedSources, newDoubts } = change
+  const { base, withObjects, changedSources, newDoubts } = change
   // What was not read can have the Service or its pods, and has an item of its own.
   const isUnread = [...changedSources, ...newDoubts].some((one) => one.namespace === namespace)
   if (!withObjects.has(namespace) || isUnread) return []
   const view = viewOf(change.before.enforced, namespace)
   const services = base.deployed?.services.filter((service) => service.namespace === namespace) ?? []
-  return services.flatMap((service) =>
-    service.ports.flatMap((port) => {
-      const next = head.deployed?.services.find((one) => keyOf(one) === keyOf(service))
-      const nextPort = next?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
-      if (next && !hasSelector(next)) return []
-      if (next && nextPort && hasBackend(change, view, { service: next, port: nextPort })) return []
-      const served = { service, port }
-      const needs = needsBehind(change, view, served)
-      const titles =
-        nextPort === undefined
-          ? [
-              ...remainingDeclarations(change, served, next === undefined),
-              ...needs.filter((need) => keepsCalling(change, need, service)).map(needTitle),
-            ]
-          : needs.map(needTitle)
-      if (titles.length === 0) return []
-      const name = `Service ${keyOf(service)}`
-      return riskItem(viewOf(change.after.enforced, namespace), {
-        kind: 'denied',
-        meaning: `lost ${name} ${port.port}/${port.protocol}`,
-        extent: titles,
-        title: `port ${port.port} of ${name} ${nextPort ? 'no longer leads to a pod' : 'is removed'}`,
-        evidence: [
-          `${joinWithLimit(titles, 5)} would fail, whatever the policies allow`,
-          nextPort ? 'compare its selector and target port with the pods' : 'change its clients first, or accept that',
-        ],
-      })
-    }),
-  )
+  return services.flatMap((service) => service.ports.flatMap((port) => lostPortItems(change, view, { service, port })))
 }
 
-const hasSelector = ({ selector }: KnownService): boolean => Object.keys(selector ?? {}).length > 0
+/** The callers that fail, and those of which nothing shows that they have stopped calling. */
+type Callers = Readonly<Record<'failing' | 'unproven', readonly string[]>>
 
-/** The ports of a workload's pods to which a port of a Service leads. */
-function targetPortsAt(workload: KnownWorkload, { service, port }: ServicePort): readonly number[] {
-  const isSelected =
-    workload.namespace === service.namespace &&
-    hasSelector(service) &&
-    labelsMatchSelector(service.selector ?? {}, workload.labels)
-  return isSelected ? backendPortNumbers(workload, port.protocol, port.targetPort) : []
+function lostPortItems(change: Change, view: Assessed, served: ServicePort): readonly Item[] {
+  const { service, port } = served
+  const next = successorOf(change, served)
+  const nextPort = samePortOf(next, port)
+  if (next && !hasSelector(next)) return []
+  if (next && nextPort && keepsBackend(change, served, { service: next, port: nextPort })) return []
+  const { failing, unproven }: Callers =
+    nextPort === undefined
+      ? callersOfRemovedPort(change, view, served, next === undefined)
+      : { failing: needsBehind(change, view, served).map(needTitle), unproven: [] }
+  if (failing.length + unproven.length === 0) return []
+  const name = `Service ${keyOf(service)}`
+  return riskItem(viewOf(change.after.enforced, service.namespace), {
+    kind: failing.length > 0 ? 'denied' : 'unseen',
+    meaning: `lost ${name} ${port.port}/${port.protocol}`,
+    extent: [...failing, ...unproven],
+    title: `port ${port.port} of ${name} ${nextPort ? 'no longer leads to a pod' : 'is removed'}`,
+    evidence: [
+      ...(failing.length > 0 ? [`${joinWithLimit(failing, 5)} would fail, whatever the policies allow`] : []),
+      ...(unproven.length > 0 ? [`it may still be used by ${joinWithLimit(unproven, 5)}`] : []),
+      nextPort
+        ? 'compare its selector and target port with the pods, and check their replicas'
+        : 'change its clients first, or accept that',
+    ],
+  })
 }
 
-/** A running pod counts if its workload stays as it is, because a controller can add the label that the Service selects. */
-function hasBackend(change: Change, { inventory }: Assessed, served: ServicePort): boolean {
-  const workloads = workloadsOf(change.head.deployed)
-  if (workloads.some((workload) => targetPortsAt(workload, served).length > 0)) return true
-  const { namespace, selector } = served.service
-  const matchLabels = selector ?? {}
-  const selected = new Set(workloads.filter(({ labels }) => labelsMatchSelector(matchLabels, labels)).map(printOwner))
-  return ownersMatching(inventory, namespace, { matchLabels, matchExpressions: [] }).some(
-    (owner) =>
-      owner.running.size > 0 && !selected.has(printOwner(owner)) && !editedObjectsOf(change).has(printOwner(owner)),
-  )
-}
+const stopsRunning = (change: Change, workload: string): boolean =>
+  change.states.retired.has(workload) || (isScaledDown(change, workload) && editedObjectsOf(change).has(workload))
 
 /** The working connections to the pods behind that port, from clients that stay. */
-function needsBehind({ base, states }: Change, view: Assessed, served: ServicePort): readonly Need[] {
-  const ports = new Map(workloadsOf(base.deployed).map((one) => [printOwner(one), targetPortsAt(one, served)]))
+function needsBehind(change: Change, view: Assessed, served: ServicePort): readonly Need[] {
+  const ports = new Map(workloadsOf(change.base.deployed).map((one) => [printOwner(one), targetPortsAt(one, served)]))
   return view.needs.filter((need) => {
     const { source, target, port, protocol } = need
     const isBehind =
       protocol === served.port.protocol && target.owner && ports.get(printOwner(target.owner))?.includes(port)
-    if (!isBehind || (source.owner && states.retired.has(printOwner(source.owner)))) return false
+    if (!isBehind || (source.owner && stopsRunning(change, printOwner(source.owner)))) return false
     const isCurrent = need.obsolete === undefined && (need.lastSeen >= view.since || need.reasons.size > 0)
     return isCurrent && hasPassed(need) && view.standingOf(need) === 'allowed'
   })
 }
 
-/** The settings and the routes that lead to a removed port, and still name it after the change. */
-function remainingDeclarations(change: Change, { service, port }: ServicePort, isDeleted: boolean): readonly string[] {
-  const { before, after, head, states } = change
-  const clientOf = ({ dependency: { client, from } }: Resolution): string =>
-    printRef(refOf(client.kind === 'workload' ? client.workload.meta : from))
-  const callers = resolutionsTo(deployedContextOf(before.enforced), service)
-    .filter(({ ports = [] }) => ports.some((one) => one.port === port.port))
+const clientOf = ({ dependency: { client, from } }: Resolution): string =>
+  printRef(refOf(client.kind === 'workload' ? client.workload.meta : from))
+
+/** Only a changed setting of a workload that is deployed again shows that a client has left. Any other edit may or may not change its calls. */
+function callersOfRemovedPort(change: Change, view: Assessed, served: ServicePort, isDeleted: boolean): Callers {
+  const { service, port } = served
+  const declared = resolutionsTo(deployedContextOf(change.before.enforced), service).filter(({ ports = [] }) =>
+    ports.some((one) => one.port === port.port),
+  )
+  const declaring = declared.map(clientOf)
+  const broken = brokenDeclarations(change, service, isDeleted).filter((one) => declaring.includes(clientOf(one)))
+  // Each run of a job reads its settings again.
+  const notRestarted = declared
+    .filter(({ dependency: { client } }) => client.kind === 'workload' && !client.workload.mayBeIdle)
     .map(clientOf)
+    .filter((name) => !editedObjectsOf(change).has(name) && !stopsRunning(change, name))
+    .filter((name) => !broken.map(clientOf).includes(name))
+  const recorded = needsBehind(change, view, served).filter(
+    (need) =>
+      need.source.owner &&
+      !declaring.includes(printOwner(need.source.owner)) &&
+      wasCalledThrough(change, view, need, service),
+  )
+  const edited = recorded.filter(({ source }) => source.owner && isEdited(change, source.owner))
+  return {
+    failing: [
+      ...new Set(broken.map(({ dependency: { path, from } }) => `${path} of ${printRef(refOf(from))}`)),
+      ...recorded.filter((need) => !edited.includes(need)).map(needTitle),
+    ],
+    unproven: [...new Set(notRestarted.map((name) => `${name} until it restarts`)), ...edited.map(needTitle)],
+  }
+}
+
+/** The settings and the routes that name a missing port of the Service after the change. */
+function brokenDeclarations(change: Change, service: KnownService, isDeleted: boolean): readonly Resolution[] {
+  const { after, head } = change
   // Only the head shows whether a route stays, because the cluster still has the ones that the change deletes.
   const written = new Set(head.deployed?.objects.map((object) => printRef(refOfManifest(object))))
   const stays = (resolution: Resolution): boolean =>
     resolution.dependency.client.kind === 'workload'
-      ? !states.retired.has(clientOf(resolution))
+      ? !stopsRunning(change, clientOf(resolution))
       : written.has(clientOf(resolution))
-  const broken = resolutionsTo(deployedContextOf(after.enforced), service).filter(
-    (resolution) =>
-      (isDeleted || resolution.outcome.kind === 'no-port') &&
-      callers.includes(clientOf(resolution)) &&
-      stays(resolution),
+  return resolutionsTo(deployedContextOf(after.enforced), service).filter(
+    (resolution) => (isDeleted || resolution.outcome.kind === 'no-port') && stays(resolution),
   )
-  return [...new Set(broken.map(({ dependency: { path, from } }) => `${path} of ${printRef(refOf(from))}`))]
 }
 
 const deployedContextOf = memoize(({ context, later = [] }: ClusterAssessment) =>
   withoutPolicies({ ...context, cluster: later[0] ?? context.cluster }),
 )
 
-/**
- * Whether a client that has the address in its code is left behind. A flow that names only the pod can be a scrape,
- * which ends with its server.
- */
-function keepsCalling(change: Change, need: Need, service: KnownService): boolean {
-  if (need.reasons.size > 0 || isEdited(change, need.source.owner)) return false
-  const called = need.uses.flatMap(({ pair: { target } }) => (target.via ? keyOf(target.via) : []))
-  if (called.length > 0) return called.includes(keyOf(service))
-  return !isRetired(change, need) && need.service?.kind === 'service' && need.service.service === keyOf(service)
+/** The Service of each flow that the client has recorded, or undefined if the flow names the pod. */
+function calledServicesOf({ uses }: Need): readonly (string | undefined)[] {
+  return uses.filter(({ fact }) => fact?.isEgress).map(({ pair: { target } }) => target.via && keyOf(target.via))
 }
 
-/** Whether the change edits the client, or a ConfigMap or a Secret that it uses. A client outside the cluster is unknown. */
-function isEdited(change: Change, client: PodOwner | undefined): boolean {
-  if (client === undefined) return true
+/** A flow that names only the pod can be a scrape, which ends with its server. */
+function wasCalledThrough(change: Change, view: Assessed, need: Need, service: KnownService): boolean {
+  const called = calledServicesOf(need)
+  if (called.some(Boolean)) return called.includes(keyOf(service))
+  // Only the server has this connection, so the client's Service led here once and leads elsewhere now.
+  const isFormerBackend =
+    called.length === 0 &&
+    view.needs.some(
+      (other) =>
+        other.source.key === need.source.key && other.port === need.port && calledServicesOf(other).some(Boolean),
+    )
+  if (isFormerBackend || need.reasons.size > 0 || isRetired(change, need)) return false
+  return need.service?.kind === 'service' && need.service.service === keyOf(service)
+}
+
+/** Whether the change edits the client, or a ConfigMap or a Secret that it uses. */
+function isEdited(change: Change, client: PodOwner): boolean {
   const { settings } = change.before.enforced.context.cluster.workloads.get(printOwner(client)) ?? {}
   const used = (settings?.configMaps ?? []).map(({ isSecret, name }) =>
     printRef({ kind: isSecret ? 'Secret' : 'ConfigMap', namespace: client.namespace, name }),
   )
   return [printOwner(client), ...used].some((name) => editedObjectsOf(change).has(name))
 }
-
-/** The objects of the base that the change edits or deletes. */
-const editedObjectsOf = memoize(({ base, head }: Change): ReadonlySet<string> => {
-  const edited = onlyIn(base.deployed?.objects ?? [], head.deployed?.objects ?? [], ({ value }) =>
-    JSON.stringify(value),
-  )
-  return new Set(edited.map((object) => printRef(refOfManifest(object))))
-})
