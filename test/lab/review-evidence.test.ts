@@ -1,6 +1,7 @@
 /** `policy review` follows what the cluster shows about a directory, whatever its name or its neighbors. */
 import { cpSync, rmSync } from 'node:fs'
 import { expect, test } from 'vitest'
+import { policy } from '../support/review'
 import { change, copyRepositories, path, read, write } from '../support/review-repositories'
 import { describeLab } from './describe-lab'
 import { base, open } from './operated-repositories'
@@ -130,9 +131,9 @@ describeLab('two kustomizations that share an object of another namespace', () =
   test('are both judged if the cluster has objects of each', async () => {
     const { review, web, db } = start()
     list('tools', 'tools', workload('agent', ''))
-    for (const [name, policy] of Object.entries({ web, db })) {
+    for (const [name, text] of Object.entries({ web, db })) {
       write(`r/${name}/kustomization.yaml`, 'resources: [policy.yaml, ../tools]\n')
-      write(`r/${name}/policy.yaml`, policy)
+      write(`r/${name}/policy.yaml`, text)
     }
     commit()
     change('r/db/policy.yaml', '5432', '5433')
@@ -240,6 +241,22 @@ describeLab('a workload that only the deployment of another namespace would incl
     change('r/shop/all.yaml', /$/, `---\n${worker}`)
     for (const scope of [[], ['-n', 'shop']])
       expect((await review(...base(), ...scope)).titles).toContain('denied shop/worker → shop/db:5432')
+  })
+})
+
+describeLab('a directory beside Flux', () => {
+  useRenderTools()
+
+  test('counts as deployed once the settings list exactly its path', async () => {
+    const { review, web, db } = start()
+    const defaultDeny = policy('default-deny', 'podSelector: {}\npolicyTypes: [Ingress]', 'shop')
+    list('manual/shop', 'shop', [defaultDeny, web, db].join('---\n'))
+    list('tools', 'tools', workload('agent', ''))
+    write('r/cluster/sync.yaml', flux('tools'))
+    write('r/.portolan.yaml', 'paths: [cluster, manual]')
+    expect(await review()).toMatchObject({ code: 3, text: expect.stringContaining('list each deployed directory') })
+    write('r/.portolan.yaml', 'paths: [cluster, manual/shop]')
+    expect((await review()).code).toBe(0)
   })
 })
 

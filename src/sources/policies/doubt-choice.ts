@@ -1,6 +1,6 @@
 /** The reasons why the chosen entry points may not be what deploys a namespace. */
 
-import { relative } from 'node:path'
+import { join, relative } from 'node:path'
 import { joinWithLimit } from '#base/text'
 import { contentOf, isNetworkPolicy } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
@@ -73,8 +73,12 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   }
 }
 
-function doubtUndeclared({ repository, considered, chosen: [first], near, scope }: Facts): readonly string[] {
-  const { root, directory } = repository
+function doubtUndeclared({ repository, considered, chosen, near, scope }: Facts): readonly string[] {
+  const { root, directory, listedPaths } = repository
+  const isListed = ({ location }: EntryPoint): boolean =>
+    listedPaths.some((path) => relative(join(root, path), location) === '')
+  const first = chosen.find((entry) => !isListed(entry))
+  if (chosen.length > 0 && first === undefined) return []
   if (first?.isDeclared || isSideline(relative(root, directory)) || isWithin(ownDirectoryOf(root), directory)) return []
   const hasGitOps = considered.some(({ isDeclared }) => isDeclared)
   // The repository has nothing of this namespace, so its policies get a directory of their own.
@@ -88,7 +92,7 @@ function doubtUndeclared({ repository, considered, chosen: [first], near, scope 
     ? 'no Flux Kustomization or Application of the repository deploys'
     : 'the kustomization above does not list'
   return [
-    `${lack} ${first?.name ?? directory}; if something else deploys it, name only it under paths in .portolan.yaml`,
+    `${lack} ${first?.name ?? directory}; if something else deploys it, list each deployed directory under paths in .portolan.yaml`,
   ]
 }
 

@@ -32,6 +32,8 @@ export type Repository = Traced & {
   readonly root: string
   readonly directory: string
   readonly entryPoints: readonly EntryPoint[]
+  /** The `paths` of the settings. */
+  readonly listedPaths: readonly string[]
   readonly marks: Marks
   readonly applied: Cluster
   /** The repository before a change or an edit. */

@@ -133,11 +133,13 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const boundary = createBoundary(root)
   const mayRead = (path: string): boolean => !isUntrusted() || boundary.contains(path)
   if (!mayRead(directory)) throw badArgument(boundary.describe(directory))
-  const exclude = (await readSettings(base?.root ?? root)).exclude.concat(without)
+  const settings = await readSettings(base?.root ?? root)
+  const exclude = settings.exclude.concat(without)
   const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)
   await rejectExcessiveFiles(directory, (path) => mayRead(path) && !isSkipped(path))
-  const repository = groupPieces(await tracePolicies(root, options), { root, directory, marks, applied, base })
+  const surroundings = { root, directory, marks, applied, base, listedPaths: settings.paths }
+  const repository = groupPieces(await tracePolicies(root, options), surroundings)
   const plain = await readPolicyFiles(given, mayRead, isSkipped).then(
     (files) => {
       const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))

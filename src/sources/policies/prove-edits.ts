@@ -39,7 +39,14 @@ export function proveEdits(
     cpSync(real, copy, { recursive: true, verbatimSymlinks: true, filter })
     writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
     const traced = await tracePolicies(copy, { ...options, values: options.values?.map(inCopy) })
-    const after = groupPieces(traced, { root: copy, directory: inCopy(directory), marks, applied, base: repository })
+    const after = groupPieces(traced, {
+      root: copy,
+      directory: inCopy(directory),
+      marks,
+      applied,
+      base: repository,
+      listedPaths: repository.listedPaths,
+    })
     for (const { scope, files, rendering } of expected) {
       const found = renderNamespace(after, scope)
       // Another edited namespace is compared with its own review.
