@@ -9,10 +9,10 @@ import type { KnownService } from '#flows/directory'
 import { keyOf, refOf } from '#objects/model/meta'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
-import { refOfManifest } from '#policies/files/policy-manifest'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import type { Item } from '#policies/items/item'
 import { workloadsOf } from '#policies/needs/deployed-objects'
-import { hasPassed, type Need, needTitle } from '#policies/needs/need'
+import { calledServicesOf, hasPassed, type Need, needTitle } from '#policies/needs/need'
 import { withoutPolicies } from '#policies/record/flow-engine'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { Change } from './assess-change'
@@ -122,7 +122,7 @@ function callersOfRemovedPort(change: Change, view: Assessed, served: ServicePor
 function brokenDeclarations(change: Change, service: KnownService, isDeleted: boolean): readonly Resolution[] {
   const { after, head } = change
   // Only the head shows whether a route stays, because the cluster still has the ones that the change deletes.
-  const written = new Set(head.deployed?.objects.map((object) => printRef(refOfManifest(object))))
+  const written = new Set(head.deployed?.objects.map(keyOfObject))
   const stays = (resolution: Resolution): boolean =>
     resolution.dependency.client.kind === 'workload'
       ? !stopsRunning(change, clientOf(resolution))
@@ -135,11 +135,6 @@ function brokenDeclarations(change: Change, service: KnownService, isDeleted: bo
 const deployedContextOf = memoize(({ context, later = [] }: ClusterAssessment) =>
   withoutPolicies({ ...context, cluster: later[0] ?? context.cluster }),
 )
-
-/** The Service of each flow that the client has recorded, or undefined if the flow names the pod. */
-function calledServicesOf({ uses }: Need): readonly (string | undefined)[] {
-  return uses.filter(({ fact }) => fact?.isEgress).map(({ pair: { target } }) => target.via && keyOf(target.via))
-}
 
 /** A flow that names only the pod can be a scrape, which ends with its server. */
 function wasCalledThrough(change: Change, view: Assessed, need: Need, service: KnownService): boolean {

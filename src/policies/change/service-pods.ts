@@ -1,13 +1,11 @@
 /** Where a port of a Service leads before and after a change. */
 
-import { printRef } from '#base/finding'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { KnownService, KnownServicePort, KnownWorkload } from '#flows/directory'
 import { backendPortNumbers } from '#flows/service-backends'
-import type { RawObject } from '#objects/manifests/text/raw-object'
 import { keyOf, labelsMatchSelector } from '#objects/model/meta'
-import { refOfManifest } from '#policies/files/policy-manifest'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 import { ownersMatching } from '#policies/record/select-pods'
@@ -16,8 +14,6 @@ import { onlyIn } from './compare-sides'
 import type { Side } from './side'
 
 export type ServicePort = { readonly service: KnownService; readonly port: KnownServicePort }
-
-const nameOf = (object: RawObject): string => printRef(refOfManifest(object))
 
 export const hasSelector = ({ selector }: KnownService): boolean => Object.keys(selector ?? {}).length > 0
 
@@ -46,7 +42,7 @@ export function successorOf({ head: { deployed } }: Change, served: ServicePort)
   const key = keyOf(served.service)
   const own = named(key)
   if (own !== undefined) return own
-  const alias = deployed?.objects.find((object) => nameOf(object) === `Service ${key}`)
+  const alias = deployed?.objects.find((object) => keyOfObject(object) === `Service ${key}`)
   const [, name, namespace] = /^([^.]+)\.([^.]+)\.svc\../.exec(String(recordOf(alias?.value.spec).externalName)) ?? []
   const service = named(`${namespace}/${name}`)
   const port = samePortOf(service, served.port)
@@ -59,7 +55,7 @@ export function successorOf({ head: { deployed } }: Change, served: ServicePort)
 
 const withoutReplicas = memoize(
   ({ deployed }: Side): ReadonlySet<string> =>
-    new Set(deployed?.objects.filter(({ value }) => recordOf(value.spec).replicas === 0).map(nameOf)),
+    new Set(deployed?.objects.filter(({ value }) => recordOf(value.spec).replicas === 0).map(keyOfObject)),
 )
 
 /** Whether a workload has no replica after the change. An autoscaler can have overridden a count that the change leaves as it is. */
@@ -89,5 +85,5 @@ export const editedObjectsOf = memoize(({ base, head }: Change): ReadonlySet<str
   const edited = onlyIn(base.deployed?.objects ?? [], head.deployed?.objects ?? [], ({ value }) =>
     JSON.stringify(value),
   )
-  return new Set(edited.map(nameOf))
+  return new Set(edited.map(keyOfObject))
 })

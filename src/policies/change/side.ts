@@ -1,6 +1,5 @@
 /** One side of a change: what its files deploy to every namespace. */
 
-import { printRef } from '#base/finding'
 import { sortedJson } from '#base/json'
 import { QueryError } from '#diagnosis/context/query-error'
 import { type Cluster, emptyCluster } from '#objects/model/cluster'
@@ -14,7 +13,7 @@ import {
 import type { Decisions } from '#policies/decisions/decisions'
 import { meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
 import type { Policy } from '#policies/files/policy-fate'
-import { refOfManifest } from '#policies/files/policy-manifest'
+import { keyOfObject, refOfManifest } from '#policies/files/policy-manifest'
 import type { RenderedPolicy, UnreadSource } from '#policies/files/rendering'
 import { type Deployed, joinDeployed, versionsOf } from '#policies/needs/deployed-objects'
 import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
@@ -67,7 +66,7 @@ export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly st
 }
 
 function namesOf(policies: readonly RenderedPolicy[]): ReadonlySet<string> {
-  return new Set(policies.map(({ object }) => printRef(refOfManifest(object))))
+  return new Set(policies.map(({ object }) => keyOfObject(object)))
 }
 
 /** A change must be able to repair a broken file. The applied policies then take the place of the base's. */

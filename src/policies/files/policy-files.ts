@@ -13,7 +13,7 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import { findNode, parseNode, parseYamlPath, type YamlPath } from './edit-yaml'
 import { type Listing, listPlainDirectory } from './list-plain-directory'
 import { type PolicyFiles, parsePolicies, rejectErrors, splitDocuments } from './parse-policies'
-import { namespaceOf, refOfManifest } from './policy-manifest'
+import { keyOfObject, namespaceOf } from './policy-manifest'
 import { type Homes, type PlainDirectory, predictRendering, type Rendering } from './rendering'
 
 export type ParsedFiles = {
@@ -52,7 +52,7 @@ export function parsePolicyFiles(
   const [manifests, locks] = [new Map<string, RawObject>(), new Map<string, string>()]
   for (const { object, lock } of policies) {
     if (scope === 'own' && (namespaceOf(object) ?? namespace) !== namespace) continue
-    const key = printRef(refOfManifest(object))
+    const key = keyOfObject(object)
     const first = manifests.get(key)?.origin
     if (first !== undefined)
       throw badRequest(
@@ -90,7 +90,7 @@ function doubtNullLists(object: RawObject, root: string): readonly string[] {
     .filter((key) => specs.some((spec) => spec[key] === null))
     .map(
       (key) =>
-        `${printRef(refOfManifest(object))} in ${root}${object.origin.file} has a null ${key} list, so the API server can reject it; delete the key, or add a rule`,
+        `${keyOfObject(object)} in ${root}${object.origin.file} has a null ${key} list, so the API server can reject it; delete the key, or add a rule`,
     )
 }
 

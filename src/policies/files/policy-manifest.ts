@@ -1,5 +1,5 @@
 /** Tells network policies from other manifests, and reads their names. */
-import type { ObjectRef } from '#base/finding'
+import { type ObjectRef, printRef } from '#base/finding'
 import { recordOf, sortedJson } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { referenceKind } from '#objects/model/calico'
@@ -37,3 +37,5 @@ export function inNamespace(object: RawObject, namespace: string): RawObject {
 export function contentOf(object: RawObject): string {
   return sortedJson([object.kind, namespaceOf(object), object.value.spec, object.value.specs])
 }
+
+export const keyOfObject = (object: RawObject): string => printRef(refOfManifest(object))

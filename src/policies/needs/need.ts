@@ -12,6 +12,7 @@ import type { LocalEndpoint } from '#flows/intern-endpoints'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { keyOf } from '#objects/model/meta'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -204,3 +205,8 @@ export const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.25
 export const forwardedClients = 'clients behind a node'
 export const publicClients = 'public clients'
 export const failedPublicClients = 'failed public clients'
+
+/** The Service of each flow that the client has recorded, or undefined if the flow names the pod. */
+export function calledServicesOf({ uses }: Need): readonly (string | undefined)[] {
+  return uses.filter(({ fact }) => fact?.isEgress).map(({ pair: { target } }) => target.via && keyOf(target.via))
+}

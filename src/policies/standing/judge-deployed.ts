@@ -7,11 +7,11 @@ import type { KnownPort, KnownService, KnownWorkload } from '#flows/directory'
 import { backendPortNumbers } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
 import { type AuditEndpoint, podAuditEndpoint, withPorts } from '#network/policy/audit/flow-endpoints'
-import { labelsMatchSelector } from '#objects/model/meta'
+import { keyOf, labelsMatchSelector } from '#objects/model/meta'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
 import type { DeployedObjects } from '#policies/needs/deployed-objects'
-import type { Need, Side } from '#policies/needs/need'
+import { calledServicesOf, type Need, type Side } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
 import { createRevisions, endpointOfOwner, isSetLater, type Revisions } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
@@ -166,13 +166,12 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
     return next(source) === source ? [] : between(use, [next(source)], servers)
   }
   /** Any Service in front of the server, unless all the flows of the client show which ones it calls. */
-  const calledServicesOf = (need: Need): readonly KnownService[] => {
+  const servicesInUse = (need: Need): readonly KnownService[] => {
     if (need.target.owner === undefined) return []
-    const uses = sources.usesOf(need)
-    const inFront = [...new Set(uses.flatMap(({ pair }) => servicesOf(pair.target)))]
-    const called = uses.filter(({ fact }) => fact?.isEgress).map(({ pair }) => pair.target.via?.name)
-    const isShown = called.length > 0 && called.every((name) => inFront.some((one) => one.name === name))
-    return isShown ? inFront.filter(({ name }) => called.includes(name)) : inFront
+    const inFront = [...new Set(sources.usesOf(need).flatMap(({ pair }) => servicesOf(pair.target)))]
+    const called = calledServicesOf(need)
+    const isShown = called.length > 0 && called.every((key) => inFront.some((one) => keyOf(one) === key))
+    return isShown ? inFront.filter((one) => called.includes(keyOf(one))) : inFront
   }
   return memoize((need: Need): Later => {
     const changes = [
@@ -181,7 +180,7 @@ export function judgeDeployed(sources: Judging, deployed: DeployedObjects, needs
         to: owner && templates.get(printOwner(owner)),
         uses: sources.usesOf(need).flatMap((use) => replacing(use, at === 1)),
       })),
-      ...calledServicesOf(need).map((one) => ({
+      ...servicesInUse(need).map((one) => ({
         what: `Service ${one.namespace}/${one.name}`,
         to: [one.selector, one.ports, need.target.owner && templates.get(printOwner(need.target.owner))?.ports],
         uses: sources

@@ -1,11 +1,10 @@
 /** What the applied objects show about the entry points that could deploy a namespace. */
 
 import { join, relative } from 'node:path'
-import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { unappliedPolicies } from '#policies/files/deployed-state'
-import { isClusterWide, isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { markOfPiece } from './applied-marks'
 import { validCluster } from './deployed-objects'
 import { type EntryPoint, holds, place, type Repository, type Scope, slotsIn } from './group-pieces'
@@ -20,8 +19,6 @@ import { type EntryPoint, holds, place, type Repository, type Scope, slotsIn } f
 export type Presence = 'marked' | 'unmarked' | 'foreign' | 'absent' | 'loose' | 'unknown'
 
 const markedKind = /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet)$/
-
-export const keyOfObject = (object: RawObject): string => printRef(refOfManifest(object))
 
 /** The workloads and policies that an entry point deploys to the namespace. */
 export function objectsIn(

@@ -1,7 +1,6 @@
 /** The workloads and Services that a repository deploys, and the policies of its other namespaces. */
 
 import { basename, dirname } from 'node:path'
-import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
@@ -10,7 +9,7 @@ import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { hookPhaseOf } from '#policies/files/deployed-state'
-import { inNamespace, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { inNamespace, keyOfObject, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import type { Deployed, DeployedObjects } from '#policies/needs/deployed-objects'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
@@ -92,7 +91,7 @@ function collectVersions(
   }
 }
 
-const nameOf = memoize((object: RawObject): string => printRef(refOfManifest(object)))
+const nameOf = memoize(keyOfObject)
 const textOf = memoize(({ value }: RawObject) => JSON.stringify(value))
 const firstOf = (all: readonly RawObject[], keyOf = nameOf): readonly RawObject[] =>
   [...groupBy(all, keyOf).values()].map(([one]) => one)

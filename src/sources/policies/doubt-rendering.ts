@@ -1,8 +1,8 @@
 /** The reasons why a repository can deploy something else than the review has rendered. */
+
 import { relative } from 'node:path'
-import { printRef } from '#base/finding'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { isNetworkPolicy, mayHavePolicy, refOfManifest } from '#policies/files/policy-manifest'
+import { isNetworkPolicy, keyOfObject, mayHavePolicy } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { type EntryPoint, hasApplied, holds, namesService, type Repository, type Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
@@ -70,7 +70,7 @@ export function doubtRendering(
       return `${unknown}; list the files of each release ${settings}`
     const isTwin = (one: Piece): boolean => own.includes(one) && one.slots[0]?.directory === slots[0]?.directory
     const isRunning = (one: RawObject): boolean =>
-      !isNetworkPolicy(one) && marks.get(scope.namespace)?.has(printRef(refOfManifest(one))) === true
+      !isNetworkPolicy(one) && marks.get(scope.namespace)?.has(keyOfObject(one)) === true
     if (isOwn && installed?.isPlanned && policies.length > 0 && others.some(isTwin) && !piece.objects.some(isRunning))
       return `the cluster has no release ${installed.name}, so its policies may not apply; if it is for another cluster, pass the values of this one with --values`
     const [spare] = values.unreleased

@@ -1,7 +1,7 @@
 /** Finds the entry points that are alternatives, of which a cluster has only one. */
 
 import { memoize } from '#base/memoize'
-import { keyOfObject } from './compare-with-cluster'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import { type EntryPoint, isUnplaced, type Repository, type Scope } from './group-pieces'
 
 export type AreRivals = (first: EntryPoint, second: EntryPoint) => boolean

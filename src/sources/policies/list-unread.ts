@@ -2,12 +2,12 @@
 
 import { relative } from 'node:path'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { isNetworkPolicy, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
+import { isNetworkPolicy, keyOfObject, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { UnreadSource } from '#policies/files/rendering'
 import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
 import { markOfPiece } from './applied-marks'
-import { clusterWidePoliciesOf, keyOfObject } from './compare-with-cluster'
+import { clusterWidePoliciesOf } from './compare-with-cluster'
 import type { EntryPoint, Repository, Scope } from './group-pieces'
 import type { Piece } from './trace-policies'
 

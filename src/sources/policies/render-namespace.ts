@@ -4,7 +4,7 @@ import { dirname, join, relative } from 'node:path'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { hookPhaseOf } from '#policies/files/deployed-state'
-import { contentOf, inNamespace, namespaceOf } from '#policies/files/policy-manifest'
+import { contentOf, inNamespace, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import {
   isRenderedAsWritten,
   type Owner,
@@ -17,7 +17,7 @@ import { isWithin } from '../repository/boundary'
 import { markOfPiece, prunes } from './applied-marks'
 import { type Choice, chooseDeployments } from './choose-deployments'
 import { chooseSlot, fittingSlots, homeOf } from './choose-home'
-import { keyOfObject, objectsIn } from './compare-with-cluster'
+import { objectsIn } from './compare-with-cluster'
 import { deployedBy, validCluster } from './deployed-objects'
 import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
