@@ -8,6 +8,10 @@ const secretName = String.raw`[\w.-]{0,40}(?:pass(?:word|wd|phrase)?|pwd|secret|
 export const hostWithPassword =
   /((?:host(?: ?name)?|lookup|ENOTFOUND|EAI_AGAIN|getaddrinfo for|HostException|resolve|bad address|connecting to|server on)[:= ]{1,2}\\?["']?)(?![\w+:"'\\]{1,30}\/\/)\S{1,200}(?:@|%40)/gi
 
+/** The credentials that their issuers mark with a prefix. */
+export const prefixedToken =
+  /\beyJ[\w.-]{10,}|\b(?:AKIA|ASIA)[A-Z\d]{12,}|\b(?:gh[a-z]_|glpat-|xox[a-z]-|[sr]k[-_])[\w-]{12,}/g
+
 /** Each pattern starts only once in a word, or has a bounded length, so that masking takes linear time. */
 const masks: readonly (readonly [RegExp, string])[] = [
   [hostWithPassword, '$1***@'],
@@ -19,7 +23,7 @@ const masks: readonly (readonly [RegExp, string])[] = [
   [new RegExp(String.raw`(?<=\s)(--${secretName} )\S+`, 'gi'), '$1***'],
   [/\b((?:password|token) (?:is |was )?)(?:"[^"]*"|'[^']*'|(?=[a-z]*[\d!@#$%^&*])\S+)/gi, '$1***'],
   [/(?<![\w.+-])[\w.+-]+@[a-z\d-]+(?:\.[a-z\d-]+)*\.[a-z]{2,}\b/gi, '***'],
-  [/\beyJ[\w.-]{10,}|\b(?:AKIA|ASIA)[A-Z\d]{12,}|\b(?:gh[a-z]_|glpat-|xox[a-z]-|[sr]k[-_])[\w-]{12,}/g, '***'],
+  [prefixedToken, '***'],
   // Keys are long runs of letters and digits. Names of objects have hyphens or dots between short parts.
   [/(?<![\w+])(?=[a-z_+]*\d)(?=[\d_+]*[a-z])[\w+]{20,}={0,2}/gi, '***'],
 ]
