@@ -1,5 +1,5 @@
 /** Where `policy review` writes in a plain directory, and in which order. */
-import { mkdirSync, watch } from 'node:fs'
+import { mkdirSync, symlinkSync, watch } from 'node:fs'
 import { dirname } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { runWords } from './run-words'
@@ -62,4 +62,10 @@ spec: {endpointSelector: {matchLabels: {app: export}}, egress: [{}]}
   const input = ['--from', path('cluster.yaml'), '--flows', path('new-client.jsonl')]
   await runWords(['policy', 'review', path('r'), '-n', 'finance', ...input, '--allow', id])
   expect(await findCall()).toBeUndefined()
+})
+
+test('a broken link in place of the decisions is named', async () => {
+  write('r/.git/HEAD', '')
+  symlinkSync(path('missing.txt'), path('r/portolan-decisions.txt'))
+  expect((await review('r', ...allowAll)).status).toContain('portolan-decisions.txt is a broken symbolic link')
 })

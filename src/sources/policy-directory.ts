@@ -1,5 +1,15 @@
 /** Reads a directory of policy files, and writes files to it, all or none. */
-import { chmodSync, existsSync, readFileSync, realpathSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import {
+  chmodSync,
+  existsSync,
+  lstatSync,
+  readFileSync,
+  realpathSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { basename, dirname, join, relative, sep } from 'node:path'
 import { badArgument, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
@@ -21,7 +31,9 @@ export async function readPolicyFiles(
     throw new Failure('input.unreadable', `${link} leads outside the repository, and is not read`)
   })
   const others = ignored.filter(
-    (path) => /^(?:portolan-decisions\.txt|Kustomization)$/.test(basename(path)) && statSync(path).isFile(),
+    (path) =>
+      /^(?:portolan-decisions\.txt|Kustomization)$/.test(basename(path)) &&
+      statSync(path, { throwIfNoEntry: false })?.isFile() !== false,
   )
   const texts = new Map<string, string>()
   for (const path of [...files.filter((one) => !one.endsWith('.gz')), ...others]) {
@@ -58,6 +70,8 @@ export async function rejectExcessiveFiles(directory: string, isRead: (path: str
 /** Throws if a file is no longer as it was read, because a review of the old text would overwrite the change. */
 export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: readonly string[]): void {
   for (const path of new Set([...read.keys(), ...written])) {
+    if (!existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     const bytes = statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined
     if (bytes?.toString() !== read.get(path)) {
       const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'

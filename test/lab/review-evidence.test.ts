@@ -1,5 +1,5 @@
 /** `policy review` follows what the cluster shows about a directory, whatever its name or its neighbors. */
-import { cpSync, rmSync } from 'node:fs'
+import { cpSync, rmSync, symlinkSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { policy } from '../support/review'
 import { change, copyRepositories, path, read, write } from '../support/review-repositories'
@@ -198,6 +198,17 @@ describeLab('the overlays of two clusters', () => {
     write('r/flux/west.yaml', flux('west'))
     deleteDb('west')
     expect((await review('--allow', '88f73924')).folders).toEqual(['west'])
+  })
+
+  test('do not lose a broken link to a new file', async () => {
+    const review = overlays('west')
+    write('r/flux/west.yaml', flux('west'))
+    deleteDb('west')
+    symlinkSync(path('missing.txt'), path('r/west/portolan-decisions.txt'))
+    expect(await review('--deny', '88f73924')).toMatchObject({
+      code: 2,
+      text: expect.stringContaining('broken symbolic link'),
+    })
   })
 
   test('cannot replace a policy with one that a merge does not deploy', async () => {
