@@ -81,8 +81,17 @@ function needsBehind(change: Change, view: Assessed, served: ServicePort): reado
       protocol === served.port.protocol && target.owner && ports.get(printOwner(target.owner))?.includes(port)
     if (!isBehind || (source.owner && stopsRunning(change, printOwner(source.owner)))) return false
     const isCurrent = need.obsolete === undefined && (need.lastSeen >= view.since || need.reasons.size > 0)
-    return isCurrent && hasPassed(need) && view.standingOf(need) === 'allowed'
+    return isCurrent && hasPassed(need) && view.standingOf(need) === 'allowed' && !isToFormerBackend(view, need)
   })
+}
+
+/** Only the server has this connection, so the client's Service led here once and leads elsewhere now. */
+function isToFormerBackend({ needs }: Assessed, need: Need): boolean {
+  if (need.reasons.size > 0 || calledServicesOf(need).length > 0) return false
+  return needs.some(
+    (other) =>
+      other.source.key === need.source.key && other.port === need.port && calledServicesOf(other).some(Boolean),
+  )
 }
 
 const clientOf = ({ dependency: { client, from } }: Resolution): string =>
@@ -106,7 +115,7 @@ function callersOfRemovedPort(change: Change, view: Assessed, served: ServicePor
     (need) =>
       need.source.owner &&
       !declaring.includes(printOwner(need.source.owner)) &&
-      wasCalledThrough(change, view, need, service),
+      wasCalledThrough(change, need, service),
   )
   const edited = recorded.filter(({ source }) => source.owner && isEdited(change, source.owner))
   return {
@@ -137,17 +146,10 @@ const deployedContextOf = memoize(({ context, later = [] }: ClusterAssessment) =
 )
 
 /** A flow that names only the pod can be a scrape, which ends with its server. */
-function wasCalledThrough(change: Change, view: Assessed, need: Need, service: KnownService): boolean {
+function wasCalledThrough(change: Change, need: Need, service: KnownService): boolean {
   const called = calledServicesOf(need)
   if (called.some(Boolean)) return called.includes(keyOf(service))
-  // Only the server has this connection, so the client's Service led here once and leads elsewhere now.
-  const isFormerBackend =
-    called.length === 0 &&
-    view.needs.some(
-      (other) =>
-        other.source.key === need.source.key && other.port === need.port && calledServicesOf(other).some(Boolean),
-    )
-  if (isFormerBackend || need.reasons.size > 0 || isRetired(change, need)) return false
+  if (need.reasons.size > 0 || isRetired(change, need)) return false
   return need.service?.kind === 'service' && need.service.service === keyOf(service)
 }
 
