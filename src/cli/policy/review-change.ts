@@ -24,7 +24,7 @@ import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
 import { withPossibleDeletions } from './repairing-change'
-import { changedInputs, unjudgedChanges } from './unjudged-changes'
+import { changedInputs, changedSettings, changesSettings, unjudgedChanges } from './unjudged-changes'
 
 type ChangeSetting = {
   readonly base: string
@@ -64,6 +64,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
   const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
     ...(errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)),
+    ...changedSettings(base.repository, head.repository),
     ...changedInputs(base.repository, head.repository),
   ]
   const ofObjects = directoryOfCluster(context.cluster)
@@ -116,7 +117,11 @@ async function openSides({
     pathsInBase(paths, trees.base, trees.head)
   const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
   const before = await openPolicies(trees.base.directory, ofBase, namespace)
-  return [before, await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)]
+  const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
+  // Once they are merged, invalid settings would stop every review, also that of their repair.
+  if (changesSettings(before.repository, after.repository))
+    await openPolicies(directory, { ...common, tree: trees.head, download: undefined }, namespace)
+  return [before, after]
 }
 
 function filesOf({ candidateOf, repository: { root } }: PolicyStore, candidate: number): SideFiles {

@@ -15,6 +15,7 @@ import { versionsOf } from '#policies/needs/deployed-objects'
 import { isUnplaced, type Repository } from '#sources/policies/group-pieces'
 import { isTemplate } from '#sources/repository/apply-gitops'
 import { isWithin } from '#sources/repository/boundary'
+import { settingsFileName } from '#sources/repository/settings'
 
 type Written = { readonly file: string; readonly object: RawObject }
 
@@ -104,6 +105,16 @@ function manifestsIn({ workspace }: Side): readonly RawObject[] {
 }
 
 const rulesOf = ({ value }: RawObject): string => sortedJson([value.spec, value.specs])
+
+export function changesSettings(base: Repository, head: Repository): boolean {
+  return base.textOf(join(base.root, settingsFileName)) !== head.textOf(join(head.root, settingsFileName))
+}
+
+export function changedSettings(base: Repository, head: Repository): readonly Finding[] {
+  if (!changesSettings(base, head)) return []
+  const message = `${settingsFileName} changes, and both sides were read with that of the base. If the change depends on a new setting, merge that first`
+  return [reviewFinding('review.not-read', { message })]
+}
 
 /** A YAML file without objects can be the input of a generator, such as the list from which an ApplicationSet installs charts. */
 export function changedInputs(base: Repository, head: Repository): readonly Finding[] {
