@@ -37,7 +37,11 @@ export async function callEveryTool(command: string, broker: string, era: Genera
     explain: [{ target: 'dial tcp 10.96.0.80:80: connect: connection refused' }, /^FAIL .*analytics\/report/m],
     check: [{}, /^FAIL /m],
     connections: [{ namespace: 'shop', since: '1h' }, /^Largest by bytes/m],
-    flows: [{ target: 'shop/db' }, /^LAST SEEN .*\n.* 5432\/TCP /m],
+    // Flows start anew on each UTC day, so the first row depends on the time of day.
+    flows: [
+      { target: 'shop/db' },
+      /^LAST SEEN .*\n(.+\n)*\S+ +analytics\/report\S+ +shop\/db-0 +5432\/TCP +UNANSWERED /m,
+    ],
     who: [{ ip: '10.244.1.31' }, /^ {2}pod +analytics\/report/m],
     policy_review: [{ namespace: 'shop' }, /^NOT READY /m],
   } as const
