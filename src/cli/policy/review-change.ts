@@ -17,14 +17,14 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { namespacesOfRepository } from '#sources/policies/group-pieces'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
-import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
+import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
 import type { ExitCode } from '../command'
 import type { openFlowSource } from '../input/flow-source'
 import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
 import { withPossibleDeletions } from './repairing-change'
-import { changedInputs, changedSettings, changesSettings, unjudgedChanges } from './unjudged-changes'
+import { changedInputs, changedSettings, unjudgedChanges } from './unjudged-changes'
 
 type ChangeSetting = {
   readonly base: string
@@ -43,7 +43,8 @@ type ChangeSetting = {
 
 export async function reviewChange(io: Io, setting: ChangeSetting): Promise<ExitCode> {
   const { context, namespace } = setting
-  const stores = await openSides(setting)
+  const trees = await pairTrees(setting.base, setting.directory)
+  const stores = await openSides(trees, setting)
   const [base, head] = stores
   const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
     const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
@@ -64,7 +65,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
   const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
     ...(errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)),
-    ...changedSettings(base.repository, head.repository),
+    ...changedSettings(trees),
     ...changedInputs(base.repository, head.repository),
   ]
   const ofObjects = directoryOfCluster(context.cluster)
@@ -105,22 +106,25 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   return printChange(io, { ...result, status, findings, written }, warnings, setting)
 }
 
-async function openSides({
-  base,
-  directory,
-  reading,
-  namespace,
-}: ChangeSetting): Promise<readonly [PolicyStore, PolicyStore]> {
-  const trees = await pairTrees(base, directory)
-  const common = { ...reading, parse: createPolicyParser() }
+async function openSides(
+  trees: TreePair,
+  { directory, reading, namespace }: ChangeSetting,
+): Promise<readonly [PolicyStore, PolicyStore]> {
+  // Both sides get the settings of the base, so that a change cannot hide a file or allow a host.
+  const settingsFrom = trees.changesSettings ? trees.base.root : undefined
+  const common = { ...reading, parse: createPolicyParser(), settingsFrom }
   const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
     pathsInBase(paths, trees.base, trees.head)
   const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
   const before = await openPolicies(trees.base.directory, ofBase, namespace)
   const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
-  // Once they are merged, invalid settings would stop every review, also that of their repair.
-  if (changesSettings(before.repository, after.repository))
-    await openPolicies(directory, { ...common, tree: trees.head, download: undefined }, namespace)
+  // Once they are merged, invalid settings would stop every review.
+  if (trees.changesSettings)
+    await openPolicies(
+      directory,
+      { ...common, tree: trees.head, settingsFrom: undefined, download: undefined },
+      namespace,
+    )
   return [before, after]
 }
 

@@ -13,6 +13,7 @@ import { contentOf, isNetworkPolicy, keyOfObject, namespaceOf, refOfManifest } f
 import { reviewFinding } from '#policies/findings/review-findings'
 import { versionsOf } from '#policies/needs/deployed-objects'
 import { isUnplaced, type Repository } from '#sources/policies/group-pieces'
+import type { TreePair } from '#sources/policies/pair-trees'
 import { isTemplate } from '#sources/repository/apply-gitops'
 import { isWithin } from '#sources/repository/boundary'
 import { settingsFileName } from '#sources/repository/settings'
@@ -106,12 +107,8 @@ function manifestsIn({ workspace }: Side): readonly RawObject[] {
 
 const rulesOf = ({ value }: RawObject): string => sortedJson([value.spec, value.specs])
 
-export function changesSettings(base: Repository, head: Repository): boolean {
-  return base.textOf(join(base.root, settingsFileName)) !== head.textOf(join(head.root, settingsFileName))
-}
-
-export function changedSettings(base: Repository, head: Repository): readonly Finding[] {
-  if (!changesSettings(base, head)) return []
+export function changedSettings({ changesSettings }: TreePair): readonly Finding[] {
+  if (!changesSettings) return []
   const message = `${settingsFileName} changes, and both sides were read with that of the base. If the change depends on a new setting, merge that first`
   return [reviewFinding('review.not-read', { message })]
 }

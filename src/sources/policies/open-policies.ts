@@ -56,8 +56,10 @@ export type OpenOptions = ReadOptions &
     readonly snapshots?: readonly string[] | undefined
     /** Set for both sides of a change. */
     readonly tree?: Tree
-    /** Set for its head, which gets the settings of the base, so that it cannot hide a file or allow a host. */
+    /** Set for its head. */
     readonly base?: Repository
+    /** The root whose settings apply in place of the tree's own. They may name paths that the tree lacks. */
+    readonly settingsFrom?: string | undefined
   }
 
 type Opened = {
@@ -119,6 +121,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
     releases = [],
     tree,
     base,
+    settingsFrom,
     snapshots = [],
     parse = createPolicyParser(),
     ...wanted
@@ -127,13 +130,13 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])
-  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, settingsFrom: base?.root, without }
+  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, settingsFrom, without }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)
   const mayRead = (path: string): boolean => !isUntrusted() || boundary.contains(path)
   if (!mayRead(directory)) throw badArgument(boundary.describe(directory))
-  const settings = await readSettings(base?.root ?? root)
+  const settings = await readSettings(settingsFrom ?? root)
   const exclude = settings.exclude.concat(without)
   const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)

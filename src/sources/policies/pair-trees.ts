@@ -2,15 +2,19 @@
 
 import { existsSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { badArgument } from '#base/failure'
 import { isDirectory } from '../optional-files'
 import { findGitRoot, isWithin } from '../repository/boundary'
+import { readSettings } from '../repository/settings'
 import { findRoot } from './find-root'
 
 /** `root` is absolute. `without` is the other side, if that is below it. */
 export type Tree = { readonly directory: string; readonly root: string; readonly without?: string | undefined }
 
-export async function pairTrees(base: string, head: string): Promise<{ readonly base: Tree; readonly head: Tree }> {
+export type TreePair = { readonly base: Tree; readonly head: Tree; readonly changesSettings: boolean }
+
+export async function pairTrees(base: string, head: string): Promise<TreePair> {
   if (!isDirectory(base))
     throw badArgument(
       `--base ${base} is not a directory; check the base out with git worktree add, or render it into a directory`,
@@ -29,7 +33,8 @@ export async function pairTrees(base: string, head: string): Promise<{ readonly 
   const areCheckouts = baseRoot !== headRoot && relative(baseRoot, directory) === inner
   const before = { directory, root: areCheckouts ? baseRoot : resolve(base) }
   const after = { directory: head, root: areCheckouts ? headRoot : resolve(head) }
-  return { base: withoutOther(before, after), head: withoutOther(after, before) }
+  const changesSettings = !isDeepStrictEqual(await readSettings(before.root), await readSettings(after.root))
+  return { base: withoutOther(before, after), head: withoutOther(after, before), changesSettings }
 }
 
 function withoutOther(tree: Tree, other: Tree): Tree {
