@@ -255,6 +255,25 @@ describeLab('a workload that only the deployment of another namespace would incl
   })
 })
 
+describeLab('a kustomization that a change breaks', () => {
+  useRenderTools()
+
+  test('is reported with its error, and hides no deletion in another one', async () => {
+    const { review, web, db } = start()
+    list('web', 'shop', web)
+    list('db', 'shop', db)
+    write('r/cluster/sync.yaml', [flux('web'), flux('db')].join('\n---\n'))
+    commit()
+    write('r/db/kustomization.yaml', `${read('r/db/kustomization.yaml')}\npatches: [{path: mistyped.yaml}]\n`)
+    const broken = await review(...base())
+    expect(broken.code).toBe(3)
+    expect(JSON.stringify(broken.items)).toContain('mistyped.yaml')
+    expect(broken.titles.filter((title) => !title.startsWith('unseen'))).toEqual([])
+    list('web', 'shop', workload('web', ''))
+    expect((await review(...base())).code).toBe(1)
+  })
+})
+
 describeLab('a directory beside Flux', () => {
   useRenderTools()
 

@@ -32,7 +32,8 @@ export type Difference = {
 
 export function compareSides(base: Side, head: Side): Difference {
   const old = policiesByName(base.policies)
-  const next = policiesByName(head.policies)
+  const newDoubts = onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`)
+  const next = new Map([...unrenderedPolicies(base, head, newDoubts), ...policiesByName(head.policies)])
   const oldObjects = objectTextsOf(base)
   const nextObjects = objectTextsOf(head)
   const objects = [...oldObjects, ...nextObjects].filter(([text]) => oldObjects.has(text) !== nextObjects.has(text))
@@ -45,8 +46,20 @@ export function compareSides(base: Side, head: Side): Difference {
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
     changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
     removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
-    newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
+    newDoubts,
   }
+}
+
+/** A policy whose source the head fails to render is not known to be deleted. The failure is an item of its own. */
+function unrenderedPolicies(base: Side, head: Side, newDoubts: readonly Doubt[]): ReadonlyMap<string, Policy> {
+  const doubted = new Set(newDoubts.map(({ namespace }) => namespace))
+  const failed = head.unread.filter(({ namespace }) => doubted.has(namespace))
+  const isUnrendered = ([name, { meta }]: readonly [string, Policy]): boolean =>
+    failed.some(
+      ({ namespace, key }) =>
+        [namespace, ''].includes(meta.namespace) && key !== undefined && base.sourceKeys.get(name)?.includes(key),
+    )
+  return new Map([...policiesByName(base.policies)].filter(isUnrendered))
 }
 
 export function onlyIn<Entry>(

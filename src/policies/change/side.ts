@@ -34,6 +34,8 @@ export type Side = {
   readonly prunable: ReadonlySet<string>
   /** The names of those that a merge does not deploy. */
   readonly appliedByHand: ReadonlySet<string>
+  /** By the name of the policy. */
+  readonly sourceKeys: ReadonlyMap<string, RenderedPolicy['sourceKeys']>
   readonly deployed: Deployed | undefined
   readonly decisions: Decisions
   readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
@@ -54,6 +56,7 @@ export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly st
     policies: { ...emptyCluster, ...Object.fromEntries(joined) },
     prunable: namesOf(rendered.filter(({ isPrunable }) => isPrunable)),
     appliedByHand: namesOf(rendered.filter(({ isAppliedByHand }) => isAppliedByHand)),
+    sourceKeys: new Map(rendered.map(({ object, sourceKeys }) => [keyOfObject(object), sourceKeys])),
     deployed: joinDeployed(new Map(parsed.map(({ namespace, deployed }) => [namespace, deployed]))),
     decisions: decisionsOfWorkspace(workspace),
     unread: parsed.flatMap(({ namespace, sources }) =>

@@ -26,6 +26,8 @@ export type RenderedPolicy = {
   readonly lock?: string | undefined
   /** Set if what deploys it would also delete it. */
   readonly isPrunable?: boolean
+  /** The keys of its file and of what renders that. Each is the same in every checkout. */
+  readonly sourceKeys?: readonly string[]
 }
 
 /** A Flux Kustomization, an Application or a release. `isRead` is set if it was rendered in full. */
@@ -35,6 +37,8 @@ export type Owner = { readonly isRead: boolean; readonly prunes: boolean }
 export type UnreadSource = {
   readonly name: string
   readonly digest: string
+  /** Set if it fails to render. Its policies would have this among their `sourceKeys`. */
+  readonly key?: string
   /** The mark of its applied objects. */
   readonly mark?: string | undefined
   /** Set for a release of which the cluster has nothing. */

@@ -25,15 +25,24 @@ export function listUnreadClusterWide(taken: readonly EntryPoint[], scope: Scope
   return taken.flatMap(clusterWidePoliciesOf).flatMap((policy) => templateOf(policy, scope) ?? [])
 }
 
+/** Unlike the name of a piece, its key does not depend on whether it renders. */
+export function keyOfPiece(root: string, { by, slots: [top], entry }: Piece): string {
+  return by?.owner ?? (top === undefined ? entry : relative(root, top.directory))
+}
+
 function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespace }: Scope): readonly UnreadSource[] {
   const { failures, omitted, by, entry, slots } = piece
   const mark = markOfPiece(piece)
   const applied = marks.get(namespace)
   const isNew = by?.chart !== undefined && applied !== undefined && ![...applied.values()].includes(mark)
   const failed = failures.map(({ file, digest }): UnreadSource => {
-    if (file !== undefined) return { name: relative(root, file), digest: digestOf(textOf(file)) }
+    if (file !== undefined) {
+      const name = relative(root, file)
+      return { name, key: name, digest: digestOf(textOf(file)) }
+    }
     return {
       name: by?.owner ?? entry,
+      key: keyOfPiece(root, piece),
       digest: digest ?? digestOf(slots.flatMap(({ files }) => files).map(textOf)),
       mark,
       isNew,

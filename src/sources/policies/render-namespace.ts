@@ -24,7 +24,7 @@ import { doubtRendering } from './doubt-rendering'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
 import { holds, place, type Repository, type Scope } from './group-pieces'
-import { listUnread, listUnreadClusterWide } from './list-unread'
+import { keyOfPiece, listUnread, listUnreadClusterWide } from './list-unread'
 import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -138,6 +138,7 @@ function collectPolicies(
           object: inNamespace(object, namespaceOf(object) ?? ''),
           lock,
           piece,
+          sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],
           isPrunable: prunes(piece),
           isAppliedByHand: piece.isOwn === true,
         })
