@@ -274,6 +274,27 @@ describeLab('a kustomization that a change breaks', () => {
   })
 })
 
+describeLab('a directory that a change adds to the settings', () => {
+  useRenderTools()
+
+  test.each([
+    ['is renamed', 'old', 'old'],
+    ['was mistyped', 'db', 'bd'],
+  ])('is judged if it %s', async (_, directory, listed) => {
+    const { review, web, db } = start()
+    list('web', 'shop', web)
+    list(directory, 'shop', db)
+    write('r/.portolan.yaml', `paths: [web, ${listed}]`)
+    commit()
+    rmSync(path(`r/${directory}`), { recursive: true })
+    list('db', 'shop', db)
+    write('r/.portolan.yaml', 'paths: [web, db]')
+    expect((await review(...base())).code).toBe(0)
+    change('r/db/all.yaml', '5432', '5433')
+    expect(await review(...base())).toMatchObject(cut)
+  })
+})
+
 describeLab('a directory beside Flux', () => {
   useRenderTools()
 

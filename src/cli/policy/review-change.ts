@@ -110,19 +110,17 @@ async function openSides(
   trees: TreePair,
   { directory, reading, namespace }: ChangeSetting,
 ): Promise<readonly [PolicyStore, PolicyStore]> {
-  // Both sides get the settings of the base, so that a change cannot hide a file or allow a host.
-  const settingsFrom = trees.changesSettings ? trees.base.root : undefined
-  const common = { ...reading, parse: createPolicyParser(), settingsFrom }
+  const common = { ...reading, parse: createPolicyParser(), baseSettings: trees.baseSettings }
   const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
     pathsInBase(paths, trees.base, trees.head)
   const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
   const before = await openPolicies(trees.base.directory, ofBase, namespace)
   const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
   // Once they are merged, invalid settings would stop every review.
-  if (trees.changesSettings)
+  if (trees.baseSettings !== undefined)
     await openPolicies(
       directory,
-      { ...common, tree: trees.head, settingsFrom: undefined, download: undefined },
+      { ...common, tree: trees.head, baseSettings: undefined, download: undefined },
       namespace,
     )
   return [before, after]

@@ -107,9 +107,9 @@ function manifestsIn({ workspace }: Side): readonly RawObject[] {
 
 const rulesOf = ({ value }: RawObject): string => sortedJson([value.spec, value.specs])
 
-export function changedSettings({ changesSettings }: TreePair): readonly Finding[] {
-  if (!changesSettings) return []
-  const message = `${settingsFileName} changes, and both sides were read with that of the base. If the change depends on a new setting, merge that first`
+export function changedSettings({ baseSettings }: TreePair): readonly Finding[] {
+  if (baseSettings === undefined) return []
+  const message = `${settingsFileName} changes, and both sides were read with that of the base and any added paths. If the change depends on another new setting, merge that first`
   return [reviewFinding('review.not-read', { message })]
 }
 

@@ -16,6 +16,7 @@ import { readPolicyFiles, rejectChangedFiles, rejectExcessiveFiles, writeFiles }
 import type { ReadOptions } from '../read-text'
 import { type Boundary, createBoundary, isWithin } from '../repository/boundary'
 import { isAtOrBelow } from '../repository/glob'
+import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
 import type { AppliedMarks } from './applied-marks'
 import type { Ambiguity } from './doubt-choice'
@@ -58,8 +59,8 @@ export type OpenOptions = ReadOptions &
     readonly tree?: Tree
     /** Set for its head. */
     readonly base?: Repository
-    /** The root whose settings apply in place of the tree's own. They may name paths that the tree lacks. */
-    readonly settingsFrom?: string | undefined
+    /** They apply in place of the tree's own settings. */
+    readonly baseSettings?: BaseSettings | undefined
   }
 
 type Opened = {
@@ -121,7 +122,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
     releases = [],
     tree,
     base,
-    settingsFrom,
+    baseSettings,
     snapshots = [],
     parse = createPolicyParser(),
     ...wanted
@@ -130,13 +131,13 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])
-  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, settingsFrom, without }
+  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, baseSettings, without }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)
   const mayRead = (path: string): boolean => !isUntrusted() || boundary.contains(path)
   if (!mayRead(directory)) throw badArgument(boundary.describe(directory))
-  const settings = await readSettings(settingsFrom ?? root)
+  const settings = baseSettings?.settings ?? (await readSettings(root))
   const exclude = settings.exclude.concat(without)
   const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)

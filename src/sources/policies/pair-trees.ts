@@ -6,13 +6,15 @@ import { isDeepStrictEqual } from 'node:util'
 import { badArgument } from '#base/failure'
 import { isDirectory } from '../optional-files'
 import { findGitRoot, isWithin } from '../repository/boundary'
+import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
 import { findRoot } from './find-root'
 
 /** `root` is absolute. `without` is the other side, if that is below it. */
 export type Tree = { readonly directory: string; readonly root: string; readonly without?: string | undefined }
 
-export type TreePair = { readonly base: Tree; readonly head: Tree; readonly changesSettings: boolean }
+/** `baseSettings` is set if the change edits the settings. Both sides are then read with it. */
+export type TreePair = { readonly base: Tree; readonly head: Tree; readonly baseSettings: BaseSettings | undefined }
 
 export async function pairTrees(base: string, head: string): Promise<TreePair> {
   if (!isDirectory(base))
@@ -33,8 +35,17 @@ export async function pairTrees(base: string, head: string): Promise<TreePair> {
   const areCheckouts = baseRoot !== headRoot && relative(baseRoot, directory) === inner
   const before = { directory, root: areCheckouts ? baseRoot : resolve(base) }
   const after = { directory: head, root: areCheckouts ? headRoot : resolve(head) }
-  const changesSettings = !isDeepStrictEqual(await readSettings(before.root), await readSettings(after.root))
-  return { base: withoutOther(before, after), head: withoutOther(after, before), changesSettings }
+  const baseSettings = await settingsForBoth(before.root, after.root)
+  return { base: withoutOther(before, after), head: withoutOther(after, before), baseSettings }
+}
+
+/** A change can add paths to the review. Any other new setting could hide a file or allow a host. */
+async function settingsForBoth(base: string, head: string): Promise<BaseSettings | undefined> {
+  const before = await readSettings(base)
+  const after = await readSettings(head)
+  if (isDeepStrictEqual(before, after)) return undefined
+  const paths = before.paths.length === 0 ? [] : [...new Set([...before.paths, ...after.paths])]
+  return { directory: base, settings: { ...before, paths } }
 }
 
 function withoutOther(tree: Tree, other: Tree): Tree {

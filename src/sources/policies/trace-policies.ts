@@ -19,7 +19,7 @@ import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isWithin } from '../repository/boundary'
 import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
-import { openRepository } from '../repository/open-repository'
+import { type BaseSettings, openRepository } from '../repository/open-repository'
 import { pathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
@@ -67,9 +67,9 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
 
 type OwnPiece = Piece & { readonly slots: readonly [Slot] }
 
-/** `settingsFrom` is the base of a change, and `without` has the paths in the repository that do not belong to it. */
+/** `without` has the paths in the repository that do not belong to it. */
 export type TraceOptions = ReadOptions & {
-  readonly settingsFrom?: string | undefined
+  readonly baseSettings?: BaseSettings | undefined
   readonly without?: readonly string[]
 }
 
@@ -106,7 +106,7 @@ const nothing: Traced = {
 
 export async function tracePolicies(root: string, options: TraceOptions): Promise<Traced> {
   if (!existsSync(root)) return nothing
-  const reader = await openRepository(root, { ...options, namespace: unplaced }, options.settingsFrom)
+  const reader = await openRepository(root, { ...options, namespace: unplaced }, options.baseSettings)
   const repository = await reader.read(root, options.without)
   const { layout, deliveries } = repository
   const texts = new Map<string, string | undefined>()
@@ -115,7 +115,7 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
       texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
     return texts.get(file)
   }
-  const settings = await readSettings(options.settingsFrom ?? root)
+  const settings = options.baseSettings?.settings ?? (await readSettings(root))
   const valueFilesOf = findValueFiles(repository, settings, options.values ?? [], textOf)
   const tracer = { layout, textOf, valueFilesOf, parse: options.parse }
   const pieces = deliveries.flatMap((delivery) => piecesOf(delivery, tracer))

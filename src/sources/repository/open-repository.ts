@@ -6,7 +6,7 @@ import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
 import { readValueFlags } from './chart-variants'
 import { findUnitAt, findUnits, type TracedRepository } from './find-units'
 import { readRepository } from './read-repository'
-import { readSettings, settingsFileName } from './settings'
+import { readSettings, type Settings, settingsFileName } from './settings'
 
 export type RepositoryReader = {
   /** Reads the tree or its base: a directory, a kustomization or a Chart.yaml. It leaves out the paths in `without`. */
@@ -15,13 +15,19 @@ export type RepositoryReader = {
   readonly ignore: readonly string[]
 }
 
-/** The settings come from the base, so that a change cannot allow a host or suppress its own findings. */
-export async function openRepository(path: string, options: ReadOptions, base?: string): Promise<RepositoryReader> {
-  const settings = await readSettings(base ?? path)
+/** The settings of a base, which keep a change from allowing a host or suppressing its own findings. They may name missing paths. */
+export type BaseSettings = { readonly directory: string; readonly settings: Settings }
+
+export async function openRepository(
+  path: string,
+  options: ReadOptions,
+  base?: BaseSettings,
+): Promise<RepositoryReader> {
+  const settings = base?.settings ?? (await readSettings(path))
   const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds, ignore } = settings
   if (options.download === true && allowedHosts === undefined && !['', 'false', '0'].includes(process.env.CI ?? ''))
     throw badArgument(
-      `in CI, --download requires allowedHosts in ${join(base ?? path, settingsFileName)}; check without --download lists the hosts`,
+      `in CI, --download requires allowedHosts in ${join(base?.directory ?? path, settingsFileName)}; check without --download lists the hosts`,
     )
   const download = options.download ? { allowedHosts, timeoutSeconds, silentHosts: new Set<string>() } : undefined
   const read = async (root: string, without?: readonly string[]): Promise<TracedRepository> => {

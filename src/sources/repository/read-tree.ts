@@ -16,6 +16,7 @@ import { isCheckedKind } from './follow-targets'
 import { joinAddOns } from './join-add-ons'
 import { openRepository } from './open-repository'
 import { describePlacement, findNamespace, placeObjects } from './place-objects'
+import { readSettings } from './settings'
 import { valueAtPath } from './targets'
 
 export type TreeOptions = Pick<ReadOptions, 'charts' | 'download' | 'values'> & {
@@ -34,7 +35,8 @@ export type Trees = {
 
 export async function readTrees(path: string, options: TreeOptions): Promise<Trees> {
   const { base, reading, charts, download, values } = options
-  const reader = await openRepository(path, { ...reading, charts, download, values }, base)
+  const ofBase = base === undefined ? undefined : { directory: base, settings: await readSettings(base) }
+  const reader = await openRepository(path, { ...reading, charts, download, values }, ofBase)
   // A unit keeps the namespace that it has in the base, so that an assumption cannot hide a change.
   const namespaces = new Map<string, string | undefined>()
   const read = async (root: string): Promise<RepositoryTree> => {
