@@ -274,6 +274,47 @@ describeLab('a kustomization that a change breaks', () => {
   })
 })
 
+describeLab('the repair of a source that the base cannot render', () => {
+  useRenderTools()
+
+  test.each([
+    ['a missing resource', 'r/shop/kustomization.yaml', 'all.yaml', 'all.yaml, mistyped.yaml'],
+    ['invalid YAML', 'r/shop/all.yaml', 'ports:', 'ports: ['],
+    ['a wrong Flux path', 'r/cluster/sync.yaml', './shop', './shpo'],
+    ['invalid YAML in the Flux object', 'r/cluster/sync.yaml', 'spec: {', 'spec: {['],
+    ['a mistyped kind of the Flux object', 'r/cluster/sync.yaml', 'Kustomization', 'Kustomisation'],
+  ])('is compared with the cluster after %s', async (_, file, right, wrong) => {
+    const { review, web, db } = start()
+    const dbService = `${service.replace('desk', 'shop')}\n`
+    const server = workload('db', '', 'apps/v1, kind: StatefulSet')
+    const namespace = '{apiVersion: v1, kind: Namespace, metadata: {name: shop}}\n'
+    const mark = 'labels: {kustomize.toolkit.fluxcd.io/name: shop}'
+    const deploy = (...texts: string[]) => list('shop', 'shop', [namespace, ...texts].join('---\n'))
+    apply(dbService)
+    apply(namespace.replace('name: shop', `$&, ${mark}`))
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{name: \w+/g, `$&, ${mark}`)
+    deploy(web, db, dbService, server)
+    write('r/cluster/sync.yaml', flux('shop'))
+    write('r/cluster/root.yaml', flux('cluster'))
+    write('r/.portolan.yaml', 'paths: [cluster]')
+    change(file, right, wrong)
+    commit()
+    change(file, wrong, right)
+    const repaired = await review(...base())
+    expect(repaired).toMatchObject({ code: 0, text: expect.stringContaining('the base is incomplete') })
+    for (const [texts, lacking] of [
+      [[web, dbService, server], 'NetworkPolicy shop/db'],
+      [[web, db, server], 'backend of Service shop/db:5432'],
+      [[web, db, dbService, server.replace('spec: {', '$&replicas: 0, ')], 'backend of Service shop/db:5432'],
+    ] as const) {
+      deploy(...texts)
+      const { code, items } = await review(...base())
+      expect([1, 3]).toContain(code)
+      expect(JSON.stringify(items)).toContain(`lack the applied ${lacking};`)
+    }
+  })
+})
+
 describeLab('a directory that a change adds to the settings', () => {
   useRenderTools()
 

@@ -23,7 +23,7 @@ import type { openFlowSource } from '../input/flow-source'
 import type { Io } from '../io'
 import { candidatesIn, judgeEach } from './judge-candidates'
 import { printChange } from './print-change'
-import { withPossibleDeletions } from './repairing-change'
+import { gapsOfBase, withPossibleDeletions } from './repairing-change'
 import { changedInputs, changedSettings, unjudgedChanges } from './unjudged-changes'
 
 type ChangeSetting = {
@@ -59,6 +59,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     getOrAdd(differences, `${candidate} ${names}`, () => {
       const before = sideOf(toleratingErrors(filesOf(base, candidate), errors), names)
       const after = sideOf(filesOf(head, candidate), names)
+      for (const { name } of gapsOfBase(before, after, context.cluster)) errors.add(`it does not render ${name}`)
       return compareSides(before, withPossibleDeletions(after, before, context.cluster))
     })
   const compareEach = (names: readonly string[]): readonly Difference[] =>
@@ -97,7 +98,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     : 'a deleted policy is not noticed unless --context or --from supplies the applied policies'
   const ofBase = [...errors].map((error) =>
     reviewFinding('review.not-read', {
-      message: `the base is broken, so ${consequence}: ${error}`,
+      message: `the base is incomplete, so ${consequence}: ${error}`,
     }),
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')

@@ -32,8 +32,7 @@ export type Difference = {
 
 export function compareSides(base: Side, head: Side): Difference {
   const old = policiesByName(base.policies)
-  const newDoubts = onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`)
-  const next = new Map([...unrenderedPolicies(base, head, newDoubts), ...policiesByName(head.policies)])
+  const next = new Map([...unrenderedPolicies(base, head), ...policiesByName(head.policies)])
   const oldObjects = objectTextsOf(base)
   const nextObjects = objectTextsOf(head)
   const objects = [...oldObjects, ...nextObjects].filter(([text]) => oldObjects.has(text) !== nextObjects.has(text))
@@ -46,18 +45,18 @@ export function compareSides(base: Side, head: Side): Difference {
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
     changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
     removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
-    newDoubts,
+    newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
   }
 }
 
 /** A policy whose source the head fails to render is not known to be deleted. The failure is an item of its own. */
-function unrenderedPolicies(base: Side, head: Side, newDoubts: readonly Doubt[]): ReadonlyMap<string, Policy> {
-  const doubted = new Set(newDoubts.map(({ namespace }) => namespace))
-  const failed = head.unread.filter(({ namespace }) => doubted.has(namespace))
+function unrenderedPolicies(base: Side, head: Side): ReadonlyMap<string, Policy> {
   const isUnrendered = ([name, { meta }]: readonly [string, Policy]): boolean =>
-    failed.some(
-      ({ namespace, key }) =>
-        [namespace, ''].includes(meta.namespace) && key !== undefined && base.sourceKeys.get(name)?.includes(key),
+    head.unread.some(
+      ({ namespace, failure }) =>
+        failure !== undefined &&
+        [namespace, ''].includes(meta.namespace) &&
+        base.sourceKeys.get(name)?.includes(failure.key),
     )
   return new Map([...policiesByName(base.policies)].filter(isUnrendered))
 }
@@ -109,6 +108,9 @@ export function statesOf(applied: Cluster, difference: Difference): States {
     (name) => head.appliedByHand.has(name) && meaningOf(inCluster.get(name)) !== meaningOf(inHead.get(name)),
   )
   const unchanged = filterPolicies(before, (policy) => undeployed.includes(nameOfPolicy(policy)))
+  const comparable = [...policies].flatMap(([name, { meta }]) =>
+    inBase.has(name) || !isBroken(base, meta.namespace) ? name : [],
+  )
   return {
     before,
     undeployed,
@@ -120,9 +122,16 @@ export function statesOf(applied: Cluster, difference: Difference): States {
       before,
       filterPolicies(head.policies, ({ meta }) => hookPhaseOf(meta.annotations) === 'before'),
     ),
-    drifted: [...policies.keys()].filter((name) => meaningOf(inCluster.get(name)) !== meaningOf(inBase.get(name))),
+    drifted: comparable.filter((name) => meaningOf(inCluster.get(name)) !== meaningOf(inBase.get(name))),
     retired: retiredWorkloads(applied, difference),
   }
+}
+
+function isBroken({ workspace, unread }: Side, namespace: string): boolean {
+  return (
+    workspace.get(namespace)?.isApplied === true ||
+    unread.some((source) => source.namespace === namespace && source.failure !== undefined)
+  )
 }
 
 function overlay(cluster: Cluster, files: Cluster): Cluster {
@@ -152,7 +161,7 @@ function withNamespaces(cluster: Cluster, earlier: Side | undefined, side: Side)
 /** What the head merely fails to render is not retired, and neither is a workload that changes its kind. */
 function retiredWorkloads(
   applied: Cluster,
-  { base, head, removedSources, newDoubts }: Difference,
+  { base, head, changedSources, removedSources, newDoubts }: Difference,
 ): ReadonlySet<string> {
   const ofReleases = [...applied.workloads.values()]
     .map(({ meta }) => meta)
@@ -162,7 +171,8 @@ function retiredWorkloads(
       ),
     )
   const kept = new Set(workloadsOf(head.deployed).map(({ namespace, name }) => `${namespace}/${name}`))
-  const doubted = new Set(newDoubts.map(({ namespace }) => namespace))
+  const failed = changedSources.filter(({ failure }) => failure !== undefined)
+  const doubted = new Set([...newDoubts, ...failed].map(({ namespace }) => namespace))
   const removed = [...workloadsOf(base.deployed), ...ofReleases].filter(
     ({ namespace, name }) => !kept.has(`${namespace}/${name}`) && !doubted.has(namespace),
   )

@@ -175,6 +175,11 @@ function notesOf(change: Change): readonly Finding[] {
       'a merge does not deploy these, so they allow nothing until you apply them',
       states.undeployed,
     ),
+    ...note(
+      'review.workload-removed',
+      'the change removes these workloads, so their connections count as no longer needed',
+      [...states.retired],
+    ),
     ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
     ...note(
       'review.not-read',

@@ -30,7 +30,7 @@ export function targetPortsAt(workload: KnownWorkload, { service, port }: Servic
   return isSelected ? backendPortNumbers(workload, port.protocol, port.targetPort) : []
 }
 
-function backendsOf({ deployed }: Side, served: ServicePort): readonly string[] {
+export function backendsOf({ deployed }: Side, served: ServicePort): readonly string[] {
   return workloadsOf(deployed)
     .filter((workload) => targetPortsAt(workload, served).length > 0)
     .map(printOwner)
@@ -53,7 +53,7 @@ export function successorOf({ head: { deployed } }: Change, served: ServicePort)
   return isEquivalent ? service : undefined
 }
 
-const withoutReplicas = memoize(
+export const withoutReplicas = memoize(
   ({ deployed }: Side): ReadonlySet<string> =>
     new Set(deployed?.objects.filter(({ value }) => recordOf(value.spec).replicas === 0).map(keyOfObject)),
 )

@@ -14,7 +14,7 @@ import type { Decisions } from '#policies/decisions/decisions'
 import { meaningOf, policiesOf, policyKinds } from '#policies/files/deployed-state'
 import type { Policy } from '#policies/files/policy-fate'
 import { keyOfObject, refOfManifest } from '#policies/files/policy-manifest'
-import type { RenderedPolicy, UnreadSource } from '#policies/files/rendering'
+import type { Owner, RenderedPolicy, UnreadSource } from '#policies/files/rendering'
 import { type Deployed, joinDeployed, versionsOf } from '#policies/needs/deployed-objects'
 import { subjectAnnotation, trialLabel, untilAnnotation } from '#policies/trial/trial-marks'
 
@@ -36,6 +36,8 @@ export type Side = {
   readonly appliedByHand: ReadonlySet<string>
   /** By the name of the policy. */
   readonly sourceKeys: ReadonlyMap<string, RenderedPolicy['sourceKeys']>
+  /** Its Flux Kustomizations, Applications and releases, by their marks. */
+  readonly owners: ReadonlyMap<string, Owner>
   readonly deployed: Deployed | undefined
   readonly decisions: Decisions
   readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
@@ -57,6 +59,7 @@ export function sideOf({ inputOf, prefixes }: SideFiles, namespaces: readonly st
     prunable: namesOf(rendered.filter(({ isPrunable }) => isPrunable)),
     appliedByHand: namesOf(rendered.filter(({ isAppliedByHand }) => isAppliedByHand)),
     sourceKeys: new Map(rendered.map(({ object, sourceKeys }) => [keyOfObject(object), sourceKeys])),
+    owners: new Map(parsed.flatMap(({ sources }) => [...(sources.owners ?? [])])),
     deployed: joinDeployed(new Map(parsed.map(({ namespace, deployed }) => [namespace, deployed]))),
     decisions: decisionsOfWorkspace(workspace),
     unread: parsed.flatMap(({ namespace, sources }) =>

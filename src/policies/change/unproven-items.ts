@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import { joinWithLimit } from '#base/text'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import type { UnreadSource } from '#policies/files/rendering'
 import type { Item } from '#policies/items/item'
 import { trialOf, unseenIdOf, unseenOf } from '#policies/items/listing'
 import { type LackKind, lackKinds, lacksOf } from '#policies/items/record-lacks'
@@ -141,9 +142,7 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
       isCommon: true,
       extent: [...new Set(all.flatMap((source) => (source.name === name ? source.digest : [])))],
       title: `${name} changes, and was not read`,
-      evidence: [
-        'it can change labels, ports or policies; add --download or --charts for a remote chart, --values for a local one, or review the rendered manifests',
-      ],
+      evidence: [adviceFor(versions[0])],
     })
   })
   const ofDoubts = doubts.flatMap(({ message }) =>
@@ -156,6 +155,12 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
     }),
   )
   return [...ofDoubts, ...ofSources]
+}
+
+function adviceFor({ failure }: UnreadSource): string {
+  return failure === undefined
+    ? 'it can change labels, ports or policies; add --download or --charts for a remote chart, --values for a local one, or review the rendered manifests'
+    : `${failure.reason}; correct that, or review the rendered manifests`
 }
 
 function isRestricted({ policies, subjects, namespace, needs, policyIndex, endpointOf }: Assessed): boolean {

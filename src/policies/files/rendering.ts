@@ -37,8 +37,8 @@ export type Owner = { readonly isRead: boolean; readonly prunes: boolean }
 export type UnreadSource = {
   readonly name: string
   readonly digest: string
-  /** Set if it fails to render. Its policies would have this among their `sourceKeys`. */
-  readonly key?: string
+  /** Set if files of the repository fail to render. Its policies would have `key` among their `sourceKeys`. */
+  readonly failure?: { readonly key: string; readonly reason: string }
   /** The mark of its applied objects. */
   readonly mark?: string | undefined
   /** Set for a release of which the cluster has nothing. */

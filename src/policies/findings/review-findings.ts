@@ -22,6 +22,11 @@ export const reviewFindings = {
     meaning: 'After a change, only a trial allows a connection.',
     fix: 'Add its rule before the trial ends.',
   },
+  'review.workload-removed': {
+    severity: 'warning',
+    meaning: 'A change no longer deploys a workload, so the review does not protect its connections.',
+    fix: 'Check that the removal is intended, and is not the result of a wrong path or a missing resource.',
+  },
   'review.weak-evidence': {
     severity: 'warning',
     meaning: 'The record is short, or lacks the objects, a direction or a kind of traffic.',

@@ -35,14 +35,15 @@ function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespa
   const mark = markOfPiece(piece)
   const applied = marks.get(namespace)
   const isNew = by?.chart !== undefined && applied !== undefined && ![...applied.values()].includes(mark)
-  const failed = failures.map(({ file, digest }): UnreadSource => {
+  const isLocal = by === undefined || (by.path !== undefined && by.blocker === undefined)
+  const failed = failures.map(({ file, digest, reason, isRemote }): UnreadSource => {
     if (file !== undefined) {
       const name = relative(root, file)
-      return { name, key: name, digest: digestOf(textOf(file)) }
+      return { name, failure: { key: name, reason }, digest: digestOf(textOf(file)) }
     }
     return {
       name: by?.owner ?? entry,
-      key: keyOfPiece(root, piece),
+      ...(isLocal && !isRemote && { failure: { key: keyOfPiece(root, piece), reason } }),
       digest: digest ?? digestOf(slots.flatMap(({ files }) => files).map(textOf)),
       mark,
       isNew,
