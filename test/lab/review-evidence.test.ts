@@ -274,6 +274,66 @@ describeLab('a kustomization that a change breaks', () => {
   })
 })
 
+describeLab('a change that breaks what defines a deployment', () => {
+  useRenderTools()
+
+  /** `cluster` deploys `apps`, which deploys `shop`. */
+  function nested() {
+    const { review, web, db } = start()
+    const dbService = `${service.replace('desk', 'shop')}\n`
+    const workloads = [workload('web', ''), workload('db', '', 'apps/v1, kind: StatefulSet')]
+    apply(dbService)
+    change(
+      'cluster.yaml',
+      /NetworkPolicy\nmetadata: \{name: \w+/g,
+      '$&, labels: {kustomize.toolkit.fluxcd.io/name: shop}',
+    )
+    list('shop', 'shop', [web, db, dbService, ...workloads].join('---\n'))
+    list('apps', 'flux-system', flux('shop'))
+    write('r/cluster/apps.yaml', flux('apps'))
+    write('r/cluster/root.yaml', flux('cluster'))
+    write('r/.portolan.yaml', 'paths: [cluster]')
+    commit()
+    return review
+  }
+
+  test.each([
+    ['invalid YAML in its Flux object', 'r/apps/all.yaml', 'spec: {', 'spec: {[', 'Kustomization flux-system/apps'],
+    [
+      'a missing resource beside it',
+      'r/apps/kustomization.yaml',
+      'all.yaml',
+      '$&, x.yaml',
+      'Kustomization flux-system/apps',
+    ],
+    ['a wrong path of its parent', 'r/cluster/apps.yaml', './apps', './aps', 'Kustomization flux-system/apps'],
+    ['invalid YAML in its parent', 'r/cluster/apps.yaml', 'spec: {', 'spec: {[', 'cluster/apps.yaml'],
+  ])('removes nothing with %s', async (_, file, right, wrong, source) => {
+    const review = nested()
+    change(file, right, wrong)
+    for (const scope of [[], ['-n', 'shop']]) {
+      const { code, titles, text } = await review(...base(), ...scope)
+      expect({ code, titles }).toEqual({ code: 3, titles: [`unseen ${source} changes, and was not read`] })
+      expect(text).not.toMatch(/removes|prune/)
+    }
+  })
+
+  test('does not blame a removal on a fault that the base has too', async () => {
+    const review = nested()
+    change('r/cluster/apps.yaml', /$/, '---\napiVersion: v1\nkind: [ConfigMap\n')
+    commit()
+    write('r/apps/all.yaml', '{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}\n')
+    expect((await review(...base())).text).toContain('removes these workloads')
+  })
+
+  test('does not hide a removal in another file', async () => {
+    const review = nested()
+    rmSync(path('r/cluster/apps.yaml'))
+    write('r/cluster/other.yaml', flux('other').replace('spec: {', '$&['))
+    expect((await review(...base())).text).toContain('removes these workloads')
+  })
+})
+
 describeLab('the repair of a source that the base cannot render', () => {
   useRenderTools()
 

@@ -30,21 +30,29 @@ export function keyOfPiece(root: string, { by, slots: [top], entry }: Piece): st
   return by?.owner ?? (top === undefined ? entry : relative(root, top.directory))
 }
 
-function unrendered({ root, textOf, marks }: Repository, piece: Piece, { namespace }: Scope): readonly UnreadSource[] {
-  const { failures, omitted, by, entry, slots } = piece
+export function sourceOfFailure(
+  { root, textOf }: Repository,
+  { by, entry, slots }: Piece,
+  { file, digest }: Piece['failures'][number],
+): Pick<UnreadSource, 'name' | 'digest'> {
+  if (file !== undefined) return { name: relative(root, file), digest: digestOf(textOf(file)) }
+  return { name: by?.owner ?? entry, digest: digest ?? digestOf(slots.flatMap(({ files }) => files).map(textOf)) }
+}
+
+function unrendered(repository: Repository, piece: Piece, { namespace }: Scope): readonly UnreadSource[] {
+  const { root, marks } = repository
+  const { failures, omitted, by } = piece
   const mark = markOfPiece(piece)
   const applied = marks.get(namespace)
   const isNew = by?.chart !== undefined && applied !== undefined && ![...applied.values()].includes(mark)
   const isLocal = by === undefined || (by.path !== undefined && by.blocker === undefined)
-  const failed = failures.map(({ file, digest, reason, isRemote }): UnreadSource => {
-    if (file !== undefined) {
-      const name = relative(root, file)
-      return { name, failure: { key: name, reason }, digest: digestOf(textOf(file)) }
-    }
+  const failed = failures.map((failure): UnreadSource => {
+    const { file, reason, isRemote } = failure
+    const source = sourceOfFailure(repository, piece, failure)
+    if (file !== undefined) return { ...source, failure: { key: source.name, reason } }
     return {
-      name: by?.owner ?? entry,
+      ...source,
       ...(isLocal && !isRemote && { failure: { key: keyOfPiece(root, piece), reason } }),
-      digest: digest ?? digestOf(slots.flatMap(({ files }) => files).map(textOf)),
       mark,
       isNew,
     }

@@ -24,6 +24,7 @@ import { doubtRendering } from './doubt-rendering'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
 import { holds, place, type Repository, type Scope } from './group-pieces'
+import { listHidden } from './list-hidden'
 import { keyOfPiece, listUnread, listUnreadClusterWide } from './list-unread'
 import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
@@ -52,7 +53,11 @@ export function renderNamespace(
   const common: PlainDirectory = {
     doubts: [...doubts, ...doubtRendering(repository, possible.flat(), taken, scope)],
     deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
-    unread: [...listUnread(repository, mayHold, scope), ...listUnreadClusterWide(taken, scope)],
+    unread: [
+      ...listUnread(repository, mayHold, scope),
+      ...listHidden(repository, mayHold, scope),
+      ...listUnreadClusterWide(taken, scope),
+    ],
     outvoted: choice.outvoted.map(({ name }) => name),
     owners: ownersOf(repository, pieces, scope),
   }

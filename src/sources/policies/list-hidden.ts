@@ -1,0 +1,78 @@
+/** Finds the deployments that a change seems to remove only because it breaks the source which defines them. */
+
+import { relative } from 'node:path'
+import { memoize } from '#base/memoize'
+import type { UnreadSource } from '#policies/files/rendering'
+import { ownerName } from '../repository/targets'
+import { markOfPiece } from './applied-marks'
+import { chooseDeployments } from './choose-deployments'
+import { holds, type Repository, type Scope } from './group-pieces'
+import { keyOfPiece, sourceOfFailure } from './list-unread'
+import type { Piece } from './trace-policies'
+
+type Cause = Pick<UnreadSource, 'name' | 'digest'> & { readonly reason: string }
+
+/** `remaining` are the pieces that can still deploy to the namespace. */
+export function listHidden(head: Repository, remaining: readonly Piece[], scope: Scope): readonly UnreadSource[] {
+  const { base } = head
+  const causes = causesIn(head)
+  if (base === undefined || causes.size === 0) return []
+  const kept = new Set(remaining.map((piece) => keyOfPiece(head.root, piece)))
+  return chooseDeployments(base, scope)
+    .taken.flatMap(({ pieces }) => pieces)
+    .flatMap((piece) => {
+      const cause = causes.get(piece)
+      const key = keyOfPiece(base.root, piece)
+      if (cause === undefined || kept.has(key) || !holds(base, piece, scope)) return []
+      const { reason, ...source } = cause
+      return { ...source, failure: { key, reason }, mark: markOfPiece(piece) }
+    })
+}
+
+/** For each piece of the base, the nearest source above it that only the head fails to render. */
+const causesIn = memoize((head: Repository): ReadonlyMap<Piece, Cause> => {
+  const { base } = head
+  const causes = new Map<Piece, Cause>()
+  if (base === undefined) return causes
+  const earlier = failuresIn(base)
+  const failures = new Map([...failuresIn(head)].filter(([source]) => !earlier.has(source)))
+  for (const piece of base.pieces) {
+    const [cause] = sourcesAbove(base, piece).flatMap((source) => failures.get(source) ?? [])
+    if (cause !== undefined) causes.set(piece, cause)
+  }
+  return causes
+})
+
+/** By the path of the file, or else by the identity of the piece. */
+function failuresIn(repository: Repository): ReadonlyMap<string, Cause> {
+  const { root, pieces } = repository
+  const failures = new Map<string, Cause>()
+  for (const piece of pieces)
+    for (const failure of piece.failures) {
+      const source = failure.file === undefined ? identityOf(root, piece) : relative(root, failure.file)
+      failures.set(source, { ...sourceOfFailure(repository, piece, failure), reason: failure.reason })
+    }
+  return failures
+}
+
+/** The file that defines the piece, the piece that renders that file, and so on. The root of Flux defines itself. */
+function sourcesAbove(repository: Repository, piece: Piece, below: readonly Piece[] = []): readonly string[] {
+  const { root } = repository
+  const { by, definedIn, entry } = piece
+  if (by === undefined || definedIn === undefined || below.includes(piece)) return []
+  const file = relative(root, definedIn)
+  const parent = definersIn(repository).get(`${entry} ${by.owner}`)
+  if (parent === undefined) return [file]
+  return [file, identityOf(root, parent), ...sourcesAbove(repository, parent, [...below, piece])]
+}
+
+/** The piece that renders an object, by its entry point and the object's name. */
+const definersIn = memoize(
+  ({ pieces }: Repository): ReadonlyMap<string, Piece> =>
+    new Map(pieces.flatMap((piece) => piece.objects.map((object) => [`${piece.entry} ${ownerName(object)}`, piece]))),
+)
+
+/** Several clusters can use one name for their owners, so the defining file is a part of it. */
+function identityOf(root: string, piece: Piece): string {
+  return `${keyOfPiece(root, piece)} in ${relative(root, piece.definedIn ?? root)}`
+}
