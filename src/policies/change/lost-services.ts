@@ -7,6 +7,7 @@ import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
 import type { KnownService } from '#flows/directory'
 import { keyOf, refOf } from '#objects/model/meta'
+import { isHeadless } from '#objects/model/service'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { keyOfObject } from '#policies/files/policy-manifest'
@@ -111,19 +112,21 @@ function callersOfRemovedPort(change: Change, view: Assessed, served: ServicePor
     .map(clientOf)
     .filter((name) => !editedObjectsOf(change).has(name) && !stopsRunning(change, name))
     .filter((name) => !broken.map(clientOf).includes(name))
-  const recorded = needsBehind(change, view, served).filter(
-    (need) =>
-      need.source.owner &&
-      !declaring.includes(printOwner(need.source.owner)) &&
-      wasCalledThrough(change, need, service),
+  const undeclared = needsBehind(change, view, served).filter(
+    ({ source }) => source.owner && !declaring.includes(printOwner(source.owner)),
   )
+  const recorded = undeclared.filter((need) => wasCalledThrough(change, need, service))
+  const unexplained = undeclared.filter((need) => isRetired(change, need) && mayCallThrough(change, need, service))
   const edited = recorded.filter(({ source }) => source.owner && isEdited(change, source.owner))
   return {
     failing: [
       ...new Set(broken.map(({ dependency: { path, from } }) => `${path} of ${printRef(refOf(from))}`)),
       ...recorded.filter((need) => !edited.includes(need)).map(needTitle),
     ],
-    unproven: [...new Set(notRestarted.map((name) => `${name} until it restarts`)), ...edited.map(needTitle)],
+    unproven: [
+      ...new Set(notRestarted.map((name) => `${name} until it restarts`)),
+      ...[...edited, ...unexplained].map(needTitle),
+    ],
   }
 }
 
@@ -151,6 +154,17 @@ function wasCalledThrough(change: Change, need: Need, service: KnownService): bo
   if (called.some(Boolean)) return called.includes(keyOf(service))
   if (need.reasons.size > 0 || isRetired(change, need)) return false
   return need.service?.kind === 'service' && need.service.service === keyOf(service)
+}
+
+/** A flow that names only the pod proves a direct call if the client's other flows name Services, and this Service has an IP. */
+function mayCallThrough({ before }: Change, need: Need, service: KnownService): boolean {
+  const namesService = (one: Need): boolean => calledServicesOf(one).some(Boolean)
+  if (need.reasons.size > 0 || namesService(need)) return false
+  const { clusterNeeds, context } = before.enforced
+  const applied = context.cluster.services.get(keyOf(service))
+  if (applied === undefined || isHeadless(applied) || calledServicesOf(need).length === 0) return true
+  const ofClient = [...clusterNeeds.all.values()].filter(({ source }) => source.key === need.source.key)
+  return !ofClient.some(namesService)
 }
 
 /** Whether the change edits the client, or a ConfigMap or a Secret that it uses. */
