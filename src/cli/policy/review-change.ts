@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { badArgument } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
+import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, joinDirectories } from '#flows/directory'
@@ -59,7 +60,8 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     getOrAdd(differences, `${candidate} ${names}`, () => {
       const before = sideOf(toleratingErrors(filesOf(base, candidate), errors), names)
       const after = sideOf(filesOf(head, candidate), names)
-      for (const { name } of gapsOfBase(before, after, context.cluster)) errors.add(`it does not render ${name}`)
+      const gaps = new Set(gapsOfBase(before, after, context.cluster).map(({ name }) => name))
+      if (gaps.size > 0) errors.add(`it does not render ${joinWithLimit([...gaps].sort(), 5)}`)
       return compareSides(before, withPossibleDeletions(after, before, context.cluster))
     })
   const compareEach = (names: readonly string[]): readonly Difference[] =>

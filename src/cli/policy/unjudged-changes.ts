@@ -74,11 +74,13 @@ function unjudgedPolicies(
   // The rules of a chart can name its namespace, which is filled in only when it is judged.
   const isJudged = ({ object }: Written): boolean =>
     judgedRules.has(rulesOf(object)) || (isUnplaced(object) && judgedFiles.has(object.origin.file))
-  const textOf = (repository: Repository, file: string): string | undefined =>
-    repository.textOf(join(repository.root, file))
   const unjudged = changed.filter((one) => !isJudged(one))
   const edited = unjudged.filter(({ file }) => textOf(base, file) !== textOf(head, file))
   return (edited.length > 0 ? edited : unjudged).map(({ file }) => file)
+}
+
+function textOf(repository: Repository, file: string): string | undefined {
+  return repository.textOf(join(repository.root, file))
 }
 
 function writtenIn({ entryPoints, root }: Repository, namespace: string | undefined): readonly Written[] {
@@ -115,24 +117,25 @@ export function changedSettings({ baseSettings }: TreePair): readonly Finding[] 
 
 /** A YAML file without objects can be the input of a generator, such as the list from which an ApplicationSet installs charts. */
 export function changedInputs(base: Repository, head: Repository): readonly Finding[] {
-  const before = inputsOf(base)
-  const after = inputsOf(head)
-  const names = [...new Set([...before.keys(), ...after.keys()])].filter((name) => before.get(name) !== after.get(name))
+  const names = [...new Set([...inputsOf(base), ...inputsOf(head)])].filter(
+    (name) => textOf(base, name) !== textOf(head, name),
+  )
   if (names.length === 0) return []
   const message = `changed, and not read as a manifest or as values: ${joinWithLimit(names, 5)}. If a pipeline renders manifests from such a file, review that render`
   return [reviewFinding('review.not-read', { message })]
 }
 
-function inputsOf({ separateFiles, pieces, root, directory, textOf }: Repository): ReadonlyMap<string, string> {
+function inputsOf(repository: Repository): readonly string[] {
+  const { separateFiles, pieces, root, directory } = repository
   const valueFiles = pieces.flatMap(({ by, values }) => [
     ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),
     ...(values?.given ?? []),
   ])
   const read = new Set(valueFiles.map((file) => relative(root, file)))
-  const texts = separateFiles
+  const names = separateFiles
     .filter((file) => /\.ya?ml$/.test(file) && isWithin(directory, file))
-    .map((file) => [relative(root, file), textOf(file) ?? ''] as const)
+    .map((file) => relative(root, file))
   const isManifestOrEmpty = (text: string): boolean =>
     /^(?:- +|\{)?["']?apiVersion\b/m.test(text) || !/^[^#\n]*\w/m.test(text)
-  return new Map(texts.filter(([name, text]) => !read.has(name) && !isManifestOrEmpty(text)))
+  return names.filter((name) => !read.has(name) && !isManifestOrEmpty(textOf(repository, name) ?? ''))
 }

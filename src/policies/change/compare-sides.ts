@@ -75,7 +75,7 @@ export function isEmpty({ base: _base, head: _head, policies, withObjects, ...li
   return policies.size + withObjects.size === 0 && Object.values(lists).every(({ length }) => length === 0)
 }
 
-export type States = Readonly<Record<'before' | 'after', Cluster>> & {
+export type States = Readonly<Record<'applied' | 'before' | 'after', Cluster>> & {
   /** The deleted policies that nothing is known to prune, and the state with them. */
   readonly unpruned: readonly string[]
   readonly lingering: Cluster | undefined
@@ -109,9 +109,10 @@ export function statesOf(applied: Cluster, difference: Difference): States {
   )
   const unchanged = filterPolicies(before, (policy) => undeployed.includes(nameOfPolicy(policy)))
   const comparable = [...policies].flatMap(([name, { meta }]) =>
-    inBase.has(name) || !isBroken(base, meta.namespace) ? name : [],
+    inBase.has(name) || !isBroken(base, meta.namespace, inCluster.get(name)) ? name : [],
   )
   return {
+    applied,
     before,
     undeployed,
     onlyMerged: undeployed.length === 0 ? undefined : overlay(without([...deleted, ...undeployed]), unchanged),
@@ -127,10 +128,13 @@ export function statesOf(applied: Cluster, difference: Difference): States {
   }
 }
 
-function isBroken({ workspace, unread }: Side, namespace: string): boolean {
+/** A failure in another namespace can hide the owner of an applied policy. */
+function isBroken({ workspace, unread, owners }: Side, namespace: string, applied: Policy | undefined): boolean {
+  const mark = applied && ownerMarkOf(applied.meta)
+  const lacksOwner = mark !== undefined && !owners.has(mark)
   return (
     workspace.get(namespace)?.isApplied === true ||
-    unread.some((source) => source.namespace === namespace && source.failure !== undefined)
+    unread.some((source) => (lacksOwner || source.namespace === namespace) && source.failure !== undefined)
   )
 }
 

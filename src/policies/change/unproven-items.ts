@@ -23,6 +23,7 @@ import type { ChangedAccess } from './changed-access'
 import { onlyIn } from './compare-sides'
 import { closedDirections, isolatedDirections } from './isolation'
 import { riskItem } from './risk-item'
+import type { Side } from './side'
 import { effectOf } from './side'
 
 export function newWorkloadItems({ base, head, after, touched }: Change, namespace: string): readonly Item[] {
@@ -122,7 +123,7 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
   const isOwn = (entry: { readonly namespace: string }): boolean => entry.namespace === namespace
   // A template has no mark by which its applied policies could be found.
   const removed = change.removedSources
-    .filter(({ policyNames }) => policyNames)
+    .filter(({ policyNames, name }) => policyNames && !isRendered(change.head, name))
     .map((one) => ({ ...one, digest: 'removed' }))
   const all = [...change.changedSources, ...removed]
   const sources = all.filter(isOwn)
@@ -155,6 +156,10 @@ export function unreadSourceItems(change: Change, namespace: string): readonly I
     }),
   )
   return [...ofDoubts, ...ofSources]
+}
+
+function isRendered({ sourceKeys }: Side, file: string): boolean {
+  return [...sourceKeys.values()].some((keys) => keys?.includes(file))
 }
 
 function adviceFor({ failure }: UnreadSource): string {
