@@ -1,7 +1,7 @@
 /** Opens the layouts that were reduced from repositories which people operate. */
-import { cpSync } from 'node:fs'
+import { cpSync, rmSync } from 'node:fs'
 import { runWords } from '../run-words'
-import { path, write } from '../support/review-repositories'
+import { path, read, write } from '../support/review-repositories'
 
 const cases = 'test/review-files/operated'
 
@@ -34,6 +34,20 @@ export function open(name: string, directory = 'r') {
       folders: [...new Set(written.map((file: string) => file.slice(path('r/').length).replace(/\/[^/]*$/, '')))],
     }
   }
+}
+
+/** An empty repository, and the texts of the policies that the cluster has in shop. */
+export function start(directory = 'r') {
+  const review = open('shared', directory)
+  const [web, db] = read('r/base/policies.yaml').split('---\n')
+  rmSync(path('r'), { recursive: true })
+  write('r/.git/HEAD', '')
+  return { review, web, db }
+}
+
+export function commit() {
+  rmSync(path('base'), { recursive: true })
+  cpSync(path('r'), path('base'), { recursive: true })
 }
 
 export const base = (): string[] => ['--base', path('base')]

@@ -1,30 +1,16 @@
 /** `policy review` follows what the cluster shows about a directory, whatever its name or its neighbors. */
-import { cpSync, rmSync, symlinkSync } from 'node:fs'
+import { rmSync, symlinkSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { policy } from '../support/review'
 import { change, copyRepositories, path, read, write } from '../support/review-repositories'
 import { describeLab } from './describe-lab'
-import { base, open } from './operated-repositories'
+import { base, commit, start } from './operated-repositories'
 import { useRenderTools } from './repository-fixtures'
 import { flux, list, service, workload } from './review-fixtures'
 
 copyRepositories()
 
 const cut = { code: 1, titles: ['denied shop/web → shop/db:5432'] }
-
-/** An empty repository, and a cluster with the policies `web` and `db` in shop. */
-function start() {
-  const review = open('shared')
-  const [web, db] = read('r/base/policies.yaml').split('---\n')
-  rmSync(path('r'), { recursive: true })
-  write('r/.git/HEAD', '')
-  return { review, web, db }
-}
-
-function commit() {
-  rmSync(path('base'), { recursive: true })
-  cpSync(path('r'), path('base'), { recursive: true })
-}
 
 const apply = (text: string) => change('cluster.yaml', /$/, `---\n${text}`)
 
@@ -281,7 +267,7 @@ describeLab('a change that breaks what defines a deployment', () => {
   function nested() {
     const { review, web, db } = start()
     const dbService = `${service.replace('desk', 'shop')}\n`
-    const workloads = [workload('web', ''), workload('db', '', 'apps/v1, kind: StatefulSet')]
+    const workloads = ['web', 'db'].map((name) => workload(name, '', 'apps/v1, kind: StatefulSet'))
     apply(dbService)
     change(
       'cluster.yaml',

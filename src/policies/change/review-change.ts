@@ -26,6 +26,7 @@ import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, isCut } from './cut-items'
+import { lostNamespaceItems } from './lost-namespaces'
 import { lostServiceItems } from './lost-services'
 import { newTrialItems, newTrials } from './new-trials'
 import { openedItems } from './opened-items'
@@ -102,6 +103,7 @@ function judge(
   const access = changedAccess(change)
   const ofNamespaces = [...change.after.lasting.workspace.keys()].flatMap((namespace) =>
     [
+      ...lostNamespaceItems(change, namespace),
       ...lostServiceItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),

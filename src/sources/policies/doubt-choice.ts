@@ -73,7 +73,7 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
   }
 }
 
-function doubtUndeclared({ repository, considered, chosen, near, scope }: Facts): readonly string[] {
+function doubtUndeclared({ repository, considered, chosen, near, holding, possible, scope }: Facts): readonly string[] {
   const { root, directory, listedPaths } = repository
   const isListed = ({ location }: EntryPoint): boolean =>
     listedPaths.some((path) => relative(join(root, path), location) === '')
@@ -84,6 +84,10 @@ function doubtUndeclared({ repository, considered, chosen, near, scope }: Facts)
   // The repository has nothing of this namespace, so its policies get a directory of their own.
   if (near.length === 0 && relative(root, directory) === '') return []
   if (!hasGitOps && !first?.isOmitted) return []
+  // The directory of a cluster is deployed, and need not have every namespace.
+  const isCluster = considered.some(({ isDeclared, location }) => isDeclared && isWithin(directory, location))
+  const leftover = holding.find((entry) => isCluster && !entry.isDeclared && possible.flat().includes(entry))
+  if (isCluster && !scope.isOnly && near.length === 0 && leftover === undefined) return []
   if (first !== undefined && isPathOfOwner(repository, first, scope))
     return [
       `nothing in the repository deploys the Kustomization or Application of ${first.name}; if you apply that by hand, list the directories that are deployed under paths in .portolan.yaml`,
@@ -92,7 +96,7 @@ function doubtUndeclared({ repository, considered, chosen, near, scope }: Facts)
     ? 'no Flux Kustomization or Application of the repository deploys'
     : 'the kustomization above does not list'
   return [
-    `${lack} ${first?.name ?? directory}; if something else deploys it, list each deployed directory under paths in .portolan.yaml`,
+    `${lack} ${(first ?? leftover)?.name ?? directory}; if something else deploys it, list each deployed directory under paths in .portolan.yaml`,
   ]
 }
 

@@ -3,10 +3,10 @@
 import { relative } from 'node:path'
 import { memoize } from '#base/memoize'
 import type { UnreadSource } from '#policies/files/rendering'
-import { ownerName } from '../repository/targets'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { holds, type Repository, type Scope } from './group-pieces'
+import { identityOf, lineageOf } from './lineage'
 import { keyOfPiece, sourceOfFailure } from './list-unread'
 import type { Piece } from './trace-policies'
 
@@ -55,24 +55,10 @@ function failuresIn(repository: Repository): ReadonlyMap<string, Cause> {
   return failures
 }
 
-/** The file that defines the piece, the piece that renders that file, and so on. The root of Flux defines itself. */
-function sourcesAbove(repository: Repository, piece: Piece, below: readonly Piece[] = []): readonly string[] {
-  const { root } = repository
-  const { by, definedIn, entry } = piece
-  if (by === undefined || definedIn === undefined || below.includes(piece)) return []
-  const file = relative(root, definedIn)
-  const parent = definersIn(repository).get(`${entry} ${by.owner}`)
-  if (parent === undefined) return [file]
-  return [file, identityOf(root, parent), ...sourcesAbove(repository, parent, [...below, piece])]
-}
-
-/** The piece that renders an object, by its entry point and the object's name. */
-const definersIn = memoize(
-  ({ pieces }: Repository): ReadonlyMap<string, Piece> =>
-    new Map(pieces.flatMap((piece) => piece.objects.map((object) => [`${piece.entry} ${ownerName(object)}`, piece]))),
-)
-
-/** Several clusters can use one name for their owners, so the defining file is a part of it. */
-function identityOf(root: string, piece: Piece): string {
-  return `${keyOfPiece(root, piece)} in ${relative(root, piece.definedIn ?? root)}`
+/** The file that defines the piece, the piece that renders that file, and so on. */
+function sourcesAbove({ root, pieces }: Repository, piece: Piece): readonly string[] {
+  return lineageOf(pieces, piece).flatMap((one) => [
+    ...(one === piece ? [] : [identityOf(root, one)]),
+    ...(one.definedIn === undefined ? [] : [relative(root, one.definedIn)]),
+  ])
 }

@@ -20,6 +20,7 @@ import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
 import type { AppliedMarks } from './applied-marks'
 import type { Ambiguity } from './doubt-choice'
+import { withoutPruned } from './drop-pruned'
 import { findRoot, isUntrusted, parentsOf } from './find-root'
 import { groupPieces, type Repository, type Scope } from './group-pieces'
 import type { Tree } from './pair-trees'
@@ -143,7 +144,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)
   await rejectExcessiveFiles(directory, (path) => mayRead(path) && !isSkipped(path))
   const surroundings = { root, directory, marks, applied, base, listedPaths: settings.paths }
-  const repository = groupPieces(await tracePolicies(root, options), surroundings)
+  const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
   const plain = await readPolicyFiles(given, mayRead, isSkipped).then(
     (files) => {
       const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))

@@ -50,14 +50,12 @@ export function renderNamespace(
   const pieces = taken.flatMap((entry) => entry.pieces)
   const holding = pieces.filter(isHolding)
   const mayHold = possible.flat().flatMap((entry) => entry.pieces.filter(isHolding))
+  const hidden = listHidden(repository, mayHold, scope)
   const common: PlainDirectory = {
-    doubts: [...doubts, ...doubtRendering(repository, possible.flat(), taken, scope)],
+    // The failure that hides a deployment also explains why nothing seems to deploy its directory.
+    doubts: [...(hidden.length > 0 ? [] : doubts), ...doubtRendering(repository, possible.flat(), taken, scope)],
     deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
-    unread: [
-      ...listUnread(repository, mayHold, scope),
-      ...listHidden(repository, mayHold, scope),
-      ...listUnreadClusterWide(taken, scope),
-    ],
+    unread: [...listUnread(repository, mayHold, scope), ...hidden, ...listUnreadClusterWide(taken, scope)],
     outvoted: choice.outvoted.map(({ name }) => name),
     owners: ownersOf(repository, pieces, scope),
   }
@@ -177,10 +175,12 @@ const isAsWritten = memoize(
   ({ source, object }: TracedPolicy) => source !== undefined && isRenderedAsWritten(source, object),
 )
 
-const isAppliedAsItIs = memoize((repository: Repository) =>
-  repository.entryPoints.every(
-    ({ isRelated, pieces }) => !isRelated || pieces.every((piece) => isSimple(repository, piece)),
-  ),
+const isAppliedAsItIs = memoize(
+  (repository: Repository) =>
+    !repository.hasPruned &&
+    repository.entryPoints.every(
+      ({ isRelated, pieces }) => !isRelated || pieces.every((piece) => isSimple(repository, piece)),
+    ),
 )
 
 function isSimple({ directory, excludedUsers }: Repository, { by, slots }: Piece): boolean {

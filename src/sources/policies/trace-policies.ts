@@ -78,6 +78,8 @@ export type Traced = Pick<TracedRepository, 'writtenTargets'> & {
   /** The YAML and JSON files that no kustomization or chart includes. */
   readonly separateFiles: readonly string[]
   readonly pieces: readonly Piece[]
+  /** Set if `pieces` leaves out owners whose files remain, because a change prunes them. */
+  readonly hasPruned?: true
   readonly ownPieces: readonly OwnPiece[]
   readonly excludedUsers: ReadonlyMap<string, string>
   readonly textOf: (file: string) => string | undefined

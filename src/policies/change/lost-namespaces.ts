@@ -1,0 +1,38 @@
+/** A pruned Namespace takes every workload with it, also those that the change keeps. */
+
+import { printRef } from '#base/finding'
+import { joinWithLimit } from '#base/text'
+import { refOf } from '#objects/model/meta'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { isPruned, ownerMarkOf } from '#policies/files/policy-fate'
+import type { Item } from '#policies/items/item'
+import type { Change } from './assess-change'
+import { riskItem } from './risk-item'
+
+export function lostNamespaceItems(change: Change, namespace: string): readonly Item[] {
+  const { base, head, after, states, changedSources, newDoubts } = change
+  const written = base.deployed?.namespaces.get(namespace)
+  const { namespaces, workloads } = states.applied
+  const mark = ownerMarkOf(namespaces.get(namespace)?.meta ?? { labels: {}, annotations: {} })
+  if (written === undefined || mark === undefined || head.deployed?.namespaces.has(namespace)) return []
+  // What was not read can still have the Namespace.
+  const isUnread =
+    changedSources.some((source) => source.failure !== undefined && source.mark === mark) ||
+    [...changedSources, ...newDoubts].some((one) => one.namespace === namespace)
+  if (isUnread || !isPruned(written.meta, (head.owners.get(mark) ?? base.owners.get(mark))?.prunes)) return []
+  const kept = [...workloads.values()]
+    .filter(({ meta }) => meta.namespace === namespace && meta.ownerReferences.length === 0)
+    .map(({ meta }) => printRef(refOf(meta)))
+    .filter((name) => !states.retired.has(name))
+  if (kept.length === 0) return []
+  return riskItem(viewOf(after.enforced, namespace), {
+    kind: 'denied',
+    meaning: 'lost namespace',
+    extent: kept,
+    title: `Namespace ${namespace} is removed`,
+    evidence: [
+      `${mark} prunes it, which also deletes ${joinWithLimit(kept, 5)}`,
+      'keep the Namespace, remove its workloads too, or accept that',
+    ],
+  })
+}

@@ -1,0 +1,41 @@
+/** An owner that nothing deploys is assumed to be applied by hand. That is wrong if the change has just taken it from a parent that prunes. */
+
+import type { Repository } from './group-pieces'
+import { identityOf, lineageOf } from './lineage'
+import type { Piece, Traced } from './trace-policies'
+
+/** Leaves out each such owner, and everything that it deploys. */
+export function withoutPruned(head: Traced, root: string, base: Repository | undefined): Traced {
+  if (base === undefined) return head
+  const prunable = prunableOwners(head, root, base)
+  const earlierRoots = new Set(rootsIn(base.pieces).map((piece) => identityOf(base.root, piece)))
+  const pruned = new Set(
+    rootsIn(head.pieces).filter((piece) => prunable.has(piece.by?.owner) && !earlierRoots.has(identityOf(root, piece))),
+  )
+  const isPruned = (piece: Piece): boolean => lineageOf(head.pieces, piece).some((one) => pruned.has(one))
+  return pruned.size === 0
+    ? head
+    : { ...head, hasPruned: true, pieces: head.pieces.filter((piece) => !isPruned(piece)) }
+}
+
+/** Nothing is pruned if the root leaves the repository, or moves to a path that Portolan does not follow. */
+function prunableOwners(head: Traced, root: string, base: Repository): ReadonlySet<string | undefined> {
+  const followed = head.pieces.filter(({ objects, failures }) => objects.length + failures.length > 0)
+  const remaining = new Set(followed.map((piece) => identityOf(root, piece)))
+  const isPrunable = (piece: Piece): boolean => {
+    const above = ownersAbove(base.pieces, piece)
+    const top = above.at(-1)
+    return top !== undefined && remaining.has(identityOf(base.root, top)) && above[0]?.by?.prunes === true
+  }
+  const related = base.entryPoints.flatMap(({ isRelated, pieces }) => (isRelated ? pieces : []))
+  return new Set(related.filter(isPrunable).map(({ by }) => by?.owner))
+}
+
+function ownersAbove(pieces: readonly Piece[], piece: Piece): readonly Piece[] {
+  return lineageOf(pieces, piece).filter((one) => one !== piece && one.by !== undefined)
+}
+
+/** An Application that an ApplicationSet generates has no file, and is not a root. */
+function rootsIn(pieces: readonly Piece[]): readonly Piece[] {
+  return pieces.filter((piece) => piece.definedIn !== undefined && ownersAbove(pieces, piece).length === 0)
+}
