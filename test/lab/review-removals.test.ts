@@ -46,6 +46,20 @@ describeLab('an app of apps', () => {
     expect(await review(...base())).toMatchObject({ code: 0, titles: [] })
   })
 
+  test('generates an Application for a directory that a kustomization also includes', async () => {
+    const { review, web, db } = start()
+    list('all/web', 'shop', web)
+    list('all/db', 'shop', db)
+    write('r/all/kustomization.yaml', 'resources: [set.yaml, web, db]\n')
+    write(
+      'r/all/set.yaml',
+      `apiVersion: argoproj.io/v1alpha1\nkind: ApplicationSet\nmetadata: {name: all, namespace: argocd}\nspec: {generators: [{git: {directories: [{path: all/web}, {path: all/db}]}}], template: {metadata: {name: '{{path.basename}}'}, spec: ${spec("'{{path}}'")}}}\n`,
+    )
+    commit()
+    change('r/all/set.yaml', ', {path: all/db}', '')
+    expect(await review(...base())).toMatchObject({ code: 1, titles: [expect.stringMatching(/^open .*shop.db/)] })
+  })
+
   test('keeps its Applications if its own file leaves the repository', async () => {
     const review = deploy()
     rmSync(path('r/bootstrap'), { recursive: true })

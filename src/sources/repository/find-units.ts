@@ -69,6 +69,8 @@ export type TracedRepository = Repository & {
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
   readonly boundary: Boundary
   readonly roots: readonly RenderRoot[]
+  /** The file of every kustomization, even if another one includes it. */
+  readonly kustomizations: readonly string[]
   readonly plainFiles: readonly string[]
   /** Files that look like patches, but that no kustomization uses. They are checked only if Flux or Argo CD deploys them. */
   readonly looseFiles: readonly string[]
@@ -139,6 +141,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
     ...graph,
     boundary,
     roots,
+    kustomizations,
     helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),
     outerLinks: links.filter(
       (link) => isOwn(join(link, 'x')) && !isInChart(link) && !included.has(link) && mayHaveObjects(link),
@@ -157,5 +160,13 @@ export async function findUnitAt(file: string): Promise<RepositoryLayout> {
   const layout = await findUnits(dirname(file))
   const root = layout.kustomizationAt(dirname(file)) ?? layout.roots.find((one) => resolve(one.file) === resolve(file))
   const outerLinks = root === undefined ? [file] : []
-  return { ...layout, roots: root ? [root] : [], plainFiles: [], looseFiles: [], helmfiles: [], outerLinks }
+  return {
+    ...layout,
+    roots: root ? [root] : [],
+    kustomizations: [],
+    plainFiles: [],
+    looseFiles: [],
+    helmfiles: [],
+    outerLinks,
+  }
 }

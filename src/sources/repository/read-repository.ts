@@ -88,7 +88,11 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     },
     directories: [
       ...new Set(
-        [...results.map(({ name }) => name), ...files.map(({ name }) => posix.dirname(name))].flatMap(withParents),
+        [
+          ...results.map(({ name }) => name),
+          ...layout.kustomizations.map((file) => nameOf(dirname(file))),
+          ...files.map(({ name }) => posix.dirname(name)),
+        ].flatMap(withParents),
       ),
     ],
     renderOverlays: (unit, target) => renderOverlays(unit, target, layout),
