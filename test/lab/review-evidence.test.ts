@@ -260,6 +260,27 @@ describeLab('a kustomization that a change breaks', () => {
   })
 })
 
+describeLab('a second definition of a policy', () => {
+  useRenderTools()
+
+  test('does not make one of two running deployments vanish', async () => {
+    const { review, web, db } = start()
+    const server = (name: string): string => workload(name, '', 'apps/v1, kind: StatefulSet')
+    const mark = (name: string): string => `$&, labels: {kustomize.toolkit.fluxcd.io/name: ${name}}`
+    change('cluster.yaml', /NetworkPolicy\nmetadata: \{name: \w+/g, mark('network'))
+    change('cluster.yaml', /StatefulSet\nmetadata: \{name: db/, mark('apps'))
+    list('apps', 'shop', server('db'))
+    list('network', 'shop', `${web}---\n${db}`)
+    for (const name of ['apps', 'network']) list(`roots/${name}`, 'flux-system', flux(name))
+    commit()
+    list('apps', 'shop', `${server('db')}---\n${db.replace('5432', '5433')}`)
+    const { code, items, text } = await review(...base())
+    expect([1, 3]).toContain(code)
+    expect(JSON.stringify(items)).toContain('both define NetworkPolicy shop/db')
+    expect(text).not.toContain('removes these workloads')
+  })
+})
+
 describeLab('a change that breaks what defines a deployment', () => {
   useRenderTools()
 

@@ -2,6 +2,7 @@
 
 import { memoize } from '#base/memoize'
 import { keyOfObject } from '#policies/files/policy-manifest'
+import { markOfPiece } from './applied-marks'
 import { type EntryPoint, isUnplaced, type Repository, type Scope } from './group-pieces'
 
 export type AreRivals = (first: EntryPoint, second: EntryPoint) => boolean
@@ -9,15 +10,20 @@ export type AreRivals = (first: EntryPoint, second: EntryPoint) => boolean
 /**
  * Two entry points that define the same object are alternatives. They can also share an object of another namespace by mistake.
  * The cluster shows that, because it then has objects that only the one defines, and objects that only the other defines.
+ * For an object of this namespace, each must have an owner of its own whose mark is there.
  */
 export function rivalryIn(repository: Repository, { namespace }: Scope): AreRivals {
   const isDecisive = (key: string): boolean =>
     key.includes(` ${namespace}/`) || /^(?:Kustomization|Application) /.test(key)
   const isAppliedBeside = (entry: EntryPoint, other: EntryPoint): boolean =>
     appliedKeysOf(repository)(entry).some((key) => !keysOf(other).has(key))
+  const applied = new Set(repository.marks.get(namespace)?.values())
+  const hasOwnMark = (entry: EntryPoint, other: EntryPoint): boolean =>
+    [...marksOf(entry)].some((mark) => applied.has(mark) && !marksOf(other).has(mark))
   return (first, second) => {
     const common = commonKeys(first, second)
     if (common.length === 0) return false
+    if (hasOwnMark(first, second) && hasOwnMark(second, first)) return false
     return common.some(isDecisive) || !isAppliedBeside(first, second) || !isAppliedBeside(second, first)
   }
 }
@@ -27,6 +33,8 @@ export const appliedKeysOf = memoize(({ marks }: Repository) => {
   const applied = new Set([...marks.values()].flatMap((ofNamespace) => [...ofNamespace.keys()]))
   return memoize((entry: EntryPoint): readonly string[] => [...keysOf(entry)].filter((key) => applied.has(key)))
 })
+
+const marksOf = memoize(({ pieces }: EntryPoint) => new Set(pieces.flatMap((piece) => markOfPiece(piece) ?? [])))
 
 const exclusiveKind =
   /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Rollout|CronJob|Job|Kustomization|HelmRelease|Application)$/
