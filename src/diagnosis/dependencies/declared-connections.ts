@@ -35,6 +35,8 @@ export type Caller =
       readonly proxies: readonly Pod[]
       /** A cloud load balancer serves the route, and connects from outside the cluster. */
       readonly isOutside: boolean
+      /** Only Cilium's own proxy serves the route. */
+      readonly isCilium: boolean
     }
   /** The clients of a load balancer, a node port or an external IP. */
   | { readonly kind: 'external'; readonly service: Service }
@@ -91,16 +93,17 @@ function routeCallers(cluster: Cluster, route: Route, backend: RouteBackend): re
     return []
   const proxies = entries.some(({ pods }) => pods.length === 0) ? [] : entries.flatMap(({ pods }) => pods)
   const isOutside = entries.some(({ runsOn }) => runsOn === 'cloud')
+  const isCilium = entries.length > 0 && entries.every(({ runsOn }) => runsOn === 'nodes')
   const served = entries.flatMap((entry) => candidatesByBackend(entry).get(backend) ?? [])
   const rule = route.rules?.find(({ backends }) => backends.includes(backend))
   const hosts = route.hostnames?.length ? route.hostnames : [rule?.host ?? '']
   const candidates: readonly Candidate[] =
     served.length > 0 ? served : rule ? hosts.map((host) => ({ route, rule, host: host === '*' ? '' : host })) : []
   if (candidates.length === 0)
-    return [{ kind: 'route', route, host: hosts[0] ?? '', url: undefined, proxies, isOutside }]
+    return [{ kind: 'route', route, host: hosts[0] ?? '', url: undefined, proxies, isOutside, isCilium }]
   return [...groupBy(candidates, ({ host }) => host)].map(([host, own]) => {
     const request = sampleRequest(own.find(({ listener }) => listener?.protocol === 'HTTPS') ?? own[0], '')
-    return { kind: 'route', route, host, url: request && printRequest(request), proxies, isOutside }
+    return { kind: 'route', route, host, url: request && printRequest(request), proxies, isOutside, isCilium }
   })
 }
 

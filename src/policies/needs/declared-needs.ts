@@ -3,6 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
 import { addressBitsOf, containsIp, parsePrefix, printPrefix } from '#base/prefix'
+import { ingressProxyAddress } from '#flows/address'
 import type { PeerIdentity } from '#flows/identify-peer'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { type AuditEndpoint, peerDestinations, resolvedPod } from '#network/policy/audit/flow-endpoints'
@@ -34,7 +35,7 @@ export function addDeclaredNeeds(
     ),
   )
   const bySetting = groupBy(declared, ({ comment }) => comment)
-  for (const traffic of withSourceRanges(needs, sources, declared)) {
+  for (const traffic of withCiliumProxy(sources, withSourceRanges(needs, sources, declared))) {
     const { target: server, comment, omitted, lookup, host } = traffic
     // A link in a file only repeats the URL of a setting.
     if (
@@ -135,6 +136,14 @@ function withSourceRanges(
   })
 }
 
+/** Narrows "any client" of a route to the entity that flows and Cilium's policies have for its proxy. */
+function withCiliumProxy({ evaluator }: NeedSources, declared: readonly DeclaredTraffic[]): readonly DeclaredTraffic[] {
+  const { hasEntities, view } = evaluator.policyIndex.semantics
+  if (!hasEntities || view?.lacksEntityRules) return declared
+  const source: DeclaredEnd = { kind: 'peer', peer: { kind: 'anywhere', entities: ['ingress'] } }
+  return declared.map((traffic) => (traffic.isFromCiliumProxy ? { ...traffic, source } : traffic))
+}
+
 function unplacedEnd({ target, omitted }: DeclaredTraffic): End {
   if (omitted?.host !== undefined) return namedEnd(omitted.host, 'name')
   const isApi = target.kind === 'peer' || (target.kind === 'service' && target.service === 'default/kubernetes')
@@ -206,6 +215,8 @@ export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: 
     case 'anywhere':
       if (peer.entities.includes('kube-apiserver'))
         return declaredPlaces(sources, { kind: 'service', service: 'default/kubernetes', port: 443 }, at)
+      if (peer.entities.includes('ingress'))
+        return placesOfIdentity(sources, { kind: 'address', address: ingressProxyAddress, entity: 'ingress' }, at)
       if (peer.entities.includes('world') || peer.entities.includes('all'))
         return guess(anyClient, { kind: 'address', address: anyAddress })
       return guess('any node', {

@@ -99,6 +99,7 @@ export function trafficOfDeclared(
       comment: `declared by ${origin}${note}`,
       isPortGuessed: caller.kind === 'workload' && dependency.port === undefined && dependency.doubt !== 'discovery',
       isFromApiServer: caller.kind === 'api-server',
+      isFromCiliumProxy: caller.kind === 'route' && caller.isCilium,
       ...(caller.kind === 'external' &&
         caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
       lookup,
@@ -160,7 +161,7 @@ export function trafficOfDeclared(
     return add(
       target,
       wide(`${kind} ${route} (any client on port ${port}, because ${reason})`, 'target'),
-      `: any client, because ${reason}`,
+      caller.isCilium ? ', which Cilium’s proxy serves' : `: any client, because ${reason}`,
     )
   }
   return add(target, undefined, caller.kind === 'external' || caller.kind === 'api-server' ? ': any client' : '')

@@ -42,6 +42,8 @@ export type DeclaredTraffic = {
   /** The setting has no port, so this is one of the Service's ports. */
   readonly isPortGuessed?: boolean
   readonly isFromApiServer?: boolean
+  /** Only a Cilium policy can name this client, so `source` is any client. */
+  readonly isFromCiliumProxy?: boolean
   /** The only clients that a load balancer admits, if no node replaces their addresses. */
   readonly sourceRanges?: readonly string[]
   /** The name of the Service that the client looks up. */
