@@ -260,6 +260,38 @@ describeLab('a kustomization that a change breaks', () => {
   })
 })
 
+describeLab('a part that cannot be read', () => {
+  useRenderTools()
+
+  test('changes with the kustomizations above it, and not with those beside it', async () => {
+    const { review, web, db } = start()
+    list('shop', 'shop', web, 'db, remote')
+    list('shop/db', 'shop', db)
+    list('shop/remote', 'shop', '', 'https://example.invalid/crds.yaml')
+    commit()
+    const annotate = (directory: string) =>
+      change(`r/${directory}/kustomization.yaml`, /$/, 'commonAnnotations: {team: shop}\n')
+    annotate('shop/db')
+    expect((await review(...base())).code).toBe(0)
+    for (const directory of ['shop/remote', 'shop']) {
+      commit()
+      annotate(directory)
+      expect((await review(...base())).titles).toEqual(['unseen part of shop changes, and was not read'])
+    }
+  })
+
+  test('is not a deletion if a policy gains a variable', async () => {
+    const { review, web, db } = start()
+    list('shop', 'shop', `${web}---\n${db}`)
+    write('r/cluster/sync.yaml', flux('shop'))
+    commit()
+    list('shop', 'shop', `${web}---\n${db.replace('app: web', `app: "\${CLIENT}"`)}`)
+    const { code, items } = await review(...base())
+    expect(code).toBe(3)
+    expect(JSON.stringify(items)).not.toContain('--download')
+  })
+})
+
 describeLab('a second definition of a policy', () => {
   useRenderTools()
 

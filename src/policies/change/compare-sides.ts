@@ -49,9 +49,10 @@ export function compareSides(base: Side, head: Side): Difference {
   }
 }
 
-/** A policy whose source the head fails to render is not known to be deleted. The failure is an item of its own. */
+/** A policy that gains an unknown variable, or whose source the head fails to render, is not known to be deleted. It has an item of its own. */
 function unrenderedPolicies(base: Side, head: Side): ReadonlyMap<string, Policy> {
   const isUnrendered = ([name, { meta }]: readonly [string, Policy]): boolean =>
+    head.unread.some((source) => source.name === name) ||
     head.unread.some(
       ({ namespace, failure }) =>
         failure !== undefined &&

@@ -162,7 +162,9 @@ function isRendered({ sourceKeys }: Side, file: string): boolean {
   return [...sourceKeys.values()].some((keys) => keys?.includes(file))
 }
 
-function adviceFor({ failure }: UnreadSource): string {
+function adviceFor({ failure, policyNames }: UnreadSource): string {
+  if (policyNames !== undefined)
+    return 'its policies depend on a variable or a controller outside the files; review the rendered manifests, or accept it'
   return failure === undefined
     ? 'it can change labels, ports or policies; add --download or --charts for a remote chart, --values for a local one, or review the rendered manifests'
     : `${failure.reason}; correct that, or review the rendered manifests`

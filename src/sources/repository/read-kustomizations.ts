@@ -35,6 +35,8 @@ export type Kustomizations = {
   readonly sourcesOf: (file: string) => readonly string[]
   /** Returns the patches and other files that are not resources. */
   readonly dataFilesOf: (file: string) => readonly string[]
+  /** Returns only those that it names itself. */
+  readonly ownDataFilesOf: (file: string) => readonly string[]
   /** Returns the kustomization file of a directory that a kustomization names. */
   readonly fileAt: (path: string) => string | undefined
   /** Whether one of the kustomization files cannot be parsed. */
@@ -113,7 +115,8 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
       dataFiles.set(file, [...(dataFiles.get(file) ?? []), ...named])
     }
   }
-  const dataFilesOf = (file: string): readonly string[] => withIncludes(file).flatMap((one) => dataFiles.get(one) ?? [])
+  const ownDataFilesOf = (file: string): readonly string[] => dataFiles.get(file) ?? []
+  const dataFilesOf = (file: string): readonly string[] => withIncludes(file).flatMap(ownDataFilesOf)
   const specsOf = (file: string): readonly (readonly [string, RawRecord])[] =>
     withIncludes(file).flatMap((one) => (specs.has(one) ? [[one, specs.get(one) ?? {}] as const] : []))
   return {
@@ -123,6 +126,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
       (includes.get(file) ?? []).filter((one) => specs.has(one) && specs.get(one)?.kind !== 'Component'),
     sourcesOf: (file) => withIncludes(file).filter((path) => path !== file && !specs.has(path) && !remote.test(path)),
     dataFilesOf,
+    ownDataFilesOf,
     fileAt,
     hasInvalidYaml: (file) => withIncludes(file).some((one) => invalid.has(one)),
     remoteFileOf: (file) => dataFilesOf(file).find((path) => remote.test(path)),

@@ -70,17 +70,10 @@ async function renderInParts(file: string, contents: LocalContents, renderer: Re
     const known = supplied.flatMap(([, { text }]) => text.value.map(({ value }) => value))
     result = await renderCopy(file, (await dropRemotePatches(contents, known)).kustomizations, layout, objectsFor)
   }
-  // Patches and value files can change a missing part, and the local resources cannot.
-  const valueFiles = missing.flatMap(([entry]) => ('chart' in entry ? valueFilesOf(entry) : []))
-  const digest = digestOf(
-    missing.map(([entry]) => ('url' in entry ? entry.url : entry.chart)),
-    [...contents.kustomizations.values()].map(
-      ({ resources: _resources, images: _images, ...rest }) => missing.length > 0 && rest,
-    ),
-    digestSources(
-      directory,
-      [...valueFiles, ...(missing.length > 0 ? layout.dataFilesOf(file) : [])].filter(isReadableIn(layout)),
-    ),
+  const digest = digestOfMissing(
+    missing.map(([entry]) => entry),
+    contents,
+    layout,
   )
   if ('reason' in result) {
     const { reason, isBroken, isRefused, fault } = result
@@ -124,6 +117,27 @@ async function renderInParts(file: string, contents: LocalContents, renderer: Re
       ...supplied.flatMap(([, { omitted = [] }]) => omitted),
     ],
   }
+}
+
+/** Value files and the kustomizations above a missing part can change it. Local resources and the kustomizations beside it cannot. */
+function digestOfMissing(missing: readonly RemovedEntry[], contents: LocalContents, layout: RepositoryLayout): string {
+  const all = missing.length === 0 ? [] : [...contents.kustomizations]
+  const owners = new Set(missing.map(({ file }) => file))
+  const above = all.filter(
+    ([file, { kind }]) => kind === 'Component' || [file, ...layout.includesOf(file)].some((one) => owners.has(one)),
+  )
+  // These fields copy values from anywhere in the tree.
+  const copiesValues = above.some(([, spec]) => 'replacements' in spec) || all.some(([, spec]) => 'vars' in spec)
+  const relevant = copiesValues ? all : above
+  const files = [
+    ...missing.flatMap((entry) => ('chart' in entry ? valueFilesOf(entry) : [])),
+    ...relevant.flatMap(([file]) => layout.ownDataFilesOf(file)),
+  ]
+  return digestOf(
+    missing.map((entry) => ('url' in entry ? entry.url : entry.chart)),
+    relevant.map(([, { resources: _resources, images: _images, ...rest }]) => rest),
+    digestSources(layout.boundary.directory, files.filter(isReadableIn(layout))),
+  )
 }
 
 /** As a path, a URL would be below the working directory, which is in only one tree of a change. */
