@@ -35,10 +35,10 @@ export function gapsOfBase(base: Side, head: Side, applied: Cluster): readonly G
 }
 
 /** Adds a doubt, which a decision can accept, for each repaired namespace in which the head lacks something applied. */
-export function withPossibleDeletions(head: Side, base: Side, applied: Cluster): Side {
+export function withPossibleDeletions(head: Side, base: Side, gaps: readonly Gap[], applied: Cluster): Side {
   const repaired = new Set([
     ...[...base.workspace].flatMap(([namespace, { isApplied }]) => (isApplied ? namespace : [])),
-    ...gapsOfBase(base, head, applied).map(({ namespace }) => namespace),
+    ...gaps.map(({ namespace }) => namespace),
   ])
   const doubts = [...repaired].flatMap((namespace): readonly Doubt[] => {
     const names = [missingPolicies, missingBackends, missingLabels]

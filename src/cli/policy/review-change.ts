@@ -60,9 +60,10 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     getOrAdd(differences, `${candidate} ${names}`, () => {
       const before = sideOf(toleratingErrors(filesOf(base, candidate), errors), names)
       const after = sideOf(filesOf(head, candidate), names)
-      const gaps = new Set(gapsOfBase(before, after, context.cluster).map(({ name }) => name))
-      if (gaps.size > 0) errors.add(`it does not render ${joinWithLimit([...gaps].sort(), 5)}`)
-      return compareSides(before, withPossibleDeletions(after, before, context.cluster))
+      const gaps = gapsOfBase(before, after, context.cluster)
+      const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
+      if (gaps.length > 0) errors.add(`it does not render ${joinWithLimit(unrendered, 5)}`)
+      return compareSides(before, withPossibleDeletions(after, before, gaps, context.cluster))
     })
   const compareEach = (names: readonly string[]): readonly Difference[] =>
     candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))

@@ -72,6 +72,10 @@ export function onlyIn<Entry>(
   return [...byKey.values()]
 }
 
+export function hasUnreadChange({ changedSources, newDoubts }: Difference, namespace: string): boolean {
+  return [...changedSources, ...newDoubts].some((one) => one.namespace === namespace)
+}
+
 export function isEmpty({ base: _base, head: _head, policies, withObjects, ...lists }: Difference): boolean {
   return policies.size + withObjects.size === 0 && Object.values(lists).every(({ length }) => length === 0)
 }

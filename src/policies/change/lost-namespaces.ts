@@ -7,10 +7,11 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import { isPruned, ownerMarkOf } from '#policies/files/policy-fate'
 import type { Item } from '#policies/items/item'
 import type { Change } from './assess-change'
+import { hasUnreadChange } from './compare-sides'
 import { riskItem } from './risk-item'
 
 export function lostNamespaceItems(change: Change, namespace: string): readonly Item[] {
-  const { base, head, after, states, changedSources, newDoubts } = change
+  const { base, head, after, states, changedSources } = change
   const written = base.deployed?.namespaces.get(namespace)
   const { namespaces, workloads } = states.applied
   const mark = ownerMarkOf(namespaces.get(namespace)?.meta ?? { labels: {}, annotations: {} })
@@ -18,7 +19,7 @@ export function lostNamespaceItems(change: Change, namespace: string): readonly 
   // What was not read can still have the Namespace.
   const isUnread =
     changedSources.some((source) => source.failure !== undefined && source.mark === mark) ||
-    [...changedSources, ...newDoubts].some((one) => one.namespace === namespace)
+    hasUnreadChange(change, namespace)
   if (isUnread || !isPruned(written.meta, (head.owners.get(mark) ?? base.owners.get(mark))?.prunes)) return []
   const kept = [...workloads.values()]
     .filter(({ meta }) => meta.namespace === namespace && meta.ownerReferences.length === 0)

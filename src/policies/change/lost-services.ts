@@ -17,6 +17,7 @@ import { calledServicesOf, hasPassed, type Need, needTitle } from '#policies/nee
 import { withoutPolicies } from '#policies/record/flow-engine'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { Change } from './assess-change'
+import { hasUnreadChange } from './compare-sides'
 import { isRetired } from './cut-items'
 import { riskItem } from './risk-item'
 import {
@@ -31,10 +32,9 @@ import {
 } from './service-pods'
 
 export function lostServiceItems(change: Change, namespace: string): readonly Item[] {
-  const { base, withObjects, changedSources, newDoubts } = change
+  const { base, withObjects } = change
   // What was not read can have the Service or its pods, and has an item of its own.
-  const isUnread = [...changedSources, ...newDoubts].some((one) => one.namespace === namespace)
-  if (!withObjects.has(namespace) || isUnread) return []
+  if (!withObjects.has(namespace) || hasUnreadChange(change, namespace)) return []
   const view = viewOf(change.before.enforced, namespace)
   const services = base.deployed?.services.filter((service) => service.namespace === namespace) ?? []
   return services.flatMap((service) => service.ports.flatMap((port) => lostPortItems(change, view, { service, port })))

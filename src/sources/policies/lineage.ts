@@ -3,7 +3,6 @@
 import { relative } from 'node:path'
 import { memoize } from '#base/memoize'
 import { ownerName } from '../repository/targets'
-import { keyOfPiece } from './list-unread'
 import type { Piece } from './trace-policies'
 
 /** The piece, the one that renders its owner, and so on. The root of Flux defines itself, and is listed once. */
@@ -21,6 +20,11 @@ const definersIn = memoize(
   (pieces: readonly Piece[]): ReadonlyMap<string, Piece> =>
     new Map(pieces.flatMap((piece) => piece.objects.map((object) => [`${piece.entry} ${ownerName(object)}`, piece]))),
 )
+
+/** Unlike the name of a piece, its key does not depend on whether it renders. */
+export function keyOfPiece(root: string, { by, slots: [top], entry }: Piece): string {
+  return by?.owner ?? (top === undefined ? entry : relative(root, top.directory))
+}
 
 /** The same in every checkout. Several clusters can use one name for their owners, so the defining file is a part of it. */
 export function identityOf(root: string, piece: Piece): string {

@@ -6,8 +6,8 @@ import type { UnreadSource } from '#policies/files/rendering'
 import { markOfPiece } from './applied-marks'
 import { chooseDeployments } from './choose-deployments'
 import { holds, type Repository, type Scope } from './group-pieces'
-import { identityOf, lineageOf } from './lineage'
-import { keyOfPiece, sourceOfFailure } from './list-unread'
+import { identityOf, keyOfPiece, lineageOf } from './lineage'
+import { sourceOfFailure } from './list-unread'
 import type { Piece } from './trace-policies'
 
 type Cause = Pick<UnreadSource, 'name' | 'digest'> & { readonly reason: string }

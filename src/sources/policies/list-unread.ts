@@ -9,6 +9,7 @@ import { isTemplate } from '../repository/apply-gitops'
 import { markOfPiece } from './applied-marks'
 import { clusterWidePoliciesOf } from './compare-with-cluster'
 import type { EntryPoint, Repository, Scope } from './group-pieces'
+import { keyOfPiece } from './lineage'
 import type { Piece } from './trace-policies'
 
 export function listUnread(repository: Repository, pieces: readonly Piece[], scope: Scope): readonly UnreadSource[] {
@@ -23,11 +24,6 @@ export function listUnread(repository: Repository, pieces: readonly Piece[], sco
 /** The cluster-wide policies with a variable. Their pieces need not have any object of a namespace. */
 export function listUnreadClusterWide(taken: readonly EntryPoint[], scope: Scope): readonly UnreadSource[] {
   return taken.flatMap(clusterWidePoliciesOf).flatMap((policy) => templateOf(policy, scope) ?? [])
-}
-
-/** Unlike the name of a piece, its key does not depend on whether it renders. */
-export function keyOfPiece(root: string, { by, slots: [top], entry }: Piece): string {
-  return by?.owner ?? (top === undefined ? entry : relative(root, top.directory))
 }
 
 export function sourceOfFailure(

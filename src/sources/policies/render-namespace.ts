@@ -24,8 +24,9 @@ import { doubtRendering } from './doubt-rendering'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
 import { holds, place, type Repository, type Scope } from './group-pieces'
+import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
-import { keyOfPiece, listUnread, listUnreadClusterWide } from './list-unread'
+import { listUnread, listUnreadClusterWide } from './list-unread'
 import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
