@@ -10,6 +10,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Labels } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { matchesAllExpressions } from '#objects/model/selector'
+import { selectorOfLabels } from '#policies/record/required-labels'
 import { labelsText } from '#policies/rules/rule-draft'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
@@ -50,7 +51,7 @@ export function sitesOf(population: Population, end: PodsEnd): readonly Site[] {
         pods: owners.flatMap(podsOf),
         required: [],
       }))
-  const required = requirementsOfSelector({ matchLabels: end.labels, matchExpressions: [] })
+  const required = requirementsOfSelector(selectorOfLabels(end.labels))
   const present = [...namespaces]
     .filter((namespace) => matchesGlob(end.namespace, namespace))
     .map((namespace): Site => ({ namespace, place: placeOf(namespace), required }))

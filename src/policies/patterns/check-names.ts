@@ -7,6 +7,7 @@ import { joinWithLimit } from '#base/text'
 import { QueryError } from '#diagnosis/context/query-error'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { anyValue } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PodsEnd, podEndsOf, printEnd, printPattern } from './pattern'
 import { labelSetsOf, namesOwner, ownersOfEnd } from './pattern-scope'
@@ -48,10 +49,10 @@ function problemOfEnd({ inventory, namespaces }: Known, end: PodsEnd): string | 
 
 /** Labels that no pod has can be meant for future pods, unless a pod has nearly the same. */
 function problemOfLabels(wanted: Readonly<Record<string, string>>, owners: readonly PodOwner[]): string | undefined {
-  const known = new Set(
-    owners.flatMap(labelSetsOf).flatMap((labels) => Object.entries(labels).map((label) => label.join('='))),
-  )
-  for (const label of Object.entries(wanted).map((one) => one.join('='))) {
+  const present = owners.flatMap(labelSetsOf).flatMap((labels) => Object.entries(labels))
+  for (const [key, value] of Object.entries(wanted)) {
+    const label = `${key}=${value}`
+    const known = new Set(present.map(([ownKey, ownValue]) => `${ownKey}=${value === anyValue ? anyValue : ownValue}`))
     const withPrefix = [...known].find((one) => one.endsWith(`/${label}`))
     const hint = withPrefix === undefined ? didYouMean(label, known) : `; did you mean ${withPrefix}?`
     if (!known.has(label) && hint !== undefined) return `no pod has the label ${label}${hint}`

@@ -6,6 +6,7 @@ import { parsePrefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
 import { escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import { kindOfAlias } from '#objects/model/kind-aliases'
+import { anyValue } from '#policies/record/required-labels'
 import { areValidLabels, isValidNamespace } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PatternEnd, type PatternPorts, type PodsEnd } from './pattern'
 import { joinRanges, portProtocols } from './port-sets'
@@ -161,8 +162,13 @@ function parseLabels(token: Token): Record<string, string> {
   const labels = new Map<string, string>()
   for (const label of split(token, ',')) {
     const [key = '', value, ...more] = label.text.split('=')
-    if (value === undefined || more.length > 0 || labels.has(key) || !areValidLabels({ [key]: value }))
-      throw new Mistake(label, 'expected a label as KEY=VALUE, each key once', 'lab/app=hub,role=notebook -> db/*:5432')
+    const isValid = value !== undefined && areValidLabels({ [key]: value === anyValue ? '' : value })
+    if (!isValid || more.length > 0 || labels.has(key))
+      throw new Mistake(
+        label,
+        'expected a label as KEY=VALUE or KEY=*, each key once',
+        'lab/app=hub,role=notebook -> db/*:5432',
+      )
     labels.set(key, value)
   }
   return Object.fromEntries(labels)

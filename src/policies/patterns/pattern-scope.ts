@@ -7,9 +7,10 @@ import { containsIp, containsPrefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { isOnHost } from '#network/policy/evaluate/endpoint-facts'
-import { type Labels, labelsMatchSelector } from '#objects/model/meta'
+import type { Labels } from '#objects/model/meta'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { hasRequiredLabels, selectorOfLabels } from '#policies/record/required-labels'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from './pattern'
 import { portsOfPattern, subtractPorts } from './port-sets'
@@ -28,7 +29,7 @@ const knownOwners = memoize((inventory: PodInventory) =>
 
 export function namesOwner(end: PodsEnd, owner: PodOwner): boolean {
   if (!matchesGlob(end.namespace, owner.namespace)) return false
-  if (end.kind === 'labels') return labelSetsOf(owner).some((labels) => labelsMatch(end.labels, labels))
+  if (end.kind === 'labels') return labelSetsOf(owner).some((labels) => hasRequiredLabels(end.labels, labels))
   const { name, workloadKind = owner.kind.toLowerCase() } = end
   return (
     workloadKind === owner.kind.toLowerCase() &&
@@ -42,17 +43,12 @@ export function labelSetsOf({ running, labelSets }: PodOwner): readonly Labels[]
   return sets.length > 0 ? sets : [{}]
 }
 
-function labelsMatch(wanted: Labels, labels: Labels): boolean {
-  return Object.keys(wanted).length === 0 || labelsMatchSelector(wanted, labels)
-}
-
 /** The selectors by which rules name the pods of an end, each for one namespace or glob. */
 export function selectorsOfEnd(
   inventory: PodInventory,
   end: PodsEnd,
 ): readonly { readonly namespace: string; readonly selector: LabelSelector }[] {
-  if (end.kind === 'labels')
-    return [{ namespace: end.namespace, selector: { matchLabels: end.labels, matchExpressions: [] } }]
+  if (end.kind === 'labels') return [{ namespace: end.namespace, selector: selectorOfLabels(end.labels) }]
   return ownersOfEnd(inventory, end).flatMap((owner) => {
     const selection = selectionOf(inventory, owner)
     return selection === undefined ? [] : { namespace: owner.namespace, selector: selection.selector }
@@ -96,7 +92,7 @@ export function isNarrower(inventory: PodInventory, inner: Pattern, outer: Patte
 function isEndWithin(inventory: PodInventory, inner: PatternEnd, outer: PatternEnd): boolean {
   if (isPods(inner) && isPods(outer)) {
     if (!matchesGlob(outer.namespace, inner.namespace)) return false
-    if (inner.kind === 'labels') return outer.kind === 'labels' && labelsMatch(outer.labels, inner.labels)
+    if (inner.kind === 'labels') return outer.kind === 'labels' && hasRequiredLabels(outer.labels, inner.labels)
     return ownersOfEnd(inventory, inner).every((owner) => namesOwner(outer, owner))
   }
   if (inner.kind === 'name')

@@ -19,7 +19,7 @@ export type PatternPorts = { readonly ranges: readonly PortRange[] | 'any'; read
 
 /** `namespace` is a glob, in which `*` stands for any characters. */
 export type PodsEnd =
-  /** Every present or future pod with these labels. Without any, it is every pod. */
+  /** Every present or future pod with these labels, whose values can be `anyValue`. Without any, it is every pod. */
   | { readonly kind: 'labels'; readonly namespace: string; readonly labels: Labels }
   /** `workloadKind` is in lowercase. */
   | { readonly kind: 'workload'; readonly namespace: string; readonly workloadKind?: string; readonly name: string }

@@ -8,6 +8,7 @@ import type { Labels } from '#objects/model/meta'
 import type { Assessed, NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { newPod } from '#policies/patterns/candidate-pods'
 import { populationOf } from '#policies/patterns/population'
+import { anyValue, selectorOfLabels } from '#policies/record/required-labels'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import { addLookups } from '#policies/rules/fqdn-rules'
 import { addRule, labelsText, type RuleDraftAddition } from '#policies/rules/rule-draft'
@@ -49,10 +50,11 @@ export function writeForLabels(
   }
   const kind = needsCilium ? 'ciliumnetworkpolicy' : usualKind(view)
   const plain = draftsForEveryPod(view)
-  const drafts = { ...plain, target: { ...plain.target, selector: { matchLabels: labels, matchExpressions: [] } } }
+  const drafts = { ...plain, target: { ...plain.target, selector: selectorOfLabels(labels) } }
   draft(view, wanted, drafts)
   // One policy for each direction, so that one pass never creates the same policy twice.
-  const words = Object.values(labels)
+  const words = Object.entries(labels)
+    .map(([key, value]) => (value === anyValue ? key.replace(/.*\//, '') : value))
     .join('-')
     .toLowerCase()
     .replaceAll(/[^a-z0-9]+/g, '-')
