@@ -6,7 +6,7 @@ const generatedPart = '[bcdfghjklmnpqrstvwxz2456789]{5,10}|[0-9]{8,}|(?=[a-f]*[0
 /** Schedulers that create pods directly add a random suffix of their own. */
 const randomSuffix = '(?=[a-z]*[0-9])[a-z0-9]{8}$'
 
-/** `runKind` is the owners that are created anew for each run or revision. The name of any other, such as a database, is its identity. */
+/** `runKind` is the kinds that probably get a new name for each run. It bounds the broker's memory, and earlier ids depend on it. */
 export const generatedNamePatterns = {
   runKind: '^(?:Pod|ReplicaSet|Job)$|(?:Run|Workflow|Application|[^n]Job)$',
   ofOwner: `-(?:${generatedPart})(?=-|$)`,
@@ -17,8 +17,20 @@ const runKind = new RegExp(generatedNamePatterns.runKind)
 const [ofOwner, ofPod] = [new RegExp(generatedNamePatterns.ofOwner, 'g'), new RegExp(generatedNamePatterns.ofPod, 'g')]
 
 export function generatedParts({ kind, name }: Workload): readonly string[] {
-  const found = runKind.test(kind) ? name.match(kind === 'Pod' ? ofPod : ofOwner) : null
+  const found = name.match(kind === 'Pod' ? ofPod : ofOwner)
   const parts = (found ?? []).map((part) => part.slice(1))
   // People name pods too, and a word such as https has only the letters of a random suffix.
   return kind === 'Pod' && !parts.some((part) => /\d/.test(part)) ? [] : parts
+}
+
+export function withoutGeneratedParts({ kind, name }: Workload): Workload {
+  const generated = generatedParts({ kind, name })
+  if (generated.length === 0) return { kind, name }
+  const [first, ...rest] = name.split('-')
+  return { kind, name: [first, ...rest.filter((part) => !generated.includes(part))].join('-') }
+}
+
+/** The name of an owner in the ids of releases up to 0.8.0. */
+export function nameInFormerIds(workload: Workload): string {
+  return runKind.test(workload.kind) ? withoutGeneratedParts(workload).name : workload.name
 }

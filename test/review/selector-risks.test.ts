@@ -15,7 +15,7 @@ async function allowChoiceOf(clients: readonly Client[], objects = '') {
   )
   cluster.write('flows.jsonl', flows.join(''))
   const { items } = await cluster.review('--start', 'all')
-  const item = items.find(({ code }) => code === 'connection-denied')
+  const item = items.find(({ kind }) => kind === 'denied')
   expect(item.section).not.toBe('usual')
   return item.choices.find(({ verb }) => verb === 'allow')
 }
@@ -30,7 +30,8 @@ test('a family whose members have other names than its item names the selector a
     days: everyDay.slice(at * 3, at * 3 + 3),
   }))
   expect((await allowChoiceOf(jobs)).warnings).toEqual([
-    'The rule for runs admits every present and future pod of its namespace that matches operator=PyTorch. That includes all pods of bert, ranker and whisper.',
+    'The rule for runs admits every present and future pod of its namespace that matches operator=PyTorch,job Exists. That includes all pods of bert, ranker and whisper.',
+    'The call fails for a later run, user or version with other labels.',
   ])
 })
 

@@ -3,9 +3,9 @@ import { lastingNameSql } from '#broker/store/memory/remember-flows'
 import type { Store } from '#broker/store/store'
 import { type FlowFilter, matchAllFlowsFilter } from '#flows/filter'
 import type { IncomingFlow, StoredFlow } from '#flows/flow'
+import { nameInFormerIds } from '#flows/generated-names'
 import type { Instant } from '#flows/instant'
 import type { PodUpsert } from '#flows/stored-owner'
-import { lastingWorkload } from '#policies/record/pod-owners'
 import type { AgentState, ReportedPod } from '#wire/agent-report'
 import { describeStores } from './describe-stores'
 import { allFlows, day, egress, ingest, noon, putPod, second } from './fixtures'
@@ -155,7 +155,7 @@ describeStores('the long memory', (opened) => {
       const { rows } = await opened().engine.query<{ name: string }>({
         text: `select ${lastingNameSql(`'${kind}'`, 'given')} as name from unnest('{${names}}'::text[]) given`,
       })
-      expect(rows.map(({ name }) => name)).toEqual(names.map((name) => lastingWorkload({ kind, name }).name))
+      expect(rows.map(({ name }) => name)).toEqual(names.map((name) => nameInFormerIds({ kind, name })))
     }
   })
 

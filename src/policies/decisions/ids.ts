@@ -1,7 +1,9 @@
 /** The ids by which users decide items and connections. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { sha256Hex } from '#base/hash'
-import { type End, homeOf, keyOfNeed, type Need, namespacesOf } from '#policies/needs/need'
+import { memoize } from '#base/memoize'
+import { type End, homeOf, keyOfNeed, type Need, namespacesOf, ownersOf } from '#policies/needs/need'
 
 export const itemKinds = ['denied', 'open', 'unseen', 'unused', 'fragile'] as const
 export type ItemKind = (typeof itemKinds)[number]
@@ -26,20 +28,31 @@ export function idsOfNeed(
   change = '',
   others: Iterable<string> = [],
 ): readonly string[] {
+  if (homeOf(need) === '') return idsIn(['', ...others], need, kind, change)
+  const compute = (): readonly string[] => idsIn(namespacesOf(need), need, kind, change)
+  return ownersOf(need).some(({ hasRuns }) => hasRuns) ? getOrAdd(idsOfRuns(need), kind + change, compute) : compute()
+}
+
+/** An owner can have thousands of runs, each with an id. */
+const idsOfRuns = memoize((_need: Need) => new Map<string, readonly string[]>())
+
+function idsIn(namespaces: readonly string[], need: Need, kind: ItemKind, change: string): readonly string[] {
   const keys = [
     need.key,
     ...membersOf(need.source).map((source) => keyOfNeed({ ...need, source })),
     ...membersOf(need.target).map((target) => keyOfNeed({ ...need, target })),
+    ...(need.source.key === need.target.key ? membersOf(need.source) : []).map((end) =>
+      keyOfNeed({ ...need, source: end, target: end }),
+    ),
   ]
-  const namespaces = homeOf(need) === '' ? ['', ...others] : namespacesOf(need)
   return namespaces.flatMap((namespace) => keys.map((key) => itemId(kind, namespace, key + change)))
 }
 
 /** The ends that the members of a group would be alone. */
 export function membersOf(end: End): readonly End[] {
-  const { namespace, kind, members = [], childName, name: parent = '' } = end.owner ?? {}
+  const { namespace, kind, members = [], formerNames = [], childName, name: parent = '' } = end.owner ?? {}
   // The children of a pod once had its name as their title.
-  return [...members, ...(childName === undefined ? [] : [parent])].map((name) => ({
+  return [...new Set([...members, ...formerNames, ...(childName === undefined ? [] : [parent])])].map((name) => ({
     ...end,
     key: `${namespace}/${kind}/${name}`,
     title: `${namespace}/${name}`,

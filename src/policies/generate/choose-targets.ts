@@ -2,9 +2,10 @@
 
 import type { Finding, ObjectRef } from '#base/finding'
 import { compareText, joinWithLimit, pluralize } from '#base/text'
+import { nameInFormerIds } from '#flows/generated-names'
 import { explainBadName } from '#objects/manifests/kinds/names'
 import { type GenerateCode, generateFinding } from '#policies/findings/generate-findings'
-import { lastingWorkload, ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { policyName } from '#policies/record/policy-name'
 import { areValidLabels, labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { type TargetWorkload, targetOf } from '#policies/rules/workload-drafts'
@@ -66,8 +67,7 @@ function ownerOfChoice(inventory: PodInventory, choice: WorkloadFilter): Workloa
 
 export function isWorkloadSelected({ namespace, kind, name }: ObjectRef, choice: WorkloadFilter): boolean {
   if (choice.namespace !== undefined && choice.namespace !== namespace) return false
-  if (choice.name !== undefined && choice.name !== name && choice.name !== lastingWorkload({ kind, name }).name)
-    return false
+  if (choice.name !== undefined && choice.name !== name && choice.name !== nameInFormerIds({ kind, name })) return false
   return choice.kind === undefined || choice.kind.toLowerCase() === kind.toLowerCase()
 }
 

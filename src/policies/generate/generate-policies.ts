@@ -10,7 +10,7 @@ import type { Need } from '#policies/needs/need'
 import { contradictionFindings } from '#policies/record/contradicted-peers'
 import { markDroppedDatagrams } from '#policies/record/dropped-datagrams'
 import { collectedConnections, type FlowCollector, type FlowSkipReason } from '#policies/record/gather-flows'
-import { lastingWorkload } from '#policies/record/pod-owners'
+import { withoutRun } from '#policies/record/pod-owners'
 import { type PolicyKind, policyName } from '#policies/record/policy-name'
 import { buildLastingInventory, labelAdvice, type PodInventory } from '#policies/record/select-pods'
 import { unattributedFindings } from '#policies/record/unattributed-peers'
@@ -91,7 +91,9 @@ export function generatePolicies(
   const { targets: chosen, findings, known } = chooseTargets(inventory, choice, declared !== undefined)
   const gaps = new Map(
     captureGaps.flatMap((gap) =>
-      gap.object === undefined ? [] : [[printRef({ ...gap.object, ...lastingWorkload(gap.object) }), gap]],
+      gap.object === undefined
+        ? []
+        : [[printRef({ ...gap.object, ...withoutRun(inventory, gap.object.namespace ?? '', gap.object) }), gap]],
     ),
   )
   const gapOf = (target: TargetWorkload): Finding | undefined => gaps.get(printRef(target))

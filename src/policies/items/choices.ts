@@ -19,8 +19,8 @@ export type Effect =
   /** `admits` names the range of peers or ports that the rule has in place of the recorded ones. */
   | { readonly kind: 'allow-range'; readonly admits: string }
   | { readonly kind: 'allow-name' }
-  /** The rule names these labels, which the next member of a family has too. */
-  | { readonly kind: 'allow-family'; readonly labels: readonly string[] }
+  /** One end of the rule, or both, has the labels that the next member of a family has too. */
+  | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd }
   /** A workload without a record gets its declared connections. `hasLabelRules` is set if rules for its labels allow it more. */
   | { readonly kind: 'allow-declared'; readonly hasCalls: boolean; readonly hasLabelRules: boolean }
   | { readonly kind: 'block-declared' }
@@ -42,6 +42,12 @@ export type Effect =
   /** No rule changes. The item's code determines what the user accepts. */
   | { readonly kind: 'accept' }
 
+/** The value `*` of a label stands for any. */
+export type FamilyEnd =
+  | { readonly kind: 'labels'; readonly namespace: string; readonly labels: Readonly<Record<string, string>> }
+  | { readonly kind: 'named'; readonly name: string }
+  | { readonly kind: 'internet' }
+
 /** What a choice permits or breaks beyond the recorded connections. */
 export type Risk =
   | {
@@ -57,6 +63,8 @@ export type Risk =
   | { readonly kind: 'admits-peers'; readonly peers: string; readonly includesPods: boolean }
   | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }
+  /** `others` have the labels of a family, and not its connection. */
+  | { readonly kind: 'admits-other-members'; readonly others: readonly string[] }
   /** The rule admits every Job of the namespace, unless it has one of `exceptLabels` or one of `exceptNames`. */
   | {
       readonly kind: 'admits-unlabeled-jobs'

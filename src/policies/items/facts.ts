@@ -38,6 +38,8 @@ export type Fact =
   | ({ readonly kind: 'applied-policy' } & AppliedDifference)
   /** Portolan does not edit Calico's policies. `rule` is JSON, and belongs before `place`. */
   | { readonly kind: 'calico-rule'; readonly rule: string; readonly place: string }
+  /** The rule admits the pods that match `selector`, whatever their names. */
+  | { readonly kind: 'selected-by'; readonly workload: string; readonly selector: string }
   | { readonly kind: 'workload-gone'; readonly workload: string }
   /** The policies are at an end that this review cannot edit. */
   | { readonly kind: 'denied-elsewhere'; readonly policies: readonly string[]; readonly namespaces: readonly string[] }

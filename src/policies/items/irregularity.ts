@@ -5,19 +5,25 @@ import { type Assessed, removableObstacles } from '#policies/assessment/namespac
 import { type Need, namespacesOf } from '#policies/needs/need'
 import { findIrregularity, type Irregularity } from '#policies/needs/routine'
 
+/** `facts` can be the traffic of a whole family, for which `need` stands. */
 export function irregularityOf(
   assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
   need: Need,
+  facts = need.facts,
 ): Irregularity | undefined {
   const isGuest =
     namespacesOf(need).length > 1 && removableObstacles(assessed, need).some(({ direction }) => direction === 'ingress')
-  return findIrregularity(assessed, need, isGuest)
+  return findIrregularity(assessed, facts === need.facts ? need : { ...need, facts }, isGuest)
 }
 
 const suspiciousCodes: ReadonlySet<Irregularity['code'] | undefined> = new Set(['one-day', 'new', 'rare', 'failing'])
 
 /** A recorded connection that no setting declares, and that an intruder can have made. */
-export function isSuspicious(assessed: EditScope & Pick<Assessed, 'needs' | 'period'>, need: Need): boolean {
+export function isSuspicious(
+  assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
+  need: Need,
+  facts = need.facts,
+): boolean {
   if (need.facts.length === 0 || need.reasons.size > 0 || need.group?.isStandard) return false
-  return suspiciousCodes.has(irregularityOf(assessed, need)?.code)
+  return suspiciousCodes.has(irregularityOf(assessed, need, facts)?.code)
 }

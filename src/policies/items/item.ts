@@ -30,6 +30,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly namespaces?: readonly string[]
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
+  /** The same for wider rules that are stored as a pattern. */
+  readonly patternOffers?: readonly Item[]
 }
 
 /** What a decision about an item edits and stores. */

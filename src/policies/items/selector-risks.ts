@@ -1,10 +1,25 @@
 /** What the selector that is written for a workload matches besides that workload. */
 
 import { printSelector } from '#network/policy/selector-text'
-import { jobNameLabel } from '#policies/record/lasting-selectors'
+import { type Need, ownersOf } from '#policies/needs/need'
+import { isCreatedAnew } from '#policies/record/label-meanings'
 import { printOwner } from '#policies/record/pod-owners'
-import type { PodSelection } from '#policies/record/select-pods'
+import { jobNameLabel } from '#policies/record/select-job'
+import { type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
 import type { Risk } from './choices'
+import type { Fact } from './facts'
+
+/** No object shows the selector of pods that are created anew, so their item does. */
+export function selectorFacts(inventory: PodInventory, needs: readonly Need[]): readonly Fact[] {
+  const owners = new Set(needs.flatMap((need) => (need.group?.isStandard ? [] : ownersOf(need))))
+  return [...owners].filter(isCreatedAnew).flatMap((owner): readonly Fact[] => {
+    const selection = selectionOf(inventory, owner)
+    if (selection === undefined || isWiderThanName(selection)) return []
+    return [
+      { kind: 'selected-by', workload: owner.childName ?? owner.name, selector: printSelector(selection.selector) },
+    ]
+  })
+}
 
 export function risksOfSelection(selection: PodSelection): readonly Risk[] {
   const { owner, selector, others } = selection
@@ -41,5 +56,6 @@ function isWiderThanName({ owner, selector }: PodSelection): boolean {
   const hasName = (value: string): boolean => value.includes(name) || name.startsWith(`${value}-`)
   if (owner.selector !== undefined || Object.values(selector.matchLabels).some(hasName)) return false
   const listsExceptions = selector.matchExpressions.some(({ operator }) => operator === 'NotIn')
-  return listsExceptions || [...members].some((member) => !member.startsWith(name))
+  const hasOnlyKeys = Object.keys(selector.matchLabels).length === 0
+  return listsExceptions || hasOnlyKeys || [...members].some((member) => !member.startsWith(name))
 }

@@ -25,7 +25,7 @@ import { risksOfSelection } from './selector-risks'
 type RuleSetting = Pick<Judging, 'policyIndex' | 'inventory'>
 
 export function sideEffectsOf(setting: RuleSetting, need: Need): readonly Risk[] {
-  const risks: Risk[] = [...sharedLabelRisks(setting.inventory, need)]
+  const risks: Risk[] = [...sharedLabelRisks(setting.inventory, ownersOf(need))]
   if (need.source.title === forwardedClients) risks.push({ kind: 'admits-every-client' })
   if (isUnnamable(setting, need)) risks.push({ kind: 'admits-everyone-for-nodes' })
   if (isGuessed(need)) risks.push({ kind: 'admits-every-address' })
@@ -34,9 +34,9 @@ export function sideEffectsOf(setting: RuleSetting, need: Need): readonly Risk[]
   return risks
 }
 
-/** The other pods, present or future, that the selector of either end matches. */
-export function sharedLabelRisks(inventory: PodInventory, need: Need): readonly Risk[] {
-  return ownersOf(need).flatMap((owner) => {
+/** The other pods, present or future, that the selectors of these owners match. */
+export function sharedLabelRisks(inventory: PodInventory, owners: readonly PodOwner[]): readonly Risk[] {
+  return owners.flatMap((owner) => {
     const selection = owner.labelSets.size > 0 ? selectionOf(inventory, owner) : undefined
     return selection === undefined ? [] : risksOfSelection(selection)
   })

@@ -1,123 +1,159 @@
-/** Finds the owners that can be a family, although the record has too few of them to prove it. */
+/** Finds the owners that more of their kind can follow, although the record does not prove it. */
 
 import { memoize } from '#base/memoize'
 import type { Period } from '#flows/directory'
+import { generatedParts } from '#flows/generated-names'
 import type { Labels } from '#flows/ip-owner'
 import type { Cluster } from '#objects/model/cluster'
+import { labelsOfProgram, labelsOfVersions } from '#policies/record/choose-labels'
 import { commonLabels, withoutNumbers } from '#policies/record/compare-labels'
+import { hasWrittenTemplate, isCounterOrId, isRoleKey } from '#policies/record/label-meanings'
 import { hasTemplateKind, isUuid, type PodOwner, printOwner } from '#policies/record/pod-owners'
-import {
-  areValidLabels,
-  isPassing,
-  ownersMatching,
-  type PodInventory,
-  selectableLabels,
-} from '#policies/record/select-pods'
+import { programKeyOf } from '#policies/record/program-key'
+import { selectorOfLabels } from '#policies/record/required-labels'
+import { isValidSelector, ownersMatching, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { dayMicros } from '#policies/record/traffic'
 import type { ClusterNeeds } from './build-needs'
-import { periodOf } from './keeps-changing'
-import { ownersOf } from './need'
+import { activityOf } from './owner-activity'
 
-/** `others` are running workloads that also have `labels`. With `sharedKey`, the members lack `labels`, and the user can add them. */
+type Members = readonly [PodOwner, ...PodOwner[]]
+
+/** A value of `labels` can be `anyValue`. `others` are the present workloads that also have these labels. */
 export type PossibleFamily = {
-  readonly members: readonly [PodOwner, ...PodOwner[]]
+  readonly members: Members
   readonly labels: Labels
   readonly others: readonly PodOwner[]
-  readonly sharedKey?: string
   readonly sign: FamilySign
 }
 
-/** Why more members can follow: they appeared in turn, are started as runs, or are each created for one object of a kind. */
+/** Why more members can follow. With `controller`, each is created for its own object of one kind. */
 export type FamilySign =
-  | { readonly kind: 'arrivals' | 'runs' }
+  | { readonly kind: 'arrivals' | 'runs' | 'no-template' | 'generated-name' }
   | { readonly kind: 'controller'; readonly ownerKind: string }
 
-type Evidence = {
+export type FamilyEvidence = {
   readonly inventory: PodInventory
   readonly clusterNeeds: ClusterNeeds
   readonly context: { readonly cluster: Cluster }
 }
 
-/**
- * Equal for owners that can be members of one family. The services of one application share labels too, so those that people
- * deploy must differ only in numbers. A job or a proven family has its next member already.
- */
-export const shapeOfOwner = memoize((owner: PodOwner): string => {
-  const { key, namespace, kind, members, hasRuns } = owner
-  if (kind === 'CronJob' || hasRuns || members.size > 0) return key
-  const labels = Object.entries(labelsOf(owner)).map(([name, value]) =>
-    hasTemplateKind(owner) ? `${name}=${isUuid(value) ? '#' : withoutNumbers(value)}` : name,
-  )
-  return JSON.stringify([namespace, kind, labels.sort()])
-})
+/** How alike Deployments must be: their labels differ only in numbers, or they have the same keys, or each is alone. */
+export type Likeness = 'versions' | 'label-keys' | 'none'
 
-/** `owners` have one shape, and one connection in common. */
-export function findPossibleFamily(
-  { inventory, clusterNeeds }: Evidence,
-  owners: readonly PodOwner[],
-): PossibleFamily | undefined {
-  const [first, ...rest] = owners
-  if (first === undefined || !haveAppearedInTurn(clusterNeeds, owners)) return undefined
-  const shared = sharedLabelsOf(inventory, owners)
-  // The selector of one member can have a version, so it does not show that a label lasts.
-  const lasting = shared.filter(([key, value]) => !isPassing({ ...first, selector: undefined }, key, value))
-  if (lasting.length === 0 || shared.length === Object.keys(labelsOf(first)).length) return undefined
-  const labels = Object.fromEntries(lasting)
-  const matching = ownersMatching(inventory, first.namespace, { matchLabels: labels, matchExpressions: [] })
-  const others = matching.filter((other) => other.running.size > 0 && !owners.includes(other))
-  return { members: [first, ...rest], labels, others, sign: { kind: 'arrivals' } }
+/** Equal for owners that can be members of one family. Those without a template need only come from one program. */
+export function shapeOfOwner(inventory: PodInventory, owner: PodOwner, likeness: Likeness): string {
+  if (!hasWrittenTemplate(owner)) {
+    const key = programKeyOf(inventory, owner)
+    return key === undefined ? shapeOfKeys(owner) : `${owner.namespace} ${owner.kind} ${key}`
+  }
+  if (likeness === 'none' || !hasTemplateKind(owner)) return owner.key
+  return likeness === 'versions' ? shapeOfVersions(owner) : shapeOfKeys(owner)
 }
 
-/** Equal for owners whose labels have the same keys, whatever their values. */
-export const labelKeysOfOwner = memoize(({ key, namespace, kind, members, labelSets }: PodOwner): string => {
-  if (kind === 'CronJob' || members.size > 0) return key
+const shapeOfKeys = memoize(({ namespace, kind, labelSets }: PodOwner): string => {
   const [labels = {}] = labelSets.values()
   return JSON.stringify([namespace, kind, Object.keys(labels).sort()])
 })
 
-/**
- * `owners` have the same label keys, and one connection in common. So do the services of one application, and therefore this
- * demands more: a sign that more will follow, and that every present workload with their labels has the connection.
- */
-export function findNamedFamily(evidence: Evidence, owners: readonly PodOwner[]): PossibleFamily | undefined {
-  const [first, ...rest] = owners
-  const sign = signOf(evidence, owners)
-  if (first === undefined || sign === undefined) return undefined
-  const { inventory } = evidence
-  const members = [first, ...rest] as const
-  const lasting = sharedLabelsOf(inventory, owners).filter(
-    ([key, value]) => !owners.some((owner) => isPassing({ ...owner, selector: undefined }, key, value)),
+/** A proven family has its next version already. */
+const shapeOfVersions = memoize(({ key, namespace, kind, members, labelSets }: PodOwner): string => {
+  if (members.size > 0) return key
+  const labels = Object.entries(commonLabels([...labelSets.values()])).map(
+    ([name, value]) => `${name}=${isUuid(value) ? '#' : withoutNumbers(value)}`,
   )
-  const labels = Object.fromEntries(lasting)
-  const areMembers = (matching: readonly PodOwner[]): boolean =>
-    matching.every((owner) => isGone(owner) || owners.includes(owner))
-  const matching = ownersMatching(inventory, first.namespace, { matchLabels: labels, matchExpressions: [] })
-  if (lasting.length > 0 && areMembers(matching)) return { members, labels, others: [], sign }
-  if (sign.kind === 'runs' || owners.every(isGone)) return undefined
-  const sharedKey = Object.keys(labelsOf(first))
-    .sort()
-    .find((key) => {
-      const matchExpressions = [{ key, operator: 'Exists', values: [] } as const]
-      const withKey = ownersMatching(inventory, first.namespace, { matchLabels: {}, matchExpressions })
-      // A key alone says little, so workloads with it must also have gone.
-      return areValidLabels({ [key]: '' }) && areMembers(withKey) && withKey.some(isGone)
-    })
-  if (sharedKey === undefined) return undefined
-  return { members, labels: { 'workload-family': sharedKey.replace(/.*\//, '') }, others: [], sharedKey, sign }
+  return JSON.stringify([namespace, kind, labels.sort()])
+})
+
+/** `members` have one shape, and one connection in common. */
+export function findPossibleFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  if (!hasWrittenTemplate(members[0])) return findProgramFamily(evidence, members)
+  return new Set(members.map(shapeOfVersions)).size === 1
+    ? findVersionFamily(evidence, members)
+    : findNamedFamily(evidence, members)
 }
 
-function signOf({ clusterNeeds, context }: Evidence, owners: readonly PodOwner[]): FamilySign | undefined {
-  if (owners.every(hasSeveralRuns)) return { kind: 'runs' }
-  if (owners.length < minSeries) return undefined
-  const controllers = owners.flatMap(
-    (owner) =>
-      context.cluster.workloads.get(printOwner(owner))?.meta.ownerReferences.find(({ controller }) => controller) ?? [],
-  )
+/** Nothing fixes the labels of the next pod that a scheduler starts, so even a single series of runs gets the offer. */
+function findProgramFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  const { inventory } = evidence
+  const [first, second] = members
+  const sign = signOfProgram(evidence, members)
+  const family = sign && familyOf(inventory, members, sign, labelsOfProgram(inventory, members))
+  if (family === undefined) return undefined
+  if (programKeyOf(inventory, first) !== undefined)
+    return second !== undefined || dropsValue(inventory, first, family.labels) ? family : undefined
+  // Without such a key, only equal label keys suggest one program, and the jobs of one chart have those too.
+  const areSeries = members.every(({ hasRuns, labelSets }) => hasRuns && labelSets.size > 1)
+  return second !== undefined && (sign?.kind === 'arrivals' || (areSeries && family.others.length === 0))
+    ? family
+    : undefined
+}
+
+function signOfProgram({ clusterNeeds }: FamilyEvidence, members: Members): FamilySign | undefined {
+  const [{ kind }] = members
+  if (members.some(({ hasRuns }) => hasRuns)) return { kind: 'runs' }
+  if (haveAppearedInTurn(clusterNeeds, members)) return { kind: 'arrivals' }
+  if (kind === 'Pod' || kind === 'Job') return members.length > 1 ? { kind: 'no-template' } : undefined
+  if (members.every((member) => generatedParts(member).some(isCounterOrId))) return { kind: 'generated-name' }
+  return members.length >= minSeries ? { kind: 'controller', ownerKind: kind } : undefined
+}
+
+/** Whether the rule for `owner` requires a value that `labels` do not, besides the name of its program. */
+function dropsValue(inventory: PodInventory, owner: PodOwner, labels: Labels): boolean {
+  const required = Object.entries(selectionOf(inventory, owner)?.selector.matchLabels ?? {})
+  return required.some(([key, value]) => labels[key] !== value && !isRoleKey(key))
+}
+
+/** Two versions have replaced each other, or a controller has put the id of a revision into the selector of the only one. */
+function findVersionFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  const { inventory, clusterNeeds } = evidence
+  const [first, second] = members
+  if (second !== undefined) {
+    const differ =
+      new Set(members.map(({ labelSets }) => JSON.stringify(commonLabels([...labelSets.values()])))).size > 1
+    if (!differ || !haveAppearedInTurn(clusterNeeds, members)) return undefined
+    return familyOf(inventory, members, { kind: 'arrivals' }, labelsOfVersions(inventory, members))
+  }
+  const ownerKind = controllerOf(evidence, first)?.kind
+  if (ownerKind === undefined || !Object.values(first.selector?.matchLabels ?? {}).some(isCounterOrId)) return undefined
+  const family = familyOf(inventory, members, { kind: 'controller', ownerKind }, labelsOfVersions(inventory, members))
+  return family?.others.length === 0 ? family : undefined
+}
+
+/**
+ * The services of one application have the same label keys and a common connection too. So this demands more: a sign that
+ * more will follow, and that every present workload with their labels has the connection.
+ */
+function findNamedFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  const { inventory } = evidence
+  const sign = signOfNamed(evidence, members)
+  const family = sign && familyOf(inventory, members, sign, labelsOfProgram(inventory, members))
+  return family?.others.length === 0 ? family : undefined
+}
+
+function signOfNamed(evidence: FamilyEvidence, members: Members): FamilySign | undefined {
+  const present = members.filter((member) => !isGone(member))
+  const controllers = present.flatMap((member) => controllerOf(evidence, member) ?? [])
   const [ownerKind, otherKind] = new Set(controllers.map(({ kind }) => kind))
   // The components of one installation have the same controlling object.
-  const haveOwnObjects = new Set(controllers.map(({ name }) => name)).size === owners.length
+  const haveOwnObjects = new Set(controllers.map(({ name }) => name)).size === present.length
   if (ownerKind !== undefined && otherKind === undefined && haveOwnObjects) return { kind: 'controller', ownerKind }
-  return countArrivals(clusterNeeds, owners) >= minSeries ? { kind: 'arrivals' } : undefined
+  return countArrivals(evidence.clusterNeeds, members) >= minSeries ? { kind: 'arrivals' } : undefined
+}
+
+function familyOf(
+  inventory: PodInventory,
+  members: Members,
+  sign: FamilySign,
+  labels: Labels | undefined,
+): PossibleFamily | undefined {
+  if (labels === undefined || !isValidSelector(selectorOfLabels(labels))) return undefined
+  const own = new Set(members)
+  const matching = ownersMatching(inventory, members[0].namespace, selectorOfLabels(labels))
+  return { members, labels, sign, others: matching.filter((other) => !isGone(other) && !own.has(other)) }
+}
+
+function controllerOf({ context }: FamilyEvidence, owner: PodOwner): { kind: string; name: string } | undefined {
+  return context.cluster.workloads.get(printOwner(owner))?.meta.ownerReferences.find(({ controller }) => controller)
 }
 
 /** Two are no series: an application that gains one service has two arrivals. */
@@ -126,20 +162,8 @@ const minSeries = 3
 /** First flows can be hours apart by chance. */
 const arrivalGapMicros = dayMicros / 2
 
-function hasSeveralRuns({ isScheduled, hasRuns, labelSets }: PodOwner): boolean {
-  return isScheduled && hasRuns && labelSets.size > 1
-}
-
 function isGone({ running, isScheduled }: PodOwner): boolean {
   return running.size === 0 && !isScheduled
-}
-
-function sharedLabelsOf(inventory: PodInventory, owners: readonly PodOwner[]): readonly [string, string][] {
-  return Object.entries(selectableLabels(inventory, commonLabels(owners.map(labelsOf))))
-}
-
-function labelsOf({ labelSets }: PodOwner): Labels {
-  return commonLabels([...labelSets.values()])
 }
 
 /** One began after another had ended, or much later than another. */
@@ -159,13 +183,9 @@ function countArrivals(needs: ClusterNeeds, owners: readonly PodOwner[]): number
   return starts.filter((start, at) => start > (starts[at - 1] ?? Number.NEGATIVE_INFINITY) + arrivalGapMicros).length
 }
 
-function periodsOf(
-  { byNamespace }: ClusterNeeds,
-  owners: readonly PodOwner[],
-): readonly (Period & { readonly isRunning: boolean })[] {
+function periodsOf(needs: ClusterNeeds, owners: readonly PodOwner[]): readonly (Period & { isRunning: boolean })[] {
   return owners.flatMap((owner) => {
-    const own = byNamespace.get(owner.namespace)?.filter((need) => ownersOf(need).includes(owner)) ?? []
-    const facts = own.flatMap((need) => (need.inheritedFrom === undefined ? need.facts : []))
-    return facts.length === 0 ? [] : { ...periodOf(facts), isRunning: owner.running.size > 0 }
+    const use = activityOf(needs, owner)
+    return use === undefined ? [] : { from: use.firstSeen, until: use.lastSeen, isRunning: owner.running.size > 0 }
   })
 }

@@ -67,8 +67,10 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
   return (
     withId(listing.items, id) ??
     withId(
-      listing.items.flatMap(({ alternative = [], members = [], namespace }) =>
-        [alternative, members].flat().map((one) => ({ namespace, ...one })),
+      listing.items.flatMap(({ alternative = [], patternOffers = [], members = [], namespace }) =>
+        [alternative, patternOffers, members, members.flatMap((member) => member.alternative ?? [])]
+          .flat()
+          .map((one) => ({ namespace, ...one })),
       ),
       id,
     ) ??

@@ -8,6 +8,10 @@ export function commonLabels([first = {}, ...others]: readonly Labels[]): Labels
   )
 }
 
+export function commonKeys([first = {}, ...others]: readonly Labels[]): readonly string[] {
+  return Object.keys(first).filter((key) => others.every((labels) => Object.hasOwn(labels, key)))
+}
+
 /** Replaces each word that has a digit, such as a counter, a hash or a version. */
 export function withoutNumbers(text: string): string {
   return text.replaceAll(/[a-z\d]+/gi, (word) => (/\d/.test(word) ? '#' : word))

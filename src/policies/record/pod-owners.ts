@@ -3,7 +3,7 @@
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { DirectoryIndex, Period } from '#flows/directory'
-import { generatedParts } from '#flows/generated-names'
+import { generatedParts, nameInFormerIds, withoutGeneratedParts } from '#flows/generated-names'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
@@ -33,6 +33,8 @@ export type PodOwner = Workload & {
   readonly runKeys: Set<string>
   /** For pods or runs that replace each other under new names: those names. */
   readonly members: Set<string>
+  /** Its other names in the ids of earlier reviews. */
+  readonly formerNames: Set<string>
   /** For a family of workloads: the name of its newest member among the objects, whose template stands for all. */
   newestMember?: string
   /**
@@ -53,7 +55,11 @@ export type PodOwner = Workload & {
   readonly captured: Period[]
 }
 
+/** Whether an owner of a custom kind is one run of a task, which has its name without the generated parts. */
+export type IsRun = (namespace: string, workload: Workload) => boolean
+
 export type PodOwners = {
+  readonly isRun: IsRun
   readonly index: DirectoryIndex
   readonly byKey: Map<string, PodOwner>
   /** The name of its group, by the key that each member would have alone. */
@@ -75,9 +81,13 @@ export type RecordedPod = OwnedPod & {
 export function groupPodOwners(
   index: DirectoryIndex,
   recorded: readonly RecordedPod[],
-  { groupNames = new Map(), childNames = new Map() }: Partial<Pick<PodOwners, 'groupNames' | 'childNames'>> = {},
+  {
+    groupNames = new Map(),
+    childNames = new Map(),
+    isRun = () => false,
+  }: Partial<Pick<PodOwners, 'groupNames' | 'childNames' | 'isRun'>> = {},
 ): PodOwners {
-  const owners: PodOwners = { index, groupNames, childNames, byKey: new Map(), byLabel: new Map() }
+  const owners: PodOwners = { index, groupNames, childNames, isRun, byKey: new Map(), byLabel: new Map() }
   const pods = [
     // The pods of a ReplicaSet or Job are attributed to its owner.
     ...index.workloads
@@ -127,6 +137,10 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
       ? pod.name !== owner.name
       : owner.kind !== 'ReplicaSet' && (pod.workload ?? owner).name !== owner.name
   owner.isScheduled ||= owner.hasRuns && !hasTemplateKind(owner)
+  const { namespace, workload } = pod
+  // A run has its whole name until the record shows that it is one.
+  if (workload !== null && isCustomKind(workload.kind))
+    for (const name of [workload.name, nameInFormerIds(workload)]) if (name !== owner.name) owner.formerNames.add(name)
   if (pod.labels === null) return
   const labels = stableLabels(pod.labels)
   const text = JSON.stringify(labels)
@@ -135,7 +149,9 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
   if (owner.selector !== undefined) return
   const generated = [
     ...generatedParts({ kind: 'Pod', name: pod.name.replace(pod.workload?.name ?? '', '') }),
-    ...(pod.workload === null ? [] : generatedParts(pod.workload)),
+    ...(workload === null || withoutRun(owners, namespace, workload).name === workload.name
+      ? []
+      : generatedParts(workload)),
   ]
   for (const [key, value] of Object.entries(labels))
     if (
@@ -150,13 +166,14 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
 const otherKinds: Readonly<Record<string, string>> = { ReplicaSet: 'Rollout', Rollout: 'ReplicaSet' }
 
 /** Returns an owner without pods if the pod is unknown. */
-export function ownerOfPod({ index, byKey, groupNames, childNames }: PodOwners, pod: OwnedPod): PodOwner {
+export function ownerOfPod(owners: PodOwners, pod: OwnedPod): PodOwner {
+  const { index, byKey, groupNames, childNames } = owners
   const { namespace } = pod
   const unselected = nameOfUnselectedPod(index, pod)
   const childName = unselected ?? (childNames.size === 0 ? undefined : childNames.get(`${namespace}/${pod.name}`))
   const given = childName ? { kind: 'Pod', name: childName } : (pod.workload ?? controllerByName(byKey, index, pod))
   const isNamed = given.kind === 'Job' && namedJobs(index).has(`${namespace}/${given.name}`)
-  const { kind, name: ownName } = isNamed ? given : lastingWorkload(given)
+  const { kind, name: ownName } = isNamed ? given : withoutRun(owners, namespace, given)
   const familyName = groupNames.get(`${namespace}/${kind}/${ownName}`)
   const name = familyName ?? ownName
   const key = `${namespace}/${kind}/${name}`
@@ -176,6 +193,7 @@ export function ownerOfPod({ index, byKey, groupNames, childNames }: PodOwners, 
       labelSets: new Map(),
       runKeys: new Set(),
       members: new Set(),
+      formerNames: new Set(),
       isScheduled: kind === 'CronJob' || kind === 'Job',
       hasRuns: false,
       isHostNetwork: false,
@@ -245,12 +263,23 @@ function controllerByName(byKey: PodOwners['byKey'], index: DirectoryIndex, { na
   return kind === undefined ? bare : { kind, name: stemOf(kind) }
 }
 
-/** Removes the generated parts of a name, so that all runs of a job have one owner. */
+/** Kubernetes itself creates an owner of these kinds anew for each run or revision. */
+const renewedKinds = ['Pod', 'ReplicaSet', 'Job']
+
+/** Removes the generated parts from the name of such an owner, so that all runs of a job have one. */
 export function lastingWorkload({ kind, name }: Workload): Workload {
-  const generated = generatedParts({ kind, name })
-  if (generated.length === 0) return { kind, name }
-  const [first, ...rest] = name.split('-')
-  return { kind, name: [first, ...rest.filter((part) => !generated.includes(part))].join('-') }
+  return renewedKinds.includes(kind) ? withoutGeneratedParts({ kind, name }) : { kind, name }
+}
+
+/** Only the record can show whether an owner of such a kind is a run. */
+export function isCustomKind(kind: string): boolean {
+  return !renewedKinds.includes(kind) && !namedKinds.includes(kind)
+}
+
+/** The same for an owner of any kind. */
+export function withoutRun({ isRun }: PodOwners, namespace: string, workload: Workload): Workload {
+  const isCustomRun = isCustomKind(workload.kind) && isRun(namespace, workload)
+  return isCustomRun ? withoutGeneratedParts(workload) : lastingWorkload(workload)
 }
 
 const uuid = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/

@@ -14,9 +14,9 @@ import {
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
-import { jobNameLabel } from './lasting-selectors'
+import { isPassing } from './label-meanings'
 import { differingKeys, ownerOfPod, type PodOwner, type PodOwners, printOwner } from './pod-owners'
-import { isPassing } from './select-pods'
+import { jobNameLabel } from './select-job'
 
 type Ends = { readonly source: AuditEndpoint; readonly target: AuditEndpoint }
 

@@ -12,10 +12,14 @@ import type { PluginView } from '#network/policy/evaluate/plugin-view'
 import { explainBadName } from '#objects/manifests/kinds/names'
 import { type LabelSelector, matchesSelector, type SelectorExpression } from '#objects/model/selector'
 import { findMergedChildren, isChild, nameChildren } from './child-pods'
+import { labelsOfOwner } from './choose-labels'
+import { findRuns } from './find-runs'
 import { type FlowCollector, indexObservedPods, recordedPods } from './gather-flows'
-import { fewestLabels, jobNameLabel, selectJob } from './lasting-selectors'
+import { isPassing, releaseKeys } from './label-meanings'
 import { groupPodOwners, type PodOwner, type PodOwners } from './pod-owners'
 import type { PolicyKind } from './policy-name'
+import { selectorOfLabels } from './required-labels'
+import { jobNameLabel, selectJob } from './select-job'
 import { findSuccessions } from './successions'
 
 export type PodSelection = {
@@ -50,19 +54,22 @@ export function buildPodInventory(collector: FlowCollector, kind: PolicyKind, ci
   const filter = kind === 'networkpolicy' && ciliumLabels === undefined ? undefined : parseLabelFilter(ciliumLabels)
   const isSeen = (key: string): boolean =>
     filter === undefined || isIdentityLabel({ source: 'k8s', key, value: '' }, filter)
-  return { ...groupPodOwners(index, recordedPods(collector)), kind, isSeen, selections: new Map() }
+  const owners = groupPodOwners(index, recordedPods(collector), { isRun: findRuns(index, collector) })
+  return { ...owners, kind, isSeen, selections: new Map() }
 }
 
 /** The inventory of the ledger, in which pods and runs that replace each other have one owner. */
 export function buildLastingInventory(collector: FlowCollector, kind: PolicyKind, ciliumLabels?: string): PodInventory {
   const plain = { ...buildPodInventory(collector, kind, ciliumLabels), usesLastingSelectors: true }
+  const { isRun } = plain
   const recorded = recordedPods(collector)
   const ownerless = [...plain.index.pods, ...recorded].filter(({ workload }) => (workload?.kind ?? 'Pod') === 'Pod')
   const pods = ownerless.some(isChild) ? ownerless : []
   const childNames = findMergedChildren(plain, pods)
-  const parted = childNames.size === 0 ? plain : groupPodOwners(plain.index, recorded, { childNames })
+  const parted = childNames.size === 0 ? plain : groupPodOwners(plain.index, recorded, { isRun, childNames })
   const groupNames = findSuccessions(parted, collector)
-  const owners = groupNames.size === 0 ? parted : groupPodOwners(plain.index, recorded, { childNames, groupNames })
+  const owners =
+    groupNames.size === 0 ? parted : groupPodOwners(plain.index, recorded, { isRun, childNames, groupNames })
   nameChildren(owners, pods)
   return { ...plain, ...owners }
 }
@@ -78,18 +85,14 @@ function select(inventory: PodInventory, owner: PodOwner): PodSelection | undefi
   const own = ownSelector(inventory, owner)
   const shared = own === undefined ? sharedLabels(inventory, owner) : {}
   const { usesLastingSelectors } = inventory
-  const { matchLabels, matchExpressions } = own ?? {
-    matchLabels: usesLastingSelectors
-      ? withoutVersions(inventory, owner, fewestLabels(inventory, owner, shared))
-      : shared,
-    matchExpressions: [],
-  }
+  const required = own ?? selectorOfLabels(usesLastingSelectors ? labelsOfOwner(inventory, owner, shared) : shared)
+  const { matchLabels, matchExpressions } = required
   const count = Object.keys(matchLabels).length
-  const job = count === 0 && usesLastingSelectors && inventory.isSeen(jobNameLabel) && selectJob(inventory, owner)
+  const isEmpty = count + matchExpressions.length === 0
+  const job = isEmpty && usesLastingSelectors && inventory.isSeen(jobNameLabel) && selectJob(inventory, owner)
   if (job) return { ...job, owner, fragileKeys: [], isDoubtful: false }
   // Edited flow files can have names and labels that the API server would reject.
-  if (count + matchExpressions.length === 0 || !areValidLabels(matchLabels) || !isValidNamespace(owner.namespace))
-    return undefined
+  if (isEmpty || !isValidSelector(required) || !isValidNamespace(owner.namespace)) return undefined
   const selector = { matchLabels, matchExpressions: [...matchExpressions] }
   const others: PodOwner[] = []
   const laterRuns = new Set<PodOwner>()
@@ -133,15 +136,6 @@ function excludesOneRun({ hasRuns, runKeys }: PodOwner, { key, operator }: Selec
   return operator === 'NotIn' && hasRuns && runKeys.has(key)
 }
 
-/** Leaves out the labels that the next version changes, if the others select the same workloads. */
-function withoutVersions(inventory: PodInventory, owner: PodOwner, labels: Labels): Labels {
-  const lasting = Object.entries(labels).filter(([key, value]) => !isPassing(owner, key, value))
-  if (lasting.length === 0 || lasting.length === Object.keys(labels).length) return labels
-  const countMatching = (matchLabels: Labels): number =>
-    ownersMatching(inventory, owner.namespace, { matchLabels, matchExpressions: [] }).length
-  return countMatching(Object.fromEntries(lasting)) === countMatching(labels) ? Object.fromEntries(lasting) : labels
-}
-
 /** The workloads of a namespace that have or had a pod which a selector matches, sorted. */
 export function ownersMatching({ byLabel }: PodOwners, namespace: string, selector: LabelSelector): PodOwner[] {
   const lists = Object.entries(selector.matchLabels).map(([key, value]) => byLabel.get(`${namespace} ${key}=${value}`))
@@ -164,7 +158,7 @@ function sharedLabels(inventory: PodInventory, { labelSets, running, runKeys }: 
   const [ever, now] = [labelSets, running].map((sets) => {
     const [first = {}, ...rest] = [...sets.values()].filter((one) => Object.keys(one).length > 0 && areValidLabels(one))
     return Object.entries(selectableLabels(inventory, first)).filter(
-      ([key, value]) => !runKeys.has(key) && !ofRelease.has(key) && rest.every((labels) => labels[key] === value),
+      ([key, value]) => !runKeys.has(key) && !releaseKeys.has(key) && rest.every((labels) => labels[key] === value),
     )
   })
   return Object.fromEntries((ever?.length ? ever : now) ?? [])
@@ -193,26 +187,9 @@ function exclusionOf(
   return isAbsent(key) ? { key, operator: 'DoesNotExist', values: [] } : { key, operator: 'NotIn', values: [value] }
 }
 
-/** Labels that Helm and its conventions change with every release. */
-const ofRelease: ReadonlySet<string> = new Set([
-  'app.kubernetes.io/version',
-  'helm.sh/chart',
-  'rollouts-pod-template-hash',
-])
-
-/** Such as `v2`, `1.4.2`, `web-1.4` or a commit. */
-const versionValue = /^v\d+$|\d\.\d|^\d{4,}$|^(?=[a-f]*\d)[0-9a-f]{7,}$/
-
-/** Whether the next revision or run probably has another value for a label. A selector cannot change. */
-export function isPassing({ selector, runKeys }: PodOwner, key: string, value: string): boolean {
-  if (selector?.matchLabels[key] !== undefined || selector?.matchExpressions.some((one) => one.key === key))
-    return false
-  return runKeys.has(key) || ofRelease.has(key) || versionValue.test(value)
-}
-
 /** For a pod of another cluster, whose workload and other pods are unknown. */
 export function withoutReleaseLabels(labels: Labels): Labels {
-  return Object.fromEntries(Object.entries(labels).filter(([key]) => !ofRelease.has(key)))
+  return Object.fromEntries(Object.entries(labels).filter(([key]) => !releaseKeys.has(key)))
 }
 
 export function selectableLabels({ isSeen }: Pick<PodInventory, 'isSeen'>, labels: Labels): Labels {
@@ -234,6 +211,10 @@ const word = /^[A-Za-z0-9](?:[-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$/
 /** Validates labels as the API server does (apimachinery 1.34, pkg/util/validation). */
 export function areValidLabels(labels: Labels): boolean {
   return Object.entries(labels).every(([key, value]) => isLabelKey(key) && (value === '' || word.test(value)))
+}
+
+export function isValidSelector({ matchLabels, matchExpressions }: LabelSelector): boolean {
+  return areValidLabels(matchLabels) && matchExpressions.every(({ key }) => isLabelKey(key))
 }
 
 function isLabelKey(key: string): boolean {

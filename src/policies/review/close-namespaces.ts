@@ -112,8 +112,8 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
   }
   let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
-  const families = before.items.flatMap(({ alternative }) =>
-    alternative?.pattern !== undefined && setting.allow?.includes(alternative.id) ? alternative : [],
+  const families = before.items.flatMap(({ patternOffers = [] }) =>
+    patternOffers.filter(({ id }) => setting.allow?.includes(id)),
   )
   if (families.length > 0) return decideFamilies(given, judged, setting, families)
   if (isRepair(before, setting)) return repair(given, closing, judged, setting)

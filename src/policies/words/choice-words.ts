@@ -2,6 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import type { Choice, Risk } from '#policies/items/choices'
+import { wordFamilyRule } from './family-words'
 
 /** `accepting` says what it means to accept this item. */
 export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, accepting: string): string {
@@ -26,7 +27,7 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'allow-name':
       return 'Add a rule for the name, which holds when its address changes.'
     case 'allow-family':
-      return `Allow it for every present and future pod with ${effect.labels.join(', or with ')}.`
+      return wordFamilyRule(effect)
     case 'allow-declared':
       return `${wordDeclared(effect.hasCalls, effect.hasLabelRules)} Any other call will fail.`
     case 'block-declared':
@@ -104,7 +105,7 @@ export function wordRisk(risk: Risk): string {
     case 'address-can-change':
       return 'The call fails when the server gets another address.'
     case 'next-member-fails':
-      return 'The call fails for the next such workload.'
+      return 'The call fails for a later run, user or version with other labels.'
     case 'may-be-rarely-needed':
       return 'An alert, a failover or a feature that is turned off can still need it.'
     case 'may-be-intruder':
@@ -123,6 +124,8 @@ export function wordRisk(risk: Risk): string {
       return `It also lets the unusual ${joinWithLimit(risk.connections, 5)} through.`
     case 'admits-same-labels':
       return `${joinWithLimit(risk.others, 3)} has the labels of ${risk.workload}, and gets the same access.`
+    case 'admits-other-members':
+      return `That includes ${joinWithLimit(risk.others, 5)}, which this item is not about.`
     case 'admits-unlabeled-jobs':
       return wordJobSelector(risk)
     case 'admits-matching-pods':

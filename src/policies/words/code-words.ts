@@ -5,9 +5,9 @@ import { parseInstant } from '#flows/instant'
 import { printLength } from '#flows/recorded-period'
 import type { ChangeSituation } from '#policies/change/review-change'
 import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
-import type { FamilySign } from '#policies/needs/possible-families'
 import { maxTrialDays } from '#policies/trial/trial-marks'
-import { note, patternLine } from './fact-words'
+import { note } from './fact-words'
+import { wordFamily, wordNewcomers } from './family-words'
 import { wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import {
@@ -43,20 +43,8 @@ const wordings: Wordings = {
       ...(idleClients.length === 0 ? [] : [note(`the next call of ${joinWithLimit(idleClients, 5)} will fail too`)]),
     ],
   }),
-  'family-possible': ({ families, patternAfterLabeling }) => ({
-    facts: [
-      ...families.map(({ members, labels, sign, sharedKey }) => {
-        const shared = sharedKey === undefined ? labels : `the label key ${sharedKey}`
-        return why(`${joinWithLimit(members, 4)} ${wordFamilySign(sign)}, and share ${shared}`)
-      }),
-      ...(patternAfterLabeling === undefined
-        ? [note('the record does not show whether more of them will follow')]
-        : [
-            note('no label value selects exactly these workloads, so the next one will fail'),
-            ...families.map(({ labels }) => fix(`add the label ${labels} to the pods of each present and future one`)),
-            patternLine('after that, this allows all of them:', patternAfterLabeling),
-          ]),
-    ],
+  'family-possible': ({ families, newcomers }) => ({
+    facts: [...[...new Set(families.map(wordFamily))].map(why), ...wordNewcomers(newcomers)],
   }),
   'connection-admitted': ({ count }) => ({
     facts: [
@@ -302,7 +290,7 @@ function wordFragility(
   peer: string | null,
 ): string {
   const names = labels.map(({ key, workload }) => `${key} of ${workload}`)
-  if (names.length > 0) return `the next release is denied if it changes the label ${joinWithLimit(names, 3)}`
+  if (names.length > 0) return `the next release or run is denied if it changes the label ${joinWithLimit(names, 3)}`
   return peer === null
     ? 'its rule allows one public address, whose name was not recorded, and that address can change'
     : `its rule allows only the known addresses of ${peer}, and those can change`
@@ -334,9 +322,4 @@ function wordUnseen({
       : [note(`Portolan cannot read the addresses in Secrets: ${joinWithLimit(secrets, 5)}`)]),
     ...(isOnTrial ? [note('until its trial ends, every call works')] : []),
   ]
-}
-
-function wordFamilySign(sign: FamilySign): string {
-  if (sign.kind === 'controller') return `each belong to their own ${sign.ownerKind}`
-  return sign.kind === 'runs' ? 'get new pods for each run' : 'appeared one after another'
 }

@@ -54,6 +54,8 @@ export function wordFact(fact: Fact): readonly FactLine[] {
       return [note(wordAppliedDifference(fact))]
     case 'calico-rule':
       return [{ label: 'Fix', text: `to allow it, add ${fact.rule} before ${fact.place}` }]
+    case 'selected-by':
+      return [{ label: 'Labels', text: `${fact.workload} stands for every pod with ${fact.selector}` }]
     case 'workload-gone':
       return [note(`${fact.workload} no longer exists`)]
     case 'denied-elsewhere':

@@ -10,18 +10,20 @@ import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse, mostlyFails } from '#policies/needs/count-use'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
-import { addressesOf, hasPassed, isPing, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { addressesOf, hasPassed, isPing, type Need, namespacesOf, needTitle, ownersOf } from '#policies/needs/need'
 import type { Irregularity } from '#policies/needs/routine'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import type { ReviewSection } from '#wire/review-sections'
 import { blocking, type Choice, choice, type Risk } from '../choices'
 import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFacts } from '../denial-facts'
 import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact } from '../facts'
+import { familyConnectionOf } from '../family-connections'
 import { type Grouped, groupNeeds } from '../group-needs'
 import { irregularityOf, isSuspicious } from '../irregularity'
 import type { Item } from '../item'
 import { canBeAllowed } from '../listing'
 import { guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
+import { selectorFacts } from '../selector-risks'
 import { sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effects'
 
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
@@ -32,7 +34,8 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
       blockedOf(assessed.today, need) === undefined &&
       sideEffectsOf(assessed, need).length + cautionsOf(assessed, need).length === 0 &&
       irregularityOf(assessed, need) === undefined &&
-      guaranteeAgainst(assessed, need) === undefined,
+      guaranteeAgainst(assessed, need) === undefined &&
+      familyConnectionOf(assessed.assessment, need) === undefined,
   )
   return groupNeeds(assessed, needs, isPlain).map((group) => deniedItem(assessed, group))
 }
@@ -98,7 +101,7 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
   const cautions = widening ? [] : distinctValues(inspected.flatMap((need) => cautionsOf(assessed, need)))
   const sideEffects = distinctValues(
     inspected.flatMap((need) =>
-      widening ? sharedLabelRisks(assessed.inventory, need) : sideEffectsOf(assessed, need),
+      widening ? sharedLabelRisks(assessed.inventory, ownersOf(need)) : sideEffectsOf(assessed, need),
     ),
   )
   // A monitor whose targets are all blocked looks like a scan too.
@@ -165,6 +168,7 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   facts.push(
     ...traits.cautions.slice(0, maxFactsOfNeeds),
     ...distinctValues(needs.flatMap((need) => obstacleFacts(assessed, need))).slice(0, maxFactsOfNeeds),
+    ...(traits.canAllow ? selectorFacts(assessed.inventory, needs).slice(0, maxFactsOfNeeds) : []),
     ...sharedSettingFacts(assessed, needs),
     ...otherEndFacts(assessed, needs),
     ...guaranteeFacts(assessed, needs),

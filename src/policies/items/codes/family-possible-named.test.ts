@@ -48,13 +48,13 @@ const familyArgs = ({ choices }) => choices.find(({ effect }) => effect.kind ===
 test.each([
   ['appeared at three times', functions(inTurn)],
   ['each have their own controlling object', functions((name) => ({ owner: name }))],
-])('Deployments that %s are one item, whose second id allows their shared label', (_, members) => {
+])('Deployments that %s are one item, whose second id allows their shared label key', (_, members) => {
   const review = reviewDeployments(members)
   const items = withCode(review.run(), 'family-possible')
   expect(items).toMatchObject([{ section: 'question' }])
-  expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/runtime=faas -> pay/db:5432' })
+  expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/function=* -> pay/db:5432' })
   expect(withCode(review.run({ allow: [familyArgs(items[0])[1]] }), 'family-possible')).toEqual([])
-  expect(review.text()).toContain('runtime: faas')
+  expect(review.text()).toContain('key: function, operator: Exists')
   expect(review.text()).not.toContain('function: quote')
 })
 
@@ -73,7 +73,7 @@ test.each([
   expect(new Set(withCode(result, 'connection-denied').map(({ section }) => section))).toContain('usual')
 })
 
-test('workloads that share only a label key are one item, which names the label to add', () => {
+test('workloads that share only a label key are one item, whose second id allows any value of it', () => {
   const review = reviewDeployments([
     { name: 'north', labels: { app: 'north', notebook: 'north' } },
     { name: 'south', labels: { app: 'south', notebook: 'south' }, from: 13, until: 15 },
@@ -81,16 +81,12 @@ test('workloads that share only a label key are one item, which names the label 
   ])
   const items = withCode(review.run(), 'family-possible')
   expect(items).toMatchObject([{ section: 'question' }])
-  expect(familyArgs(items[0])).toBeUndefined()
-  const text = JSON.stringify(items[0])
-  expect(text).toContain('the next one will fail')
-  expect(text).toContain('add the label workload-family=notebook')
-  expect(text).toContain('pay/workload-family=notebook -> pay/db:5432')
-  expect(withCode(review.run({ allow: [items[0].id] }), 'family-possible')).toEqual([])
-  expect(review.text()).toContain('notebook: west')
+  expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/notebook=* -> pay/db:5432' })
+  expect(withCode(review.run({ allow: [familyArgs(items[0])[1]] }), 'family-possible')).toEqual([])
+  expect(review.text()).toContain('key: notebook, operator: Exists')
 })
 
-test('the same task of two pipelines is one item, which offers the task of every pipeline', () => {
+test('the same task of two pipelines is one item, which offers every pipeline', () => {
   const flows = ['api', 'shop'].flatMap((pipeline, at) =>
     daily((words, day) => {
       const name = `${pipeline}-run-x7${'bcdfghjklmnpqr'[day - 10]}kq-build`
@@ -101,5 +97,5 @@ test('the same task of two pipelines is one item, which offers the task of every
   )
   const items = withCode(reviewer({ flows }).run(), 'family-possible')
   expect(items).toHaveLength(1)
-  expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/task=build -> pay/db:5432' })
+  expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/pipeline=* -> pay/db:5432' })
 })

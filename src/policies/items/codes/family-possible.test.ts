@@ -49,7 +49,7 @@ test('two notebooks are one item, whose second id admits the next user', async (
   const items = await denied()
   expect(items).toMatchObject([{ code: 'family-possible', isUsual: false }])
   const { args } = items[0].choices.find(({ effect }) => effect.kind === 'allow-family')
-  const pattern = 'lab/proxy -> lab/app=jupyterhub,component=singleuser-server:8888'
+  const pattern = 'lab/proxy -> lab/component=singleuser-server,hub.jupyter.org/username=*:8888'
   expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern })
   for (const _ of ['decided', 'repeated'])
     expect((await review(...args)).blocking.filter(({ kind }) => kind !== 'unseen')).toEqual([])

@@ -1,31 +1,25 @@
 /** `family-possible`: workloads with shared labels have one connection, and the record cannot show whether more will follow. */
 
-import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { parsePrefixOrIp } from '#base/prefix'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { statePattern } from '#policies/decisions/stated-patterns'
-import type { ClusterNeeds } from '#policies/needs/build-needs'
-import { addressesOf, isPing, type Need, portTitle, type Side, type Widening } from '#policies/needs/need'
-import {
-  type FamilySign,
-  findNamedFamily,
-  findPossibleFamily,
-  labelKeysOfOwner,
-  type PossibleFamily,
-  shapeOfOwner,
-} from '#policies/needs/possible-families'
+import { theInternet } from '#policies/needs/address-ranges'
+import { lastingRangeOf } from '#policies/needs/lasting-range'
+import { addressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
+import type { FamilySign, PossibleFamily } from '#policies/needs/possible-families'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import type { PatternEnd } from '#policies/patterns/pattern'
-import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { type Pattern, type PatternEnd, printEnd } from '#policies/patterns/pattern'
+import { printOwner } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/rules/rule-draft'
-import { blocking, type Choice, choice, type Risk } from '../choices'
-import type { Fact } from '../facts'
-import { distinctValues } from '../facts'
-import { type AnySituation, type ListedItem, verbsOf } from '../item'
+import { blocking, type Choice, choice, type FamilyEnd, type Risk } from '../choices'
+import { distinctValues, type Fact } from '../facts'
+import { type FamilyConnection, familyConnectionOf } from '../family-connections'
+import { type AnySituation, type Item, type ListedItem, verbsOf } from '../item'
 import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
+import { sharedLabelRisks } from '../side-effects'
+import { internetChoiceOf } from './connection-denied'
 
 /** It has one family for each end of the connection that can be one. */
 export type FamilyPossible = {
@@ -34,179 +28,167 @@ export type FamilyPossible = {
     readonly members: readonly string[]
     readonly labels: string
     readonly sign: FamilySign
-    /** Set if no label names the family. The members share only this key, and `labels` is the label to add. */
-    readonly sharedKey?: string
   }[]
-  /** The pattern that allows the family once it has that label. */
-  readonly patternAfterLabeling?: string
+  /** The connections that would be suspicious, but for the other members. */
+  readonly newcomers: readonly { readonly id: string; readonly title: string }[]
 }
 
-const sides = ['source', 'target'] as const
-
-/** One way in which the ends of several connections can be members of a family. */
-type Kinship = {
-  /** Equal for the needs that differ only in the member at an end. */
-  readonly likenessOf: (need: Need) => string | undefined
-  readonly needsByLikeness: (needs: ClusterNeeds) => ReadonlyMap<string | undefined, readonly Need[]>
-  readonly findFamily: typeof findPossibleFamily
-}
-
-function kinshipOf(
-  findFamily: Kinship['findFamily'],
-  shapes: Partial<Record<Side, (owner: PodOwner) => string>>,
-): Kinship {
-  const likenessOf = (need: Need): string | undefined => {
-    const { protocol, group } = need
-    if (group?.isStandard || isPing(need) || need.unevaluated !== undefined) return undefined
-    const ends = sides.map((side) => {
-      const { owner, key } = need[side]
-      return (owner && shapes[side]?.(owner)) ?? key
-    })
-    return JSON.stringify([...ends, group?.widening?.ports ?? need.port, protocol])
-  }
-  const needsByLikeness = memoize(({ all }: ClusterNeeds) => groupBy(all.values(), likenessOf))
-  return { likenessOf, needsByLikeness, findFamily }
-}
-
-const byShape = kinshipOf(findPossibleFamily, { source: shapeOfOwner, target: shapeOfOwner })
-
-/** Only one end varies, or else all calls among the services of an application would be alike. */
-const byLabelKeys = sides.map((side) => kinshipOf(findNamedFamily, { [side]: labelKeysOfOwner }))
-
-/** Replaces the items of those workloads by one. Its own id allows them, and its second id the family. */
+/** Replaces the items of those workloads by one. Its own id allows them, and a further id the family. */
 export function joinPossibleFamilies<Situation extends AnySituation>(
   assessment: ClusterAssessment,
   items: readonly ListedItem<Situation>[],
 ): readonly ListedItem<Situation | FamilyPossible>[] {
-  return [byShape, ...byLabelKeys].reduce<readonly ListedItem<Situation | FamilyPossible>[]>(
-    (listed, kinship) =>
-      joinItems(
-        listed,
-        (item) => likenessOfItem(kinship, item),
-        (members) => familyItem(assessment, kinship, members),
-      ),
+  return joinItems(
     items,
+    (item) => connectionOfItem(assessment, item)?.key,
+    (members) => {
+      const connection = connectionOfItem(assessment, members[0])
+      return connection && familyItem(assessment, connection, members)
+    },
   )
 }
 
-function likenessOfItem(kinship: Kinship, item: ListedItem): string | undefined {
+function connectionOfItem(assessment: ClusterAssessment, item: ListedItem): FamilyConnection | undefined {
   if (item.situation.kind !== 'connection-denied' || !verbsOf(item).includes('allow')) return undefined
-  // Equal label keys are too little reason to hide the wider rule that the item offers already.
-  if (kinship !== byShape && item.alternative !== undefined) return undefined
-  const [key, second] = new Set(item.connections.map(kinship.likenessOf))
-  return second === undefined ? key : undefined
+  const found = new Set(item.connections.map((need) => familyConnectionOf(assessment, need)))
+  return found.size === 1 ? [...found][0] : undefined
 }
 
 function familyItem(
   assessment: ClusterAssessment,
-  kinship: Kinship,
+  connection: FamilyConnection,
   members: Members,
 ): ListedItem<FamilyPossible> | undefined {
-  const { likenessOf, needsByLikeness, findFamily } = kinship
-  const { clusterNeeds } = assessment
-  const [
-    {
-      connections: [need],
-      widening,
-    },
-  ] = members
-  // A member that has its rule already is evidence too.
-  const alike = (need && needsByLikeness(clusterNeeds).get(likenessOf(need))) ?? []
-  if (need === undefined || alike.length < 2) return undefined
-  const families: Partial<Record<Side, PossibleFamily>> = {}
-  for (const side of sides) {
-    const owners = [...new Set(alike.flatMap((one) => one[side].owner ?? []))]
-    if (owners.length < 2) continue
-    const family = findFamily(assessment, owners)
-    if (family === undefined) return undefined
-    families[side] = family
-  }
-  const pattern = patternOfFamilies(assessment, { need, widening, families })
-  if (pattern === undefined) return undefined
+  const { families, isEstablished } = connection
   const fields = joinedFields(members)
   const { connections, section } = fields
-  const found = distinctValues(Object.values(families).map(describeFamily))
-  const ports = widening?.ports ? `:${widening.ports.from}-${widening.ports.to}` : portTitle(need)
-  // Each member of a family is new at first, so a connection that is usual for another member is no sign of an intruder.
-  const isExpected =
-    kinship !== byShape && section === 'suspicious' && members.some((member) => member.section === 'usual')
+  const [need] = connections
+  const patterns = need === undefined ? [] : patternsOf(assessment, families, need, members)
+  if (need === undefined || patterns.length === 0) return undefined
+  const isStated = ({ kind }: Fact | Risk): boolean =>
+    !(isEstablished && signsOfIntruder.has(kind)) && !(members.length > 1 && factsOfOneMember.has(kind))
+  const risks = distinctValues(allowChoicesOf(members).flatMap((own) => own.risks)).filter(isStated)
+  const newcomers = members.flatMap(({ id, title, section: own }) =>
+    isEstablished && own === 'suspicious' ? { id, title } : [],
+  )
   const item: ListedItem<FamilyPossible> = {
     ...fields,
-    section: section === 'usual' || isExpected ? 'question' : section,
+    section: section === 'usual' || (section === 'suspicious' && isEstablished) ? 'question' : section,
     takenBy: fields.takenBy && 'all',
-    title: `${listEnds(connections, 'source')} → ${listEnds(connections, 'target')}${ports}`,
-    situation: { kind: 'family-possible', families: found },
-    facts: joinedFacts(members).filter(({ kind }) => !factsOfOneMember.has(kind)),
-    choices: [...presentChoiceOf(members), blocking(members.length, section === 'blocked')],
+    title: titleOf(members, need),
+    situation: {
+      kind: 'family-possible',
+      families: distinctValues(Object.values(families).map(describeFamily)),
+      newcomers,
+    },
+    facts: joinedFacts(members).filter((fact) => fact.kind !== 'offered-pattern' && isStated(fact)),
+    choices: [...presentChoiceOf(members, risks), blocking(members.length, section === 'blocked')],
   }
-  if (found.some(({ sharedKey }) => sharedKey !== undefined))
-    return { ...item, situation: { ...item.situation, patternAfterLabeling: pattern } }
-  const effect = { kind: 'allow-family', labels: found.map(({ labels }) => labels) } as const
-  const risks = distinctValues([...risksOf(members), ...Object.values(families).flatMap(sameLabelRisks)])
-  // With the id of the pattern, the decision is repeated and undone as that of any pattern.
-  const { id, text } = statePattern({ verb: 'allow', pattern: parsePattern(pattern, '--allow') })
-  const alternative = { ...item, id, formerIds: [], pattern: text, choices: [choice('allow', effect, risks)] }
-  return { ...item, facts: [...item.facts, { kind: 'offered-pattern', pattern: text }], alternative }
+  const singleOwners = (['source', 'target'] as const).flatMap((side) => (!families[side] && need[side].owner) || [])
+  const familyRisks = distinctValues([
+    ...risks.filter(({ kind }) => !risksOfOwnSelector.has(kind)),
+    ...sharedLabelRisks(assessment.inventory, singleOwners),
+    ...Object.values(families).flatMap(sameLabelRisks),
+  ])
+  const offers = patterns.map((pattern) => offerOf(item, pattern, familyRisks))
+  const internet = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
+  const internetRisks = [...risks.filter(({ kind }) => kind !== 'address-can-change'), nextMemberFails]
+  return {
+    ...item,
+    facts: [...item.facts, ...offers.slice(0, 1).map(({ pattern }): Fact => ({ kind: 'offered-pattern', pattern }))],
+    ...(internet.length === members.length && {
+      alternative: { ...internetChoiceOf(item, internetRisks), members: internet },
+    }),
+    patternOffers: offers,
+  }
 }
+
+const nextMemberFails: Risk = { kind: 'next-member-fails' }
+
+const signsOfIntruder: ReadonlySet<string> = new Set(['unusual', 'undeclared', 'may-be-intruder'])
 
 /** These would be repeated for each member. */
-const factsOfOneMember: ReadonlySet<Fact['kind']> = new Set([
-  'offered-pattern',
-  'pod-without-owner',
-  'workload-gone',
-  'grouped',
-])
+const factsOfOneMember: ReadonlySet<string> = new Set(['pod-without-owner', 'workload-gone', 'grouped', 'selected-by'])
 
-type Offer = {
-  readonly need: Need
-  readonly widening: Widening | undefined
-  readonly families: Partial<Record<Side, PossibleFamily>>
+/** The rule for a family does not have the selectors of its members. */
+const risksOfOwnSelector: ReadonlySet<string> = new Set(['admits-matching-pods', 'admits-same-labels', 'admits-peers'])
+
+function titleOf(members: Members, need: Need): string {
+  const [{ title, widening }, second] = members
+  if (second === undefined) return title
+  const connections = members.flatMap((member) => member.connections)
+  const { name } = (widening?.peer && need.group) ?? {}
+  const client = (need.source.owner === undefined && name?.client) || listEnds(connections, 'source')
+  const server = (need.target.owner === undefined && name?.server) || listEnds(connections, 'target')
+  return `${client} → ${server}${widening?.ports ? `:${widening.ports.from}-${widening.ports.to}` : portTitle(need)}`
 }
 
-function patternOfFamilies(
+/** A server on the internet has two patterns: for its address, and for the internet. */
+function patternsOf(
   { inventory, context }: ClusterAssessment,
-  { need, widening, families }: Offer,
-): string | undefined {
-  if (families.source === undefined && families.target === undefined) return undefined
+  families: FamilyConnection['families'],
+  need: Need,
+  members: Members,
+): readonly Pattern[] {
   const endOf = (family: PossibleFamily | undefined): PatternEnd | undefined =>
     family && { kind: 'labels', namespace: family.members[0].namespace, labels: family.labels }
-  const hasOnlyAddresses = need.target.kind === 'name' && widening?.peer === undefined && !canAllowNames(context)
-  const [address = '', second] = hasOnlyAddresses ? addressesOf(need) : []
-  const prefix = second === undefined ? parsePrefixOrIp(address) : undefined
-  if (hasOnlyAddresses && prefix === undefined) return undefined
-  const target = prefix === undefined ? endOf(families.target) : ({ kind: 'range', prefix } as const)
-  return patternOfNeed(inventory, need, widening, { source: endOf(families.source), target })
-}
-
-function describeFamily({ members, labels, sign, sharedKey }: PossibleFamily): FamilyPossible['families'][number] {
-  return {
-    members: members.map(({ name }) => name).sort(),
-    labels: labelsText(labels),
-    sign,
-    ...(sharedKey && { sharedKey }),
+  const patternOf = (wider: Widening | undefined, target = endOf(families.target)): readonly Pattern[] => {
+    const text = patternOfNeed(inventory, need, wider, { source: endOf(families.source), target })
+    return text === undefined ? [] : [parsePattern(text, '--allow')]
   }
+  const { widening, alternative } = members.find((member) => member.widening?.peer !== undefined) ?? members[0]
+  const internet = alternative === undefined ? [] : patternOf(theInternet)
+  if (need.target.kind !== 'name' || widening?.peer !== undefined || canAllowNames(context))
+    return [...patternOf(widening), ...internet]
+  const connections = members.flatMap((member) => member.connections)
+  const [address = '', second] = new Set(connections.flatMap(addressesOf))
+  const prefix = second === undefined ? parsePrefixOrIp(address) : undefined
+  if (prefix !== undefined) return [...patternOf(widening, { kind: 'range', prefix }), ...internet]
+  const range = lastingRangeOf(inventory, { ...need, uses: connections.flatMap(({ uses }) => uses) })
+  return range === undefined ? internet : patternOf({ ...widening, ...range })
 }
 
-function sameLabelRisks({ members, others }: PossibleFamily): readonly Risk[] {
-  if (others.length === 0) return []
-  return [{ kind: 'admits-same-labels', workload: members[0].name, others: others.map(printOwner) }]
+/** With the id of the pattern, the decision is repeated and undone as that of any pattern. */
+function offerOf(item: Item, pattern: Pattern, risks: readonly Risk[]): Item & { readonly pattern: string } {
+  const { id, text } = statePattern({ verb: 'allow', pattern })
+  const own: readonly Risk[] =
+    pattern.server.kind === 'internet'
+      ? distinctValues([{ kind: 'data-can-leave' }, ...risks.filter(({ kind }) => kind !== 'address-can-change')])
+      : risks
+  const choices = [
+    choice(
+      'allow',
+      { kind: 'allow-family', client: describeEnd(pattern.client), server: describeEnd(pattern.server) },
+      own,
+    ),
+  ]
+  return { ...item, id, formerIds: [], pattern: text, choices }
+}
+
+function describeEnd(end: PatternEnd): FamilyEnd {
+  if (end.kind === 'labels') return end
+  return end.kind === 'internet' ? { kind: 'internet' } : { kind: 'named', name: printEnd(end) }
+}
+
+function describeFamily({ members, labels, sign }: PossibleFamily): FamilyPossible['families'][number] {
+  return { members: members.map(({ name, childName }) => childName ?? name).sort(), labels: labelsText(labels), sign }
+}
+
+function sameLabelRisks({ others }: PossibleFamily): readonly Risk[] {
+  return others.length === 0 ? [] : [{ kind: 'admits-other-members', others: others.map(printOwner) }]
 }
 
 function allowChoicesOf(members: Members): readonly Choice[] {
   return members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'allow'))
 }
 
-function risksOf(members: Members): readonly Risk[] {
-  return distinctValues(allowChoicesOf(members).flatMap(({ risks }) => risks))
-}
-
-function presentChoiceOf(members: Members): readonly Choice[] {
+function presentChoiceOf(members: Members, risks: readonly Risk[]): readonly Choice[] {
   return allowChoicesOf(members)
     .slice(0, 1)
     .map((own) => ({
       ...own,
       effect: own.effect.kind === 'allow-connections' ? { ...own.effect, count: members.length } : own.effect,
-      risks: [...risksOf(members), { kind: 'next-member-fails' }],
+      risks: [...risks, nextMemberFails],
       isSuggested: allowChoicesOf(members).every(({ isSuggested }) => isSuggested),
     }))
 }

@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { stableLabels } from '#flows/stable-labels'
-import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { seenDestination } from '#network/policy/evaluate/hops'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import type { EditScope } from '#policies/assessment/namespace-view'
@@ -31,8 +31,11 @@ export type RuleFragile = {
   readonly peer: string | null
 }
 
-export function obstaclesOfNextRelease(assessed: Judging & EditScope, need: Need): readonly Obstacle[] {
-  const { next } = assessed.revisions
+export function obstaclesOfNextRelease(
+  assessed: Judging & EditScope,
+  need: Need,
+  next = assessed.revisions.next,
+): readonly Obstacle[] {
   const uses = assessed
     .usesOf(need)
     .map((use) => ({ ...use, pair: { ...use.pair, source: next(use.pair.source), target: next(use.pair.target) } }))
@@ -71,7 +74,11 @@ export function fragileItems(assessed: Assessed): readonly Item<RuleFragile>[] {
         kind: 'fragile',
         section: 'fragile',
         title: needTitle(need),
-        situation: { kind: 'rule-fragile', labels: lost.length > 0 ? distinctValues(keys) : [], peer },
+        situation: {
+          kind: 'rule-fragile',
+          labels: lost.length > 0 ? labelsThatMatter(assessed, need, distinctValues(keys)) : [],
+          peer,
+        },
         facts: [],
         choices: [canLast ? choice('allow', { kind: 'add-lasting-rule' }) : acceptance],
         connections: [need],
@@ -83,6 +90,23 @@ export function fragileItems(assessed: Assessed): readonly Item<RuleFragile>[] {
   return [...groupBy(items, portRangeOf)].flatMap(([range, same]) =>
     range === undefined ? same : rangeItem(range, same),
   )
+}
+
+/** The labels whose change alone denies the need, or else all that can change. */
+function labelsThatMatter(
+  assessed: Judging & EditScope,
+  need: Need,
+  labels: RuleFragile['labels'],
+): RuleFragile['labels'] {
+  const { revisions, policyIndex } = assessed
+  const deciding = labels.filter(({ key, workload }) => {
+    const relabel = (end: AuditEndpoint): AuditEndpoint =>
+      revisions.ownerOf(end)?.name === workload
+        ? podAuditEndpoint(policyIndex, end, { ...end.of.labels, [key]: 'next-revision' })
+        : end
+    return obstaclesOfNextRelease(assessed, need, relabel).length > 0
+  })
+  return deciding.length > 0 ? deciding : labels
 }
 
 /** The group of an item about the addresses of a server whose ports keep changing. */

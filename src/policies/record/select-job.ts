@@ -1,19 +1,8 @@
-/** Selectors for the workloads that have none of their own: an operator's pods, and jobs without labels. */
-import type { Labels } from '#flows/ip-owner'
+/** The selector of a job without labels. */
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
 import type { PodOwner, PodOwners } from './pod-owners'
 
 export const jobNameLabel = 'batch.kubernetes.io/job-name'
-
-/** An operator changes most labels with a version, a role or a pool. The one with the owner's name lasts. */
-export function fewestLabels({ byLabel }: PodOwners, owner: PodOwner, labels: Labels): Labels {
-  if (owner.kind === 'Pod' || owner.isScheduled || owner.members.size > 0) return labels
-  const [own] = Object.entries(labels)
-    .filter(([, value]) => value === owner.name)
-    .map((label) => ({ label, users: byLabel.get(`${owner.namespace} ${label.join('=')}`)?.length ?? 0 }))
-    .sort((a, b) => a.users - b.users)
-  return own === undefined ? labels : Object.fromEntries([own.label])
-}
 
 /** A Job with a fixed name has that as a label. Any other job is told from the labeled ones by lacking their labels. */
 export function selectJob(
