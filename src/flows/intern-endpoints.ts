@@ -106,8 +106,12 @@ export function peerEndpointOf(ends: EndpointPool, recorded: ObservedFlow): Peer
   const known = find(ends.peers.get(key), given, peerAddress)
   if (known !== undefined) return known
   if (peer !== null && peer.cluster === undefined) noteNamespace(ends.index, peer, flow.lastSeen)
-  const end = { id: ends.counts.peers++, identity: identifyPeer(ends.index, flow) }
+  const end = addPeerEndpoint(ends, identifyPeer(ends.index, flow))
   return remember(ends.peers, key, { given, address: peerAddress, end })
+}
+
+export function addPeerEndpoint({ counts }: EndpointPool, identity: PeerIdentity): PeerEndpoint {
+  return { id: counts.peers++, identity }
 }
 
 /** The first pod that shows the labels of a namespace decides, so that all its flows are evaluated alike. */

@@ -106,6 +106,25 @@ describe('the rule for every task of a scheduler', () => {
     expect(items[0].facts[0].newcomers).toMatchObject([{ title: 'jobs/audit-scan → jobs/store:8080' }])
   })
 
+  test('is withdrawn by the suggested choice if the user blocks one of its tasks', async () => {
+    const { itemsOfPods, review, admits } = changingPods([...tasks, ...runsOf('audit', 'scan', [13])])
+    const [{ choices, facts }] = await itemsOfPods()
+    const { items } = await review('--start', 'all', ...choices[1].args, '--deny', facts[0].newcomers[0].id)
+    const admitted = items.find(({ code }) => code === 'connection-admitted')
+    const { code, codes } = await review(...admitted.choices.find(({ isSuggested }) => isSuggested).args)
+    expect([code, codes.includes('connection-admitted')]).toEqual([1, false])
+    expect(await admits(labelsOfTask('audit', 'scan'))).toBe(false)
+  })
+
+  test('has an id for the recorded tasks, which can be repeated and undone', async () => {
+    const { itemsOfPods, review, admits } = changingPods(tasks)
+    const [{ id }] = await itemsOfPods()
+    for (const _ of ['decided', 'repeated']) expect((await review('--start', 'all', '--allow', id)).code).toBe(1)
+    expect(await admits(labelsOfTask('stock', 'fetch'))).toBe(true)
+    await review('--remove', id)
+    expect(await admits(labelsOfTask('stock', 'fetch'))).toBe(false)
+  })
+
   test.each([
     ['a new task', 'audit', 'scan'],
     ['an old task', 'stock', 'fetch'],
@@ -157,6 +176,18 @@ describe('a pattern with any value of a label', () => {
     const { allowEach, review } = changingPods(runsOf('sales', 'load'))
     await allowEach()
     expect((await review('--deny', 'jobs/flow=* -> jobs/store')).codes).toContain('guarantee-violated')
+  })
+
+  test('matches the label that a Job gives its pods', async () => {
+    const job = { name: 'load-x7bkq', owner: 'Job/load', labels: { app: 'load' }, days: twoWeeks, isRunning: true }
+    const { codes } = await changingPods([job]).review(
+      '--start',
+      'all',
+      '--allow',
+      'jobs/job-name=* -> jobs/store:8080',
+    )
+    expect(codes).toContain('default-deny-missing')
+    expect(codes).not.toContain('pattern-unmatched')
   })
 
   test('is refused with a hint if its key is misspelled', async () => {

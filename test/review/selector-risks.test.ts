@@ -30,8 +30,8 @@ test('a family whose members have other names than its item names the selector a
     days: everyDay.slice(at * 3, at * 3 + 3),
   }))
   expect((await allowChoiceOf(jobs)).warnings).toEqual([
-    'The rule for runs admits every present and future pod of its namespace that matches operator=PyTorch,job Exists. That includes all pods of bert, ranker and whisper.',
-    'The call fails for a later run, user or version with other labels.',
+    'The rule for runs admits every present and future pod of its namespace that matches job=*,operator=PyTorch. That includes all pods of bert, ranker and whisper.',
+    'The call fails for any later one that has other labels.',
   ])
 })
 

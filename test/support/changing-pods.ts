@@ -3,6 +3,8 @@ import { addressOf, type ClusterSketch, objectsOf, statedCluster } from './state
 
 export type ChangingPod = {
   readonly name: string
+  /** The default is `jobs`. */
+  readonly namespace?: string
   readonly labels: Readonly<Record<string, string>>
   /** `KIND/NAME` */
   readonly owner?: string
@@ -24,16 +26,26 @@ function ownerOf({ owner }: Pick<ChangingPod, 'owner'>) {
   return kind && { kind, name }
 }
 
-function endOfDeployment(name: string) {
+export function endOfDeployment(name: string) {
   const address = addressOf(sketch, `jobs/${name}`)
-  return { name: `${name}-5d8f6b94c7-x2x4z`, address, workload: { kind: 'Deployment', name }, labels: { app: name } }
+  return {
+    namespace: 'jobs',
+    name: `${name}-5d8f6b94c7-x2x4z`,
+    address,
+    workload: { kind: 'Deployment', name },
+    labels: { app: name },
+  }
+}
+
+function trafficOn(day: number) {
+  const time = `2026-11-${String(day).padStart(2, '0')}T05:00:00Z`
+  return { firstSeen: time, lastSeen: time, hits: 40, protocol: 'TCP', decision: 'ALLOW' }
 }
 
 function flowsOfCall(client: object, server: string, day: number): string[] {
-  const time = `2026-11-${String(day).padStart(2, '0')}T05:00:00Z`
-  const common = { firstSeen: time, lastSeen: time, hits: 40, protocol: 'TCP', decision: 'ALLOW' }
-  const source = { namespace: 'jobs', ...client, port: 0 }
-  const target = { namespace: 'jobs', ...endOfDeployment(server), port: 8080 }
+  const common = trafficOn(day)
+  const source = { ...client, port: 0 }
+  const target = { ...endOfDeployment(server), port: 8080 }
   return [
     { ...common, direction: 'EGRESS', pod: source, peer: { kind: 'pod', ...target } },
     { ...common, direction: 'INGRESS', pod: target, peer: { kind: 'pod', ...source } },
@@ -46,7 +58,7 @@ function manifestOf(pod: Omit<ChangingPod, 'days'>, podIP: string): string {
   return `\n---\n${JSON.stringify({
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: { namespace: 'jobs', name: pod.name, labels: pod.labels, ownerReferences },
+    metadata: { namespace: pod.namespace ?? 'jobs', name: pod.name, labels: pod.labels, ownerReferences },
     spec: { nodeName: 'a', containers: [{ name: 'main', image: 'none' }] },
     status: { phase: 'Running', podIP },
   })}`
@@ -56,7 +68,13 @@ export function changingPods(pods: readonly ChangingPod[]) {
   const cluster = statedCluster(sketch)
   const recordPods = (recorded: readonly ChangingPod[]): void => {
     const flows = recorded.flatMap((pod, at) => {
-      const client = { name: pod.name, address: `10.244.1.${at + 1}`, workload: ownerOf(pod), labels: pod.labels }
+      const client = {
+        namespace: pod.namespace ?? 'jobs',
+        name: pod.name,
+        address: `10.244.1.${at + 1}`,
+        workload: ownerOf(pod),
+        labels: pod.labels,
+      }
       return (pod.calls ?? ['store']).flatMap((server) => pod.days.flatMap((day) => flowsOfCall(client, server, day)))
     })
     const ofWeb = ['store', 'vault'].flatMap((server) =>
@@ -70,10 +88,17 @@ export function changingPods(pods: readonly ChangingPod[]) {
   return {
     ...cluster,
     recordPods,
+    /** Each flow needs its `day`, its direction and its ends. */
+    addFlows(flows: readonly { day: number }[]): void {
+      const lines = flows.map(({ day, ...flow }) => JSON.stringify({ ...trafficOn(day), ...flow }))
+      cluster.write('flows.jsonl', [cluster.read('flows.jsonl'), ...lines].join('\n'))
+    },
     /** The items about the connections of these pods. */
     async itemsOfPods(...words: string[]) {
       const { items } = await cluster.review('--start', 'all', ...words)
-      return items.filter(({ kind, title }) => kind === 'denied' && !/^jobs\/web →|DNS/.test(title))
+      return items.filter(
+        ({ kind, title }) => kind === 'denied' && !/^jobs\/web → jobs\/(?:store|vault)|DNS/.test(title),
+      )
     },
     /** Allows each blocking item, with its first choice or with its widest one. */
     async allowEach(width: 'narrow' | 'wide' = 'narrow') {
@@ -88,9 +113,14 @@ export function changingPods(pods: readonly ChangingPod[]) {
       return result
     },
     /** Whether the files let a new pod with these labels call a server. */
-    async admits(labels: ChangingPod['labels'], server = 'store'): Promise<boolean> {
-      cluster.write('next.yaml', manifestOf({ name: 'next', labels }, '10.244.2.1'))
-      const code = await cluster.evaluate('jobs/pod/next', `jobs/deployment/${server}:8080`, '--from', './next.yaml')
+    async admits(labels: ChangingPod['labels'], server = 'store', namespace = 'jobs'): Promise<boolean> {
+      cluster.write('next.yaml', manifestOf({ name: 'next', namespace, labels }, '10.244.2.1'))
+      const code = await cluster.evaluate(
+        `${namespace}/pod/next`,
+        `jobs/deployment/${server}:8080`,
+        '--from',
+        './next.yaml',
+      )
       if (code > 1) throw new Error(`policy eval exited with status ${code}`)
       return code === 0
     },

@@ -20,7 +20,7 @@ export type Effect =
   | { readonly kind: 'allow-range'; readonly admits: string }
   | { readonly kind: 'allow-name' }
   /** One end of the rule, or both, has the labels that the next member of a family has too. */
-  | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd }
+  | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd; readonly ports: string }
   /** A workload without a record gets its declared connections. `hasLabelRules` is set if rules for its labels allow it more. */
   | { readonly kind: 'allow-declared'; readonly hasCalls: boolean; readonly hasLabelRules: boolean }
   | { readonly kind: 'block-declared' }
@@ -65,6 +65,9 @@ export type Risk =
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }
   /** `others` have the labels of a family, and not its connection. */
   | { readonly kind: 'admits-other-members'; readonly others: readonly string[] }
+  | { readonly kind: 'admits-any-namespace' | 'members-reach-each-other' }
+  /** The rule for a family requires the recorded value of these labels. */
+  | { readonly kind: 'other-value-fails'; readonly keys: readonly string[] }
   /** The rule admits every Job of the namespace, unless it has one of `exceptLabels` or one of `exceptNames`. */
   | {
       readonly kind: 'admits-unlabeled-jobs'

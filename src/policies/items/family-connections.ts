@@ -9,8 +9,15 @@ import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { countUse } from '#policies/needs/count-use'
 import { isPing, type Need, namespacesOf, type Side } from '#policies/needs/need'
 import { activityOf } from '#policies/needs/owner-activity'
-import { findPossibleFamily, type Likeness, type PossibleFamily, shapeOfOwner } from '#policies/needs/possible-families'
+import {
+  countNamespaces,
+  findPossibleFamily,
+  type Likeness,
+  type PossibleFamily,
+  shapeOfOwner,
+} from '#policies/needs/possible-families'
 import type { PodOwner } from '#policies/record/pod-owners'
+import { anyValue } from '#policies/record/required-labels'
 import { dayMicros } from '#policies/record/traffic'
 import { isSuspicious } from './irregularity'
 
@@ -37,6 +44,8 @@ type Kinship = Readonly<Record<Side, Likeness>>
 
 /** The widest comes first. Equal label keys suffice at only one end, or else all calls within an application would be alike. */
 const kinships: readonly Kinship[] = [
+  { source: 'any-namespace', target: 'none' },
+  { source: 'none', target: 'any-namespace' },
   { source: 'label-keys', target: 'none' },
   { source: 'none', target: 'label-keys' },
   { source: 'versions', target: 'versions' },
@@ -59,15 +68,15 @@ const findersOf = memoize((assessment: ClusterAssessment) =>
 )
 
 /** A member that has its rule already is evidence too, so this takes every need. */
-function groupAlikeNeeds({ clusterNeeds, inventory }: ClusterAssessment, kinship: Kinship): Map<Need, readonly Need[]> {
-  const needs = [...clusterNeeds.all.values()].filter(
+function groupAlikeNeeds(assessment: ClusterAssessment, kinship: Kinship): Map<Need, readonly Need[]> {
+  const needs = [...assessment.clusterNeeds.all.values()].filter(
     (need) => !need.group?.isStandard && !isPing(need) && need.unevaluated === undefined,
   )
   const groups = groupBy(needs, (need) => {
     const widening = need.group?.widening
     const ends = sides.map((side) => {
       const { owner, key } = need[side]
-      if (owner !== undefined) return shapeOfOwner(inventory, owner, kinship[side])
+      if (owner !== undefined) return shapeOfOwner(assessment, owner, kinship[side])
       return widening?.peer === undefined || need[side].kind === 'name' ? key : widening.text
     })
     return JSON.stringify([...ends, widening?.ports ?? need.port, need.protocol])
@@ -80,9 +89,7 @@ function joinNeeds(
   kinship: Kinship,
   alike: readonly Need[],
 ): FamilyConnection | undefined {
-  // One Deployment is left to the last kinship, which can also join the versions at the other end.
-  if (sides.some((side) => kinship[side] === 'label-keys' && !hasSeveralShapes(assessment, alike, side)))
-    return undefined
+  if (sides.some((side) => isTooWide(assessment, kinship[side], ownersAt(alike, side)))) return undefined
   const candidates = familiesOf(assessment, alike)
   if (candidates === undefined) return undefined
   const wanted = alike.filter((need) => !isDeniedByUser(assessment, need))
@@ -98,7 +105,24 @@ function joinNeeds(
   }
   const { usual, ofNewMembers } = splitByRoutine(assessment, wanted, candidates)
   if (isCommon(candidates)) return connectionOf([...usual, ...ofNewMembers], true)
-  return connectionOf(usual, true) ?? connectionOf([...usual, ...ofNewMembers], false)
+  const ofUsual = connectionOf(usual, true)
+  const ofAll = connectionOf([...usual, ...ofNewMembers], false)
+  if (ofUsual !== undefined || ofAll === undefined || usual.length < 2) return ofUsual ?? ofAll
+  // Only the new members show that these are a family. Among several usual ones, an intruder would be overlooked.
+  return { ...ofAll, needs: new Set(usual), families: withOnlyMembersOf(usual, ofAll.families), isEstablished: true }
+}
+
+function withOnlyMembersOf(
+  needs: readonly Need[],
+  families: FamilyConnection['families'],
+): FamilyConnection['families'] {
+  const entries = sides.flatMap((side) => {
+    const family = families[side]
+    if (family === undefined) return []
+    const kept = new Set(ownersAt(needs, side))
+    return [[side, { ...family, others: [...family.others, ...family.members.filter((member) => !kept.has(member))] }]]
+  })
+  return Object.fromEntries(entries)
 }
 
 const minCommon = 3
@@ -106,14 +130,23 @@ const minCommon = 3
 /** Whether the connection is what pods with these labels do, so that a new one is expected to do it too. */
 function isCommon(families: FamilyConnection['families']): boolean {
   const all = Object.values(families)
+  const count = (owners: readonly PodOwner[]): number =>
+    owners.reduce((sum, { members }) => sum + Math.max(1, members.size), 0)
+  // Anyone can deploy another service with the labels of a shared chart. A program marks its own with a key.
+  const isOfProgram = ({ labels, sign }: PossibleFamily): boolean =>
+    sign.kind !== 'arrivals' || Object.values(labels).includes(anyValue)
   return (
-    all.some(({ members }) => members.length >= minCommon) &&
-    all.every(({ members, others }) => members.length > others.length)
+    all.some(({ members }) => count(members) >= minCommon) &&
+    all.every((family) => isOfProgram(family) && count(family.members) > count(family.others))
   )
 }
 
-function hasSeveralShapes({ inventory }: ClusterAssessment, needs: readonly Need[], side: Side): boolean {
-  return new Set(ownersAt(needs, side).map((owner) => shapeOfOwner(inventory, owner, 'versions'))).size > 1
+/** Whether a later kinship has the same owners at this end. That one can also join the versions at the other end. */
+function isTooWide(assessment: ClusterAssessment, likeness: Likeness, owners: readonly PodOwner[]): boolean {
+  if (likeness === 'any-namespace') return countNamespaces(owners) < 2
+  return (
+    likeness === 'label-keys' && new Set(owners.map((owner) => shapeOfOwner(assessment, owner, 'versions'))).size < 2
+  )
 }
 
 function ownersAt(needs: readonly Need[], side: Side): readonly PodOwner[] {

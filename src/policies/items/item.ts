@@ -30,7 +30,7 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly namespaces?: readonly string[]
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
-  /** The same for wider rules that are stored as a pattern. */
+  /** Further choices, which store or withdraw a pattern. Each has the id of that pattern. */
   readonly patternOffers?: readonly Item[]
 }
 

@@ -1,9 +1,11 @@
 /** What the selector that is written for a workload matches besides that workload. */
 
 import { printSelector } from '#network/policy/selector-text'
+import type { LabelSelector } from '#objects/model/selector'
 import { type Need, ownersOf } from '#policies/needs/need'
 import { isCreatedAnew } from '#policies/record/label-meanings'
 import { printOwner } from '#policies/record/pod-owners'
+import { anyValue } from '#policies/record/required-labels'
 import { jobNameLabel } from '#policies/record/select-job'
 import { type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
 import type { Risk } from './choices'
@@ -16,25 +18,38 @@ export function selectorFacts(inventory: PodInventory, needs: readonly Need[]): 
     const selection = selectionOf(inventory, owner)
     if (selection === undefined || isWiderThanName(selection)) return []
     return [
-      { kind: 'selected-by', workload: owner.childName ?? owner.name, selector: printSelector(selection.selector) },
+      { kind: 'selected-by', workload: owner.childName ?? owner.name, selector: printLikePattern(selection.selector) },
     ]
   })
 }
 
 export function risksOfSelection(selection: PodSelection): readonly Risk[] {
-  const { owner, selector, others } = selection
+  const { owner, selector, others, laterRuns = [] } = selection
   if (selector.matchExpressions.some(({ key }) => key === jobNameLabel)) return [riskOfJobSelector(selection)]
   const risks: Risk[] = []
-  const twins = others.filter(({ running }) => running.size > 0).map(printOwner)
+  // A finished hook with the selector of a Deployment is part of that application. Two jobs with equal labels are not one.
+  const twins = others
+    .filter((other) => !laterRuns.includes(other))
+    .filter(({ running, isScheduled }) => running.size > 0 || (isScheduled && owner.selector === undefined))
+    .map(printOwner)
   if (twins.length > 0) risks.push({ kind: 'admits-same-labels', workload: owner.name, others: twins })
   if (isWiderThanName(selection))
     risks.push({
       kind: 'admits-matching-pods',
       workload: owner.childName ?? owner.name,
-      selector: printSelector(selector),
+      selector: printLikePattern(selector),
       members: [...owner.members].sort(),
     })
   return risks
+}
+
+/** A key with any value is `KEY=*`. */
+function printLikePattern({ matchLabels, matchExpressions }: LabelSelector): string {
+  const keys = matchExpressions.filter(({ operator }) => operator === 'Exists')
+  return printSelector({
+    matchLabels: { ...matchLabels, ...Object.fromEntries(keys.map(({ key }) => [key, anyValue])) },
+    matchExpressions: matchExpressions.filter((expression) => !keys.includes(expression)),
+  })
 }
 
 function riskOfJobSelector({ owner, others, selector: { matchExpressions } }: PodSelection): Risk {

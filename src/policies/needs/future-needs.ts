@@ -32,7 +32,7 @@ import {
 } from './need'
 import { addNodeUses } from './node-needs'
 import { usesAt } from './other-peers'
-import { addPortRanges } from './port-ranges'
+import { addPortRanges, addPortRangesOfVisitors } from './port-ranges'
 import type { NeedSources } from './recorded-needs'
 
 const minChanging = { addresses: 3, names: 10 }
@@ -47,6 +47,7 @@ export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources, m
   for (const need of outer) noteInterception(sources, need)
   if (sources.evaluator.policyIndex.semantics.view?.lacksEntityRules)
     for (const need of needs.values()) judgeAsAddress(sources, need)
+  addPortRangesOfVisitors(needs, sources)
   const recent = all.filter(({ lastSeen, group }) => lastSeen >= sources.since && lastSeen > 0 && group === undefined)
   const pools = groupBy(recent, (need) => {
     const { source, target, port, protocol } = need

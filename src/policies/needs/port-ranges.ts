@@ -7,8 +7,25 @@ import { labelsMatchSelector } from '#objects/model/meta'
 import { resolvePort } from '#objects/model/pod'
 import { kernelPorts } from '#policies/record/gather-flows'
 import type { PodInventory } from '#policies/record/select-pods'
+import { minPublicClients } from '#policies/rules/public-clients'
+import { everyPublicClient } from './address-ranges'
+import { countUse } from './count-use'
 import { keepsChanging } from './keeps-changing'
-import { addNeed, hasPassed, isPing, keyOfNeed, type Need, type NeedGroup, type PortSource } from './need'
+import {
+  addNeed,
+  anyAddress,
+  hasPassed,
+  isPing,
+  keyOfNeed,
+  type Need,
+  type NeedGroup,
+  namedEnd,
+  type PortSource,
+  publicClients,
+  type Use,
+} from './need'
+import { usesAt } from './other-peers'
+import type { NeedSources } from './recorded-needs'
 import { liveServicesOf } from './service-needs'
 
 const unprivilegedPorts: PortRange = { from: 1024, to: 65_535 }
@@ -17,12 +34,31 @@ const unprivilegedPorts: PortRange = { from: 1024, to: 65_535 }
 const minPoolPorts = 5
 const minChangingPorts = 5
 
-/** The needs between one client and one server, with one protocol. */
+/** The needs between one client, or all public ones, and one server, with one protocol. */
 type Pair = readonly [Need, ...Need[]]
 type Offer = { readonly ports: PortRange; readonly source: PortSource; readonly members: readonly Need[] }
 
 export function addPortRanges(needs: Map<string, Need>, inventory: PodInventory): void {
-  const recorded = [...needs.values()].filter(
+  const pairs = groupBy(
+    candidatesOf(needs),
+    ({ source, target, protocol }) => `${source.key} ${target.key} ${protocol}`,
+  )
+  for (const [key, pair] of pairs) for (const offer of offersOf(inventory, pair)) addOffer(needs, key, offer)
+}
+
+/** Each visitor of a game or media server uses one port, so only all visitors together show that the ports change. */
+export function addPortRangesOfVisitors(needs: Map<string, Need>, sources: NeedSources): void {
+  const visits = candidatesOf(needs).filter((need) => need.source.kind === 'public' && hasPassed(need))
+  for (const [key, same] of groupBy(visits, ({ target, protocol }) => `public ${target.key} ${protocol}`))
+    for (const offer of offersOf(sources.inventory, same)) {
+      const visitors = new Set(offer.members.map(({ source }) => source.key))
+      if (visitors.size < minPublicClients || factsByPort(offer.members).size < 2) continue
+      addOffer(needs, key, offer, (need) => usesAt(sources, need, { kind: 'address', address: anyAddress }))
+    }
+}
+
+function candidatesOf(needs: ReadonlyMap<string, Need>): readonly Need[] {
+  return [...needs.values()].filter(
     (need) =>
       need.port >= unprivilegedPorts.from &&
       need.group === undefined &&
@@ -30,15 +66,15 @@ export function addPortRanges(needs: Map<string, Need>, inventory: PodInventory)
       need.uses.some(({ isProbe }) => !isProbe) &&
       !isPing(need),
   )
-  for (const [key, pair] of groupBy(
-    recorded,
-    ({ source, target, protocol }) => `${source.key} ${target.key} ${protocol}`,
-  )) {
-    const served = servicePortsOf(inventory, pair[0])
-    for (const offer of poolOffers(pair, served)) addOffer(needs, `${key} ${offer.ports.from}`, offer)
-    const offer = undeclaredOffer(pair.filter((need) => !served.has(need.port) && !isDeclaredPort(need)))
-    if (offer !== undefined) addOffer(needs, offer.source === 'kernel' ? key : `${key} ${offer.ports.from}`, offer)
-  }
+}
+
+function offersOf(inventory: PodInventory, pair: Pair): readonly Offer[] {
+  const served = servicePortsOf(inventory, pair[0])
+  const unserved = pair.filter((need) => !served.has(need.port))
+  // The pod of one run can declare the port that it was given, which says nothing about the next run.
+  const ofRuns = new Set(pair[0].target.owner?.hasRuns ? changingOf(unserved.filter(hasPassed)) : [])
+  const offer = undeclaredOffer(unserved.filter((need) => ofRuns.has(need) || !isDeclaredPort(need)))
+  return [...poolOffers(pair, served), ...(offer === undefined ? [] : [offer])]
 }
 
 /** The ports of the server to which its Services lead. */
@@ -63,8 +99,9 @@ function poolOffers(pair: Pair, served: ReadonlySet<number>): readonly Offer[] {
     const members = pair.filter((need) => isIn({ from, to }, need))
     // A record of one day cannot show that a port of the run is the client's fixed one.
     const isSample = pair.length > 1 && members.every(({ facts }) => facts.every(({ days }) => days.size === 1))
-    const isPool = isSample || keepsChanging(factsByPort(members), 2) || members.length * 2 >= size
-    const isOffered = size >= minPoolPorts && members.length < size && isPool && members.some(hasPassed)
+    const used = factsByPort(members)
+    const isPool = isSample || keepsChanging(used, 2) || used.size * 2 >= size
+    const isOffered = size >= minPoolPorts && used.size < size && isPool && members.some(hasPassed)
     return isOffered ? [{ ports: { from, to }, source: 'service', members }] : []
   })
 }
@@ -72,9 +109,9 @@ function poolOffers(pair: Pair, served: ReadonlySet<number>): readonly Offer[] {
 /** `needs` have ports that no setting, container or Service declares. A blocked one joins the range of those that worked. */
 function undeclaredOffer(needs: readonly Need[]): Offer | undefined {
   const passed = needs.filter(hasPassed)
-  const changing = changingOf(passed)
-  if (!changing.every((need) => isIn(kernelPorts, need))) {
-    const members = needs.filter((need) => changing.includes(need) || !hasPassed(need))
+  const changing = new Set(changingOf(passed))
+  if (![...changing].every((need) => isIn(kernelPorts, need))) {
+    const members = needs.filter((need) => changing.has(need) || !hasPassed(need))
     return { ports: unprivilegedPorts, source: 'unknown', members }
   }
   // Only the objects of a server show that it does not declare a port.
@@ -83,19 +120,23 @@ function undeclaredOffer(needs: readonly Need[]): Offer | undefined {
     need.target.owner !== undefined &&
     need.uses.some(({ pair: { target } }) => target.hasPorts) &&
     need.uses.every(({ fact }) => fact?.hasSeveralServers !== true)
-  if (changing.length === 0 && !passed.some(isChosenByKernel)) return undefined
+  if (changing.size === 0 && !passed.some(isChosenByKernel)) return undefined
   const members = needs.filter(
-    (need) => changing.includes(need) || isChosenByKernel(need) || (!hasPassed(need) && isIn(kernelPorts, need)),
+    (need) => changing.has(need) || isChosenByKernel(need) || (!hasPassed(need) && isIn(kernelPorts, need)),
   )
   return { ports: kernelPorts, source: 'kernel', members }
 }
 
 /** The needs whose ports replace each other. A port with far more traffic than the others, or on several days, is a fixed one. */
 function changingOf(needs: readonly Need[]): readonly Need[] {
-  const hitsOf = ({ facts }: Need): number => facts.reduce((sum, { hits }) => sum + hits, 0)
-  const typical = needs.map(hitsOf).sort((a, b) => a - b)[needs.length >> 1] ?? 0
-  const brief = needs.filter((need) => hitsOf(need) <= typical * 4 && need.facts.every(({ days }) => days.size <= 2))
-  return keepsChanging(factsByPort(brief), minChangingPorts) ? brief : []
+  const byPort = [...factsByPort(needs)]
+  const hitsOf = (facts: Need['facts']): number => facts.reduce((sum, { hits }) => sum + hits, 0)
+  const daysOf = (facts: Need['facts']): number => countUse([{ facts }])?.days.size ?? 0
+  const typical = byPort.map(([, facts]) => hitsOf(facts)).sort((a, b) => a - b)[byPort.length >> 1] ?? 0
+  // Among many runs, a few get the same port by chance.
+  const maxDays = Math.max(2, daysOf(needs.flatMap(({ facts }) => facts)) / 4)
+  const brief = new Map(byPort.filter(([, facts]) => hitsOf(facts) <= typical * 4 && daysOf(facts) <= maxDays))
+  return keepsChanging(brief, minChangingPorts) ? needs.filter(({ port }) => brief.has(port)) : []
 }
 
 function isDeclaredPort({ reasons, uses, port, protocol }: Need): boolean {
@@ -111,7 +152,7 @@ function isDeclaredPort({ reasons, uses, port, protocol }: Need): boolean {
 const isIn = ({ from, to }: PortRange, { port }: Need): boolean => port >= from && port <= to
 
 const factsByPort = (needs: readonly Need[]): ReadonlyMap<number, Need['facts']> =>
-  new Map(needs.map(({ port, facts }) => [port, facts]))
+  new Map([...groupBy(needs, ({ port }) => port)].map(([port, same]) => [port, same.flatMap(({ facts }) => facts)]))
 
 const explanations: Readonly<Record<PortSource, string>> = {
   service: 'from a pool that the Service lists',
@@ -119,31 +160,44 @@ const explanations: Readonly<Record<PortSource, string>> = {
   unknown: 'that keep changing, from a range that nothing declares',
 }
 
-/** The lowest and the highest unrecorded port stand for the next ones, so a rule for a part of the range does not suffice. */
-function addOffer(needs: Map<string, Need>, key: string, { ports, source, members }: Offer): void {
+/**
+ * The lowest and the highest unrecorded port stand for the next ones, so a rule for a part of the range does not suffice.
+ * With `usesOfNextVisitor`, the rule is for every public client.
+ */
+function addOffer(
+  needs: Map<string, Need>,
+  key: string,
+  { ports, source, members }: Offer,
+  usesOfNextVisitor?: (need: Need) => readonly Use[],
+): void {
   const [latest] = members.filter(hasPassed).sort((a, b) => b.lastSeen - a.lastSeen)
   if (latest === undefined) return
   const { from, to } = ports
+  const client = usesOfNextVisitor ? namedEnd(publicClients, 'guess') : latest.source
+  const text = `the ports ${from} to ${to}`
+  const peers = usesOfNextVisitor && { ...everyPublicClient, text: `${everyPublicClient.text} on ${text}` }
+  const used = [...factsByPort(members).keys()].sort((a, b) => a - b)
+  const span = source === 'unknown' ? ` between ${used[0]} and ${used.at(-1)}` : ''
   const group: NeedGroup = {
-    key,
+    key: source === 'kernel' ? key : `${key} ${from}`,
     name: {
-      client: latest.source.title,
+      client: client.title,
       server: latest.target.title,
       ports: `:${from}-${to}${latest.protocol === 'TCP' ? '' : `/${latest.protocol}`}`,
     },
-    evidence: `${pluralize(members.length, 'port')} ${explanations[source]}`,
-    widening: { text: `the ports ${from} to ${to}`, ports, portSource: source },
+    evidence: `${pluralize(used.length, 'port')}${span} ${explanations[source]}`,
+    widening: { text, ...peers, ports, portSource: source },
   }
   for (const need of members) need.group = group
-  const isKnown = (port: number): boolean => needs.has(keyOfNeed({ ...latest, port }))
+  const isKnown = (port: number): boolean => needs.has(keyOfNeed({ ...latest, source: client, port }))
   let [lowest, highest] = [from, to]
   while (lowest <= to && isKnown(lowest)) lowest += 1
   while (highest > lowest && isKnown(highest)) highest -= 1
   for (const port of lowest > to ? [] : new Set([lowest, highest])) {
-    const next = addNeed(needs, { ...latest, port })
+    const next = addNeed(needs, { ...latest, source: client, port })
     next.group = group
     next.follows = latest
-    for (const { pair, peer, lastSeen, isProbe } of latest.uses)
+    for (const { pair, peer, lastSeen, isProbe } of usesOfNextVisitor?.(latest) ?? latest.uses)
       if (!isProbe) next.uses.push({ pair: { ...pair, port }, peer, lastSeen })
   }
 }

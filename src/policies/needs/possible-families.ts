@@ -5,31 +5,36 @@ import type { Period } from '#flows/directory'
 import { generatedParts } from '#flows/generated-names'
 import type { Labels } from '#flows/ip-owner'
 import type { Cluster } from '#objects/model/cluster'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { labelsOfProgram, labelsOfVersions } from '#policies/record/choose-labels'
 import { commonLabels, withoutNumbers } from '#policies/record/compare-labels'
 import { hasWrittenTemplate, isCounterOrId, isRoleKey } from '#policies/record/label-meanings'
-import { hasTemplateKind, isUuid, type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { hasTemplateKind, isUuid, type PodOwner } from '#policies/record/pod-owners'
 import { programKeyOf } from '#policies/record/program-key'
 import { selectorOfLabels } from '#policies/record/required-labels'
-import { isValidSelector, ownersMatching, type PodInventory, selectionOf } from '#policies/record/select-pods'
+import { isValidSelector, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { dayMicros } from '#policies/record/traffic'
+import { anyNamespace } from '#policies/rules/rule-draft'
 import type { ClusterNeeds } from './build-needs'
 import { activityOf } from './owner-activity'
+import { controllerOf, siblingsOf } from './sibling-workloads'
 
 type Members = readonly [PodOwner, ...PodOwner[]]
 
 /** A value of `labels` can be `anyValue`. `others` are the present workloads that also have these labels. */
 export type PossibleFamily = {
   readonly members: Members
+  /** `anyNamespace` if the members are in several. */
+  readonly namespace: string
   readonly labels: Labels
   readonly others: readonly PodOwner[]
   readonly sign: FamilySign
 }
 
-/** Why more members can follow. With `controller`, each is created for its own object of one kind. */
+/** Why more members can follow. With `controller`, each is created for its own object. `siblings` are created for the same one. */
 export type FamilySign =
   | { readonly kind: 'arrivals' | 'runs' | 'no-template' | 'generated-name' }
-  | { readonly kind: 'controller'; readonly ownerKind: string }
+  | { readonly kind: 'controller' | 'siblings'; readonly ownerKind: string }
 
 export type FamilyEvidence = {
   readonly inventory: PodInventory
@@ -37,17 +42,25 @@ export type FamilyEvidence = {
   readonly context: { readonly cluster: Cluster }
 }
 
-/** How alike Deployments must be: their labels differ only in numbers, or they have the same keys, or each is alone. */
-export type Likeness = 'versions' | 'label-keys' | 'none'
+/**
+ * How alike Deployments must be: their labels differ only in numbers, or they have the same keys, or each is alone.
+ * With `any-namespace`, owners of any kind need only come from one program.
+ */
+export type Likeness = 'versions' | 'label-keys' | 'none' | 'any-namespace'
 
 /** Equal for owners that can be members of one family. Those without a template need only come from one program. */
-export function shapeOfOwner(inventory: PodInventory, owner: PodOwner, likeness: Likeness): string {
+export function shapeOfOwner(evidence: FamilyEvidence, owner: PodOwner, likeness: Likeness): string {
+  const { inventory } = evidence
+  if (likeness === 'any-namespace') {
+    const key = programKeyOf(inventory, owner)
+    return key === undefined ? owner.key : `${owner.kind} ${key}`
+  }
   if (!hasWrittenTemplate(owner)) {
     const key = programKeyOf(inventory, owner)
     return key === undefined ? shapeOfKeys(owner) : `${owner.namespace} ${owner.kind} ${key}`
   }
   if (likeness === 'none' || !hasTemplateKind(owner)) return owner.key
-  return likeness === 'versions' ? shapeOfVersions(owner) : shapeOfKeys(owner)
+  return likeness === 'versions' ? (siblingsOf(evidence, owner)?.key ?? shapeOfVersions(owner)) : shapeOfKeys(owner)
 }
 
 const shapeOfKeys = memoize(({ namespace, kind, labelSets }: PodOwner): string => {
@@ -66,10 +79,29 @@ const shapeOfVersions = memoize(({ key, namespace, kind, members, labelSets }: P
 
 /** `members` have one shape, and one connection in common. */
 export function findPossibleFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  if (countNamespaces(members) > 1) return findFamilyOfNamespaces(evidence, members)
   if (!hasWrittenTemplate(members[0])) return findProgramFamily(evidence, members)
+  const [siblings, ...others] = new Set(members.map((member) => siblingsOf(evidence, member)))
+  if (siblings !== undefined && others.length === 0) {
+    const sign = { kind: 'siblings', ownerKind: siblings.ownerKind } as const
+    return familyOf(evidence.inventory, members, sign, labelsOfVersions(evidence.inventory, siblings.all))
+  }
   return new Set(members.map(shapeOfVersions)).size === 1
     ? findVersionFamily(evidence, members)
     : findNamedFamily(evidence, members)
+}
+
+export function countNamespaces(owners: readonly PodOwner[]): number {
+  return new Set(owners.map(({ namespace }) => namespace)).size
+}
+
+/** A program can give each user a namespace. Every pod that it has started in this role must have the connection. */
+function findFamilyOfNamespaces(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
+  const { inventory } = evidence
+  if (countNamespaces(members) < minSeries) return undefined
+  const sign = hasWrittenTemplate(members[0]) ? signOfControllers(evidence, members) : signOfProgram(evidence, members)
+  const family = sign && familyOf(inventory, members, sign, labelsOfProgram(inventory, members))
+  return family?.others.length === 0 ? family : undefined
 }
 
 /** Nothing fixes the labels of the next pod that a scheduler starts, so even a single series of runs gets the offer. */
@@ -114,8 +146,12 @@ function findVersionFamily(evidence: FamilyEvidence, members: Members): Possible
     return familyOf(inventory, members, { kind: 'arrivals' }, labelsOfVersions(inventory, members))
   }
   const ownerKind = controllerOf(evidence, first)?.kind
-  if (ownerKind === undefined || !Object.values(first.selector?.matchLabels ?? {}).some(isCounterOrId)) return undefined
-  const family = familyOf(inventory, members, { kind: 'controller', ownerKind }, labelsOfVersions(inventory, members))
+  if (
+    ownerKind === undefined ||
+    !Object.values(selectionOf(inventory, first)?.selector.matchLabels ?? {}).some(isCounterOrId)
+  )
+    return undefined
+  const family = familyOf(inventory, members, { kind: 'controller', ownerKind }, labelsOfProgram(inventory, members))
   return family?.others.length === 0 ? family : undefined
 }
 
@@ -125,19 +161,22 @@ function findVersionFamily(evidence: FamilyEvidence, members: Members): Possible
  */
 function findNamedFamily(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
   const { inventory } = evidence
-  const sign = signOfNamed(evidence, members)
+  const haveArrived = countArrivals(evidence.clusterNeeds, members) >= minSeries
+  const sign = signOfControllers(evidence, members) ?? (haveArrived ? ({ kind: 'arrivals' } as const) : undefined)
   const family = sign && familyOf(inventory, members, sign, labelsOfProgram(inventory, members))
   return family?.others.length === 0 ? family : undefined
 }
 
-function signOfNamed(evidence: FamilyEvidence, members: Members): FamilySign | undefined {
-  const present = members.filter((member) => !isGone(member))
+function signOfControllers(evidence: FamilyEvidence, members: Members): FamilySign | undefined {
+  const present = members.filter(({ running }) => running.size > 0)
   const controllers = present.flatMap((member) => controllerOf(evidence, member) ?? [])
   const [ownerKind, otherKind] = new Set(controllers.map(({ kind }) => kind))
   // The components of one installation have the same controlling object.
-  const haveOwnObjects = new Set(controllers.map(({ name }) => name)).size === present.length
-  if (ownerKind !== undefined && otherKind === undefined && haveOwnObjects) return { kind: 'controller', ownerKind }
-  return countArrivals(evidence.clusterNeeds, members) >= minSeries ? { kind: 'arrivals' } : undefined
+  const haveOwnObjects =
+    new Set(controllers.map(({ name }, at) => `${present[at]?.namespace}/${name}`)).size === present.length
+  return ownerKind !== undefined && otherKind === undefined && haveOwnObjects
+    ? { kind: 'controller', ownerKind }
+    : undefined
 }
 
 function familyOf(
@@ -148,12 +187,9 @@ function familyOf(
 ): PossibleFamily | undefined {
   if (labels === undefined || !isValidSelector(selectorOfLabels(labels))) return undefined
   const own = new Set(members)
-  const matching = ownersMatching(inventory, members[0].namespace, selectorOfLabels(labels))
-  return { members, labels, sign, others: matching.filter((other) => !isGone(other) && !own.has(other)) }
-}
-
-function controllerOf({ context }: FamilyEvidence, owner: PodOwner): { kind: string; name: string } | undefined {
-  return context.cluster.workloads.get(printOwner(owner))?.meta.ownerReferences.find(({ controller }) => controller)
+  const namespace = countNamespaces(members) > 1 ? anyNamespace : members[0].namespace
+  const matching = ownersOfEnd(inventory, { kind: 'labels', namespace, labels })
+  return { members, namespace, labels, sign, others: matching.filter((other) => !isGone(other) && !own.has(other)) }
 }
 
 /** Two are no series: an application that gains one service has two arrivals. */

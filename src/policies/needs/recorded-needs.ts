@@ -28,6 +28,7 @@ import {
   type UsePeer,
   workloadEnd,
 } from './need'
+import { withoutServiceOfRun } from './services-of-runs'
 
 export type NeedSources = {
   readonly inventory: PodInventory
@@ -47,7 +48,11 @@ export type NeedSources = {
 
 export function addRecordedNeeds(needs: Map<string, Need>, sources: NeedSources): void {
   const { collector, ownNode, setAside } = sources.record
-  for (const fact of collectedConnections(collector)) addConnection(needs, sources, fact, fact)
+  const { view } = sources.evaluator.policyIndex.semantics
+  for (const recorded of collectedConnections(collector)) {
+    const fact = view?.seesClusterIps ? recorded : withoutServiceOfRun(sources.inventory, collector.ends, recorded)
+    addConnection(needs, sources, fact, fact)
+  }
   const fromOwnNode = [...collectedConnections(ownNode)]
   const probes = findProbes(fromOwnNode, sources.inventory, sources.probePortsOf)
   for (const fact of fromOwnNode) addConnection(needs, sources, fact, fact, probes.has(fact))

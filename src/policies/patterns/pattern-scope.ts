@@ -11,6 +11,7 @@ import type { Labels } from '#objects/model/meta'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { hasRequiredLabels, selectorOfLabels } from '#policies/record/required-labels'
+import { controllerLabels } from '#policies/record/revisions'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from './pattern'
 import { portsOfPattern, subtractPorts } from './port-sets'
@@ -29,7 +30,8 @@ const knownOwners = memoize((inventory: PodInventory) =>
 
 export function namesOwner(end: PodsEnd, owner: PodOwner): boolean {
   if (!matchesGlob(end.namespace, owner.namespace)) return false
-  if (end.kind === 'labels') return labelSetsOf(owner).some((labels) => hasRequiredLabels(end.labels, labels))
+  if (end.kind === 'labels')
+    return labelSetsOf(owner).some((labels) => hasRequiredLabels(end.labels, { ...labels, ...controllerLabels(owner) }))
   const { name, workloadKind = owner.kind.toLowerCase() } = end
   return (
     workloadKind === owner.kind.toLowerCase() &&

@@ -65,7 +65,7 @@ export function printEnd(end: PatternEnd): string {
   }
 }
 
-function printPorts({ ranges, protocol }: PatternPorts): string {
+export function printPorts({ ranges, protocol }: PatternPorts): string {
   if (ranges === 'any') return protocol === undefined ? '*' : `*/${protocol}`
   return ranges.map((range) => printPortRange(range, '-')).join() + (protocol === 'TCP' ? '' : `/${protocol}`)
 }

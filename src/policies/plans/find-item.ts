@@ -1,5 +1,6 @@
 /** Finds the item of an id: a listed one, a part of one, one of an earlier release, or one that was allowed. */
 
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { addressBitsOf, containsPrefix, printPrefix } from '#base/prefix'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
@@ -12,8 +13,10 @@ import { blocking, removal } from '#policies/items/choices'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
 import { deniedItem, deniedItems, internetChoiceOf } from '#policies/items/codes/connection-denied'
 import { unknownItem } from '#policies/items/codes/connection-unknown'
+import { familyConnectionOf } from '#policies/items/family-connections'
 import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem, RulePart } from '#policies/items/item'
+import { joinedFields } from '#policies/items/join-items'
 import { idOfLastingRule, type LastingRule, lastingRuleOf } from '#policies/items/lasting-offer'
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
@@ -108,6 +111,8 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
   const lasting = findLastingRule(listing, id)
   if (lasting !== undefined) return lasting
   const need = needOfId(listing.assessment, id)
+  const family = need === undefined ? findAllowedFamily(listing, id) : undefined
+  if (family !== undefined) return family
   const isAlone = need !== undefined && (!need.group?.widening || isGuessed(need))
   return findInViews(listing, (view) => {
     const allowed = view.needs.filter((one) => {
@@ -120,6 +125,20 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
+}
+
+/** The item of a possible family whose present members were all allowed. */
+function findAllowedFamily(listing: Listing, id: string): ListedItem | undefined {
+  const { assessment, closed } = listing
+  const items = [...closed.keys()].flatMap((namespace) => {
+    const view = viewOf(assessment, namespace)
+    const needs = needsWith(view, 'allowed').filter((need) => !need.obsolete && familyConnectionOf(assessment, need))
+    return deniedItems(view, needs).map((item) => ({ ...item, namespace }))
+  })
+  const families = groupBy(items, ({ connections: [need] }) => need && familyConnectionOf(assessment, need))
+  const found = [...families.values()].find((same) => same.length > 1 && joinedFields(same).id === id)
+  const members = found?.flatMap((member) => findAllowedItem(listing, member.id) ?? []) ?? []
+  return members[0] && { ...members[0], id, members }
 }
 
 /** The rules that the second id of an item has written beside those for single addresses, in every namespace. */

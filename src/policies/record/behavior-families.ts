@@ -130,8 +130,8 @@ const isRecorded = (candidate: Candidate): candidate is Recorded => candidate.be
 /** Returns the distinct contacts of a member. Those with any of `members` are equal. */
 function contactsWithin(members: readonly Candidate[]): (member: Recorded) => ReadonlyMap<string, Contact> {
   const own = new Set<Contact['peer']>(members.map(({ owner }) => owner))
-  const keyOf = ({ isEgress, peer, port }: Contact): string =>
-    `${isEgress} ${port} ${own.has(peer) ? '' : typeof peer === 'string' ? peer : peer.key}`
+  const keyOf = ({ isEgress, peer, role, port }: Contact): string =>
+    `${isEgress} ${port} ${own.has(peer) ? '' : typeof peer === 'string' ? peer : (role ?? peer.key)}`
   return memoize(
     ({ behavior }: Recorded) =>
       new Map(behavior.contacts.toSorted((a, b) => a.days - b.days).map((contact) => [keyOf(contact), contact])),

@@ -94,7 +94,8 @@ function excludeOthers(
 ): Labels {
   const chosen: Record<string, string> = Object.fromEntries(required)
   const own = new Set(members)
-  const neighbors = (byLabel.get(members[0].namespace) ?? []).filter((owner) => !own.has(owner))
+  const namespaces = new Set(members.map(({ namespace }) => namespace))
+  const neighbors = [...namespaces].flatMap((name) => byLabel.get(name) ?? []).filter((owner) => !own.has(owner))
   let admitted = labelSetsOf(neighbors).filter((labels) => hasRequiredLabels(chosen, labels))
   for (const candidates of spares)
     while (admitted.length > 0) {

@@ -3,7 +3,7 @@
 import type { PortRange } from '#base/port-range'
 import { unverifiedNamespace } from '#flows/capture-gaps'
 import { type Directory, type DirectoryIndex, indexDirectory, type KnownPod } from '#flows/directory'
-import type { MergedConnections } from '#flows/flow-detail'
+import type { FlowDetail, MergedConnections } from '#flows/flow-detail'
 import { dnsPort, isLinkLocal } from '#flows/identify-peer'
 import {
   connectedPort,
@@ -39,6 +39,8 @@ export type ObservedConnection = Traffic & {
   readonly port: number
   /** Set if `port` is the recorded port of the Service's backend, and not the port that the client called. */
   servicePort?: number
+  /** The pod to which the Service led in one of the rows. */
+  backend?: NonNullable<FlowDetail['backend']>
   /** Set if the Service led to this port then, and leads to another now. */
   isFormerPort?: true
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
@@ -228,6 +230,7 @@ function gatherBackend(
 
 function addFact(collector: FlowCollector, flow: ObservedFlow, connection: Connection): ObservedConnection {
   const fact = mergeFact(collector, flow, connection)
+  if (flow.detail?.backend && fact.isEgress) fact.backend ??= flow.detail.backend
   if (flow.detail?.merged) fact.merged = [...(fact.merged ?? []), flow.detail.merged]
   if (!fact.isAllowed && (flow.detail?.failure ?? 'denied') === 'denied') fact.mayBeDenied = true
   const { identity } = connection.peer

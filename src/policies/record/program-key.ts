@@ -12,29 +12,29 @@ import { hasWrittenTemplate, isCommonKey, isPartOfName } from './label-meanings'
 import type { PodOwner, PodOwners } from './pod-owners'
 
 /** `isSeen` says whether the policy engine can select on a label key. */
-export type SelectableOwners = Pick<PodOwners, 'byLabel'> & { readonly isSeen: (key: string) => boolean }
+export type SelectableOwners = Pick<PodOwners, 'byKey' | 'byLabel'> & { readonly isSeen: (key: string) => boolean }
 
-/** The owners of one kind that a program has started get the same key. */
-export function programKeyOf({ byLabel, isSeen }: SelectableOwners, owner: PodOwner): string | undefined {
-  const neighbors = byLabel.get(owner.namespace) ?? []
-  const ranked = getOrAdd(keysByKind(neighbors), owner.kind, () => rankKeys(neighbors, owner.kind))
+/** The owners of one kind that a program has started get the same key, in every namespace. */
+export function programKeyOf({ byKey, isSeen }: SelectableOwners, owner: PodOwner): string | undefined {
+  const ranked = getOrAdd(keysByKind(byKey), owner.kind, () => rankKeys(byKey.values(), owner.kind))
   return ranked.find((key) => keysOf(owner).includes(key) && isSeen(key))
 }
 
-const keysByKind = memoize((_neighbors: readonly PodOwner[]) => new Map<string, readonly string[]>())
+const keysByKind = memoize((_owners: PodOwners['byKey']) => new Map<string, readonly string[]>())
 
 const keysOf = memoize(({ labelSets }: PodOwner) => commonKeys([...labelSets.values()]))
 
 /** The key that most owners have comes first, and then the one with most values, because no user sets that. */
-function rankKeys(neighbors: readonly PodOwner[], kind: string): readonly string[] {
+function rankKeys(known: Iterable<PodOwner>, kind: string): readonly string[] {
   const byKey = new Map<string, PodOwner[]>()
-  for (const owner of neighbors) for (const key of keysOf(owner)) if (!isCommonKey(key)) addToGroup(byKey, key, owner)
+  for (const owner of known) for (const key of keysOf(owner)) if (!isCommonKey(key)) addToGroup(byKey, key, owner)
   const candidates = [...byKey].flatMap(([key, all]) => {
     const owners = all.filter((owner) => owner.kind === kind)
     const hasDomain = key.includes('/')
     const isOfPeople = !hasDomain && all.some((owner) => owner.kind !== kind && hasWrittenTemplate(owner))
-    if (isOfPeople || !owners.some((owner) => identifiesRun(owner, key))) return []
     const values = new Set(owners.flatMap((owner) => valuesOf(owner, key)))
+    const tellsRunsApart = values.size > 1 && owners.every(({ hasRuns }) => hasRuns)
+    if (isOfPeople || !(tellsRunsApart || owners.some((owner) => identifiesRun(owner, key)))) return []
     return { key, owners: owners.length, domain: Number(hasDomain), values: values.size }
   })
   return candidates

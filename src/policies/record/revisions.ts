@@ -106,7 +106,7 @@ function labelsOfNextRun(owner: PodOwner | undefined): Labels {
 }
 
 /** The labels that a Job gives its pods. Only a Job with a fixed name keeps their value. */
-function controllerLabels(owner: PodOwner | undefined): Labels {
+export function controllerLabels(owner: PodOwner | undefined): Labels {
   if (owner?.kind !== 'Job' && owner?.kind !== 'CronJob') return {}
   const name = owner.kind === 'Job' && !owner.hasRuns ? owner.name : 'next-run'
   return { 'job-name': name, [jobNameLabel]: name }

@@ -67,9 +67,15 @@ export function buildLastingInventory(collector: FlowCollector, kind: PolicyKind
   const pods = ownerless.some(isChild) ? ownerless : []
   const childNames = findMergedChildren(plain, pods)
   const parted = childNames.size === 0 ? plain : groupPodOwners(plain.index, recorded, { isRun, childNames })
-  const groupNames = findSuccessions(parted, collector)
+  const { groupNames, groups } = findSuccessions(parted, collector)
   const owners =
     groupNames.size === 0 ? parted : groupPodOwners(plain.index, recorded, { isRun, childNames, groupNames })
+  for (const [key, { comesAndGoes, formerName }] of groups) {
+    const family = owners.byKey.get(key)
+    if (family === undefined) continue
+    family.isScheduled ||= comesAndGoes
+    if (formerName !== family.name) family.formerNames.add(formerName)
+  }
   nameChildren(owners, pods)
   return { ...plain, ...owners }
 }

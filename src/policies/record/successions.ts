@@ -8,7 +8,8 @@ import type { Labels } from '#flows/ip-owner'
 import { findBehaviorFamilies } from './behavior-families'
 import { commonLabels, withoutNumbers } from './compare-labels'
 import type { FlowCollector } from './gather-flows'
-import { behaviorsOf } from './owner-behavior'
+import { isCounterOrId } from './label-meanings'
+import { behaviorsOf, isBrief } from './owner-behavior'
 import type { PodOwner, PodOwners } from './pod-owners'
 import { hasTemplateKind } from './pod-owners'
 import { dayMicros } from './traffic'
@@ -16,11 +17,21 @@ import { dayMicros } from './traffic'
 /** An owner with the times of its flows. Both are infinite if it has not run yet. */
 type Member = Period & { readonly owner: PodOwner }
 
+/** What remains of a UUID without its long parts. Four hexadecimal digits can all be letters. */
+const middleOfUuid = /(?:-[0-9a-f]{4}){3}(?=-|$)/
+
 const hourMicros = 3600 * microsPerSecond
 const minUnrelatedRuns = 3
 
-/** Returns the name of its group for the key of each member. A likeness alone makes no group: the record must show a replacement. */
-export function findSuccessions(owners: PodOwners, collector: FlowCollector): ReadonlyMap<string, string> {
+export type Successions = {
+  /** The name of its group, by the key of each member. */
+  readonly groupNames: ReadonlyMap<string, string>
+  /** By the key of each group. With `comesAndGoes`, it has had no member at times, so having none does not end it. */
+  readonly groups: ReadonlyMap<string, { readonly comesAndGoes: boolean; readonly formerName: string }>
+}
+
+/** A likeness alone makes no group: the record must show a replacement. */
+export function findSuccessions(owners: PodOwners, collector: FlowCollector): Successions {
   const selectable = [...owners.byKey.values()].filter((owner) => !owner.isHostNetwork && owner.labelSets.size > 0)
   const names = new Map<string, string>()
   const behaviors = behaviorsOf(owners, collector)
@@ -32,14 +43,16 @@ export function findSuccessions(owners: PodOwners, collector: FlowCollector): Re
   const members = selectable
     .filter(({ kind, hasRuns }) => kind === 'Pod' || kind === 'Job' || (hasRuns && !hasTemplateKind({ kind })))
     .map(memberOf)
-  const taken = new Set<string>()
+  const groups = new Map<string, { comesAndGoes: boolean; formerName: string }>()
   const addGroup = (group: readonly [Member, ...Member[]]): void => {
     const { namespace, kind } = group[0].owner
     const isTaken = (key: string): boolean =>
-      taken.has(key) || (owners.byKey.has(key) && !group.some(({ owner }) => owner.key === key))
-    let name = commonName(group)
+      groups.has(key) || (owners.byKey.has(key) && !group.some(({ owner }) => owner.key === key))
+    let name = commonName(group) || nameFromLabels(group, isCounterOrId) || 'runs'
     if (isTaken(`${namespace}/${kind}/${name}`)) name += `-${sha256Hex(likenessOf(group[0]), 4).toLowerCase()}`
-    taken.add(`${namespace}/${kind}/${name}`)
+    // Up to 0.8.0, an id could become the name of a group.
+    const formerName = (commonName(group) === '' && nameFromLabels(group, () => false)) || name
+    groups.set(`${namespace}/${kind}/${name}`, { comesAndGoes: comesAndGoes(group), formerName })
     for (const { owner } of group) names.set(owner.key, name)
   }
   for (const family of groupBy(members, labelKeysOf).values()) {
@@ -50,7 +63,19 @@ export function findSuccessions(owners: PodOwners, collector: FlowCollector): Re
   const ungrouped = selectable.filter(({ key, isScheduled }) => !names.has(key) && !isScheduled)
   for (const [first, ...others] of findBehaviorFamilies(owners, ungrouped, behaviors))
     addGroup([memberOf(first), ...others.map(memberOf)])
-  return names
+  return { groupNames: names, groups }
+}
+
+/** Versions follow each other without a pause. Sessions and runs are brief, or leave days without any. */
+function comesAndGoes(members: readonly Member[]): boolean {
+  if (members.length < minUnrelatedRuns) return false
+  const recorded = members.filter(({ from }) => Number.isFinite(from)).sort((a, b) => a.from - b.from)
+  let end = recorded[0]?.until ?? 0
+  for (const { from, until } of recorded) {
+    if (from - end > 2 * dayMicros) return true
+    end = Math.max(end, until)
+  }
+  return recorded.filter(isBrief).length * 2 > members.length
 }
 
 function labelsOf({ owner }: Member): Labels {
@@ -72,7 +97,7 @@ function likenessOf(member: Member): string {
     ([key, value]) => `${key}=${runKeys.has(key) ? '#' : withoutNumbers(value)}`,
   )
   return JSON.stringify([
-    kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name).replaceAll('-#', ''),
+    kind === 'Pod' ? name.split('-')[0] : withoutNumbers(name.replace(middleOfUuid, '')).replaceAll('-#', ''),
     values.sort(),
   ])
 }
@@ -93,7 +118,7 @@ function endOfFirstRun({ owner, from, until }: Member): Instant {
 /** Members with unrelated names, such as those of branches, are a group if new ones came on several days and most never returned. */
 function areSingleRuns(family: readonly Member[], likes: readonly (readonly Member[])[]): boolean {
   const single = likes.flatMap(([member, second]) =>
-    member !== undefined && second === undefined && member.until - member.from < dayMicros / 2 ? member : [],
+    member !== undefined && second === undefined && isBrief(member) ? member : [],
   )
   const days = new Set(single.map(({ from }) => Math.floor(from / dayMicros)))
   return days.size >= minUnrelatedRuns && single.length * 2 > likes.length && sharedValues(family).length > 0
@@ -107,6 +132,9 @@ function sharedValues(members: readonly Member[]): readonly string[] {
 function commonName(members: readonly Member[]): string {
   const [first = [], ...others] = members.map(({ owner }) => owner.name.split('-'))
   const end = first.findIndex((word, at) => (at > 0 && /\d/.test(word)) || others.some((words) => words[at] !== word))
-  const name = first.slice(0, end < 0 ? undefined : end).join('-')
-  return name || (sharedValues(members).find((value) => /^[a-z\d]+(?:-[a-z\d]+)*$/.test(value)) ?? 'runs')
+  return first.slice(0, end < 0 ? undefined : end).join('-')
+}
+
+function nameFromLabels(members: readonly Member[], isUnfit: (value: string) => boolean): string | undefined {
+  return sharedValues(members).find((value) => /^[a-z\d]+(?:-[a-z\d]+)*$/.test(value) && !isUnfit(value))
 }

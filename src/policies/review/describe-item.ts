@@ -60,11 +60,9 @@ export function describeItem<Situation extends AnySituation>(
   view: Assessed,
   item: Item<Situation>,
 ): ReviewItem<Situation> {
-  const { id, kind, section, title, situation, alternative = [], patternOffers = [] } = item
-  const wider = [alternative, patternOffers]
-    .flat()
-    .flatMap(choicesOf)
-    .filter(({ verb }) => verb === 'allow')
+  const { id, kind, section, title, situation, alternative, patternOffers = [] } = item
+  const allowing = alternative === undefined ? [] : choicesOf(alternative).filter(({ verb }) => verb === 'allow')
+  const wider = [...allowing, ...patternOffers.flatMap(choicesOf)]
   const own = choicesOf(item)
   const recorded = recordedTrafficOf(item.connections)
   return {

@@ -105,7 +105,7 @@ export function wordRisk(risk: Risk): string {
     case 'address-can-change':
       return 'The call fails when the server gets another address.'
     case 'next-member-fails':
-      return 'The call fails for a later run, user or version with other labels.'
+      return 'The call fails for any later one that has other labels.'
     case 'may-be-rarely-needed':
       return 'An alert, a failover or a feature that is turned off can still need it.'
     case 'may-be-intruder':
@@ -126,6 +126,12 @@ export function wordRisk(risk: Risk): string {
       return `${joinWithLimit(risk.others, 3)} has the labels of ${risk.workload}, and gets the same access.`
     case 'admits-other-members':
       return `That includes ${joinWithLimit(risk.others, 5)}, which this item is not about.`
+    case 'admits-any-namespace':
+      return 'Whoever can create a pod in any namespace can give it these labels.'
+    case 'members-reach-each-other':
+      return 'Each of these clients can then reach all of these servers, also those of another run, user or instance.'
+    case 'other-value-fails':
+      return `The call still fails for a pod with another value of ${risk.keys.join(' or ')}.`
     case 'admits-unlabeled-jobs':
       return wordJobSelector(risk)
     case 'admits-matching-pods':

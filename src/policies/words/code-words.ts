@@ -46,10 +46,10 @@ const wordings: Wordings = {
   'family-possible': ({ families, newcomers }) => ({
     facts: [...[...new Set(families.map(wordFamily))].map(why), ...wordNewcomers(newcomers)],
   }),
-  'connection-admitted': ({ count }) => ({
+  'connection-admitted': ({ count, pattern }) => ({
     facts: [
       why(
-        `you blocked ${count === 1 ? 'this connection' : 'these connections'}, but a rule admits ${count === 1 ? 'it' : 'them'}`,
+        `you blocked ${count === 1 ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${count === 1 ? 'it' : 'them'}`,
       ),
     ],
     accepting: 'Keep the rule. What you blocked goes on working.',

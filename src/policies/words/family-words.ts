@@ -5,7 +5,7 @@ import type { Effect, FamilyEnd } from '#policies/items/choices'
 import type { FamilyPossible } from '#policies/items/codes/family-possible'
 import { anyValue } from '#policies/record/required-labels'
 import type { FactLine } from './layout'
-import { firstLines } from './phrases'
+import { counted, firstLines } from './phrases'
 
 export function wordFamily({ members, sign }: FamilyPossible['families'][number]): string {
   const names = joinWithLimit(members, 4)
@@ -15,6 +15,8 @@ export function wordFamily({ members, sign }: FamilyPossible['families'][number]
       return isOne
         ? `a ${sign.ownerKind} has created ${names}, and the next one can have other labels`
         : `${names} each belong to their own ${sign.ownerKind}, so more can follow`
+    case 'siblings':
+      return `a ${sign.ownerKind} has a workload for each replica, such as ${names}, and can add others`
     case 'runs':
       return `${names} ${isOne ? 'is' : 'are'} started anew for each run, and the next run can have other labels`
     case 'generated-name':
@@ -28,15 +30,17 @@ export function wordFamily({ members, sign }: FamilyPossible['families'][number]
 
 export function wordNewcomers(newcomers: FamilyPossible['newcomers']): readonly FactLine[] {
   if (newcomers.length === 0) return []
-  const lines = newcomers.map(({ id, title }) => `${id}  ${title}`)
-  return ['these are new or rare, and each has an id of its own:', ...firstLines(lines, 4)].map((text) => ({
-    label: 'Unusual',
-    text,
-  }))
+  const lines = newcomers.map(({ id, title, days }) => `${id}  ${title}, on ${counted(days, 'day')}`)
+  return ['these are new or rare, so block any that you do not expect by its own id:', ...firstLines(lines, 4)].map(
+    (text) => ({
+      label: 'Unusual',
+      text,
+    }),
+  )
 }
 
-export function wordFamilyRule({ client, server }: Extract<Effect, { kind: 'allow-family' }>): string {
-  return `Allow it from ${wordEnd(client)}${client.kind === 'labels' ? ',' : ''} to ${wordEnd(server)}.`
+export function wordFamilyRule({ client, server, ports }: Extract<Effect, { kind: 'allow-family' }>): string {
+  return `Allow ${ports.includes('-') ? 'all of the ports' : 'port'} ${ports} from ${wordEnd(client)}${client.kind === 'labels' ? ',' : ''} to ${wordEnd(server)}.`
 }
 
 function wordEnd(end: FamilyEnd): string {

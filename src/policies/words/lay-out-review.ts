@@ -2,7 +2,7 @@
 
 import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { joinWithLimit } from '#base/text'
+import { compareText, joinWithLimit } from '#base/text'
 import { printLength } from '#flows/recorded-period'
 import { coveredPart, printCoveredPeriod } from '#policies/coverage/covered-time'
 import type { ApplyPlan } from '#policies/review/apply-plan'
@@ -167,12 +167,19 @@ function wordRecord({ reports, isCluster }: Review): readonly string[] {
 }
 
 function wordStopping({ decided, undecided, ended }: StoppingTraffic, maxLines: number): readonly string[] {
+  const titlesOfEnded = ended
+    .toSorted((a, b) => compareText(b.lastSeen, a.lastSeen))
+    .map(({ client, server }) => `${client} → ${server}`)
   const lines = [
     ...(undecided.length === 0
       ? []
       : [`${counted(undecided.length, 'recorded connection')} that you have not decided yet`]),
     ...firstLines(wordBlocked(decided, 'blocked by you'), maxLines + 2),
-    ...(ended.length === 0 ? [] : [`${counted(ended.length, 'earlier connection')} that nothing makes any more`]),
+    ...(ended.length === 0
+      ? []
+      : [
+          `${counted(ended.length, 'earlier connection')} that nothing makes any more: ${joinWithLimit(titlesOfEnded, maxLines / 2)}`,
+        ]),
   ]
   return lines.length === 0 ? ['no recorded connection'] : lines
 }

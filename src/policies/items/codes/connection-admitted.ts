@@ -8,6 +8,7 @@ import { type Assessed, editableDirections } from '#policies/assessment/namespac
 import { decisionsOf, denialsOf, isDeniedByUser, ownersByTitle } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
+import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { addNeed, anyAddress, isGuessed, type Need, needTitle, publicClients } from '#policies/needs/need'
@@ -19,7 +20,12 @@ import { isListedHere } from '../listing'
 import { allowingRules, distinct, keyOfPart, partsOf } from '../rule-parts'
 import { wideRulesAdmitting } from '../wide-rules'
 
-export type ConnectionAdmitted = { readonly kind: 'connection-admitted'; readonly count: number }
+/** `pattern` is set if the rule is that of an allowed pattern. */
+export type ConnectionAdmitted = {
+  readonly kind: 'connection-admitted'
+  readonly count: number
+  readonly pattern?: string
+}
 
 export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmitted>[] {
   const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf, namespace } = assessed
@@ -49,7 +55,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
     // A rule for the internet or a range goes whole, and the other servers behind it become items again.
     const wide = need.target.owner === undefined ? wideRulesAdmitting(assessed, need, laterUsesOf(need)) : []
     const isWide = wide.length > 0
-    return {
+    const item: Item<ConnectionAdmitted> = {
       id: idOfNeed(need, 'open'),
       kind: 'open',
       section: 'open',
@@ -68,7 +74,22 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       widening: isWide ? theInternet : undefined,
       isDecidedByNeed: true,
     }
+    const stated = isWide
+      ? undefined
+      : patternsWith(assessed, 'allow').find(({ pattern }) => overlapsNeed(assessed, pattern, need))
+    return stated === undefined ? item : withWithdrawal(item, stated)
   })
+}
+
+/** No rule of a pattern can leave out one connection, so only withdrawing the pattern blocks it. */
+function withWithdrawal(item: Item<ConnectionAdmitted>, { id, text }: StatedPattern): Item<ConnectionAdmitted> {
+  const withdrawal = { ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }
+  return {
+    ...item,
+    situation: { ...item.situation, pattern: text },
+    choices: [acceptance],
+    patternOffers: [{ ...item, id, choices: [withdrawal] }],
+  }
 }
 
 /** A denial is tested against the files even if the record has no such flow any more. */

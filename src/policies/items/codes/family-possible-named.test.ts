@@ -99,3 +99,19 @@ test('the same task of two pipelines is one item, which offers every pipeline', 
   expect(items).toHaveLength(1)
   expect(items[0].facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/pipeline=* -> pay/db:5432' })
 })
+
+test('the Deployments that an operator has for the replicas of one role are one item', () => {
+  const monitors = ['a', 'b', 'c'].map((id) => ({ name: `mon-${id}`, labels: { app: 'mon', mon: id }, owner: 'store' }))
+  const [item] = withCode(reviewDeployments(monitors).run(), 'family-possible')
+  expect(item.facts).toContainEqual({ kind: 'offered-pattern', pattern: 'pay/app=mon -> pay/db:5432' })
+})
+
+test('a new Deployment with the labels of a shared chart stays a suspicious item of its own', () => {
+  const services = Object.entries({ cart: 10, till: 10, mail: 15, miner: 23 }).map(([name, from]) => ({
+    name,
+    from,
+    labels: { 'app.kubernetes.io/name': 'service', 'app.kubernetes.io/instance': name },
+  }))
+  const items = withCode(reviewDeployments(services).run(), 'connection-denied')
+  expect(items).toContainEqual(expect.objectContaining({ section: 'suspicious', title: 'pay/miner → pay/db:5432' }))
+})

@@ -4,20 +4,23 @@ import { parsePrefixOrIp } from '#base/prefix'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
-import { statePattern } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
+import { countUse } from '#policies/needs/count-use'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
-import { addressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
+import { addressesOf, type Need, ownersOf, portTitle, type Widening } from '#policies/needs/need'
 import type { FamilySign, PossibleFamily } from '#policies/needs/possible-families'
 import { parsePattern } from '#policies/patterns/parse-pattern'
-import { type Pattern, type PatternEnd, printEnd } from '#policies/patterns/pattern'
+import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
+import { isRoleKey } from '#policies/record/label-meanings'
 import { printOwner } from '#policies/record/pod-owners'
-import { labelsText } from '#policies/rules/rule-draft'
-import { blocking, type Choice, choice, type FamilyEnd, type Risk } from '../choices'
+import { anyValue } from '#policies/record/required-labels'
+import { anyNamespace, labelsText } from '#policies/rules/rule-draft'
+import { blocking, type Choice, type Risk } from '../choices'
 import { distinctValues, type Fact } from '../facts'
 import { type FamilyConnection, familyConnectionOf } from '../family-connections'
-import { type AnySituation, type Item, type ListedItem, verbsOf } from '../item'
+import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
+import { patternOffer } from '../pattern-offer'
 import { sharedLabelRisks } from '../side-effects'
 import { internetChoiceOf } from './connection-denied'
 
@@ -30,7 +33,7 @@ export type FamilyPossible = {
     readonly sign: FamilySign
   }[]
   /** The connections that would be suspicious, but for the other members. */
-  readonly newcomers: readonly { readonly id: string; readonly title: string }[]
+  readonly newcomers: readonly { readonly id: string; readonly title: string; readonly days: number }[]
 }
 
 /** Replaces the items of those workloads by one. Its own id allows them, and a further id the family. */
@@ -65,12 +68,8 @@ function familyItem(
   const [need] = connections
   const patterns = need === undefined ? [] : patternsOf(assessment, families, need, members)
   if (need === undefined || patterns.length === 0) return undefined
-  const isStated = ({ kind }: Fact | Risk): boolean =>
-    !(isEstablished && signsOfIntruder.has(kind)) && !(members.length > 1 && factsOfOneMember.has(kind))
-  const risks = distinctValues(allowChoicesOf(members).flatMap((own) => own.risks)).filter(isStated)
-  const newcomers = members.flatMap(({ id, title, section: own }) =>
-    isEstablished && own === 'suspicious' ? { id, title } : [],
-  )
+  const newcomers = isEstablished ? newcomersOf(members) : []
+  const risks = sharedRisksOf(connection, members, newcomers)
   const item: ListedItem<FamilyPossible> = {
     ...fields,
     section: section === 'usual' || (section === 'suspicious' && isEstablished) ? 'question' : section,
@@ -81,16 +80,11 @@ function familyItem(
       families: distinctValues(Object.values(families).map(describeFamily)),
       newcomers,
     },
-    facts: joinedFacts(members).filter((fact) => fact.kind !== 'offered-pattern' && isStated(fact)),
+    facts: factsOf(connection, members),
     choices: [...presentChoiceOf(members, risks), blocking(members.length, section === 'blocked')],
   }
-  const singleOwners = (['source', 'target'] as const).flatMap((side) => (!families[side] && need[side].owner) || [])
-  const familyRisks = distinctValues([
-    ...risks.filter(({ kind }) => !risksOfOwnSelector.has(kind)),
-    ...sharedLabelRisks(assessment.inventory, singleOwners),
-    ...Object.values(families).flatMap(sameLabelRisks),
-  ])
-  const offers = patterns.map((pattern) => offerOf(item, pattern, familyRisks))
+  const familyRisks = risksOfOffer(assessment, families, need, risks)
+  const offers = patterns.map((pattern) => patternOffer(item, pattern, familyRisks))
   const internet = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
   const internetRisks = [...risks.filter(({ kind }) => kind !== 'address-can-change'), nextMemberFails]
   return {
@@ -108,10 +102,63 @@ const nextMemberFails: Risk = { kind: 'next-member-fails' }
 const signsOfIntruder: ReadonlySet<string> = new Set(['unusual', 'undeclared', 'may-be-intruder'])
 
 /** These would be repeated for each member. */
-const factsOfOneMember: ReadonlySet<string> = new Set(['pod-without-owner', 'workload-gone', 'grouped', 'selected-by'])
+const factsOfOneMember: ReadonlySet<string> = new Set(['pod-without-owner', 'workload-gone', 'grouped'])
 
 /** The rule for a family does not have the selectors of its members. */
 const risksOfOwnSelector: ReadonlySet<string> = new Set(['admits-matching-pods', 'admits-same-labels', 'admits-peers'])
+
+const maxSelectors = 2
+
+function factsOf({ isEstablished }: FamilyConnection, members: Members): readonly Fact[] {
+  const facts = joinedFacts(members)
+  const selectors = facts.filter(({ kind }) => kind === 'selected-by').slice(0, maxSelectors)
+  return facts.filter((fact) => {
+    if (fact.kind === 'selected-by') return selectors.includes(fact)
+    if (fact.kind === 'offered-pattern' || (isEstablished && signsOfIntruder.has(fact.kind))) return false
+    return members.length === 1 || !factsOfOneMember.has(fact.kind)
+  })
+}
+
+/** The rarest comes first. */
+function newcomersOf(members: Members): FamilyPossible['newcomers'] {
+  return members
+    .filter(({ section }) => section === 'suspicious')
+    .map(({ id, title, connections }) => ({ id, title, days: countUse(connections)?.days.size ?? 0 }))
+    .sort((a, b) => a.days - b.days)
+}
+
+function sharedRisksOf(
+  { isEstablished }: FamilyConnection,
+  members: Members,
+  newcomers: FamilyPossible['newcomers'],
+): readonly Risk[] {
+  const own = new Set(members.flatMap(({ connections }) => connections.flatMap(ownersOf)).map(printOwner))
+  const risks = distinctValues(allowChoicesOf(members).flatMap((allowing) => allowing.risks))
+    .filter(({ kind }) => !(isEstablished && signsOfIntruder.has(kind)))
+    .filter(
+      (risk) =>
+        members.length === 1 || risk.kind !== 'admits-same-labels' || !risk.others.every((other) => own.has(other)),
+    )
+  return newcomers.length === 0
+    ? risks
+    : [{ kind: 'admits-unusual', connections: newcomers.map(({ title }) => title) }, ...risks]
+}
+
+/** `shared` are the risks of allowing the present members. */
+function risksOfOffer(
+  { inventory }: ClusterAssessment,
+  families: FamilyConnection['families'],
+  need: Need,
+  shared: readonly Risk[],
+): readonly Risk[] {
+  const singleOwners = (['source', 'target'] as const).flatMap((side) => (!families[side] && need[side].owner) || [])
+  return [
+    ...shared.filter(({ kind }) => !risksOfOwnSelector.has(kind)),
+    ...sharedLabelRisks(inventory, singleOwners),
+    ...(families.source && families.target ? [{ kind: 'members-reach-each-other' } as const] : []),
+    ...Object.values(families).flatMap(risksOfFamily),
+  ]
+}
 
 function titleOf(members: Members, need: Need): string {
   const [{ title, widening }, second] = members
@@ -119,11 +166,14 @@ function titleOf(members: Members, need: Need): string {
   const connections = members.flatMap((member) => member.connections)
   const { name } = (widening?.peer && need.group) ?? {}
   const client = (need.source.owner === undefined && name?.client) || listEnds(connections, 'source')
-  const server = (need.target.owner === undefined && name?.server) || listEnds(connections, 'target')
-  return `${client} → ${server}${widening?.ports ? `:${widening.ports.from}-${widening.ports.to}` : portTitle(need)}`
+  const areToItself = connections.every(({ source, target }) => source.key === target.key)
+  const server = areToItself
+    ? 'their own pods'
+    : (need.target.owner === undefined && name?.server) || listEnds(connections, 'target')
+  return `${client} → ${server}${widening?.ports ? need.group?.name.ports : portTitle(need)}`
 }
 
-/** A server on the internet has two patterns: for its address, and for the internet. */
+/** Without rules for names, a name has two patterns: for its address, and for its network or the internet. */
 function patternsOf(
   { inventory, context }: ClusterAssessment,
   families: FamilyConnection['families'],
@@ -131,7 +181,7 @@ function patternsOf(
   members: Members,
 ): readonly Pattern[] {
   const endOf = (family: PossibleFamily | undefined): PatternEnd | undefined =>
-    family && { kind: 'labels', namespace: family.members[0].namespace, labels: family.labels }
+    family && { kind: 'labels', namespace: family.namespace, labels: family.labels }
   const patternOf = (wider: Widening | undefined, target = endOf(families.target)): readonly Pattern[] => {
     const text = patternOfNeed(inventory, need, wider, { source: endOf(families.source), target })
     return text === undefined ? [] : [parsePattern(text, '--allow')]
@@ -143,39 +193,24 @@ function patternsOf(
   const connections = members.flatMap((member) => member.connections)
   const [address = '', second] = new Set(connections.flatMap(addressesOf))
   const prefix = second === undefined ? parsePrefixOrIp(address) : undefined
-  if (prefix !== undefined) return [...patternOf(widening, { kind: 'range', prefix }), ...internet]
   const range = lastingRangeOf(inventory, { ...need, uses: connections.flatMap(({ uses }) => uses) })
-  return range === undefined ? internet : patternOf({ ...widening, ...range })
-}
-
-/** With the id of the pattern, the decision is repeated and undone as that of any pattern. */
-function offerOf(item: Item, pattern: Pattern, risks: readonly Risk[]): Item & { readonly pattern: string } {
-  const { id, text } = statePattern({ verb: 'allow', pattern })
-  const own: readonly Risk[] =
-    pattern.server.kind === 'internet'
-      ? distinctValues([{ kind: 'data-can-leave' }, ...risks.filter(({ kind }) => kind !== 'address-can-change')])
-      : risks
-  const choices = [
-    choice(
-      'allow',
-      { kind: 'allow-family', client: describeEnd(pattern.client), server: describeEnd(pattern.server) },
-      own,
-    ),
+  return [
+    ...(prefix === undefined ? [] : patternOf(widening, { kind: 'range', prefix })),
+    ...(range === undefined ? internet : patternOf({ ...widening, ...range })),
   ]
-  return { ...item, id, formerIds: [], pattern: text, choices }
-}
-
-function describeEnd(end: PatternEnd): FamilyEnd {
-  if (end.kind === 'labels') return end
-  return end.kind === 'internet' ? { kind: 'internet' } : { kind: 'named', name: printEnd(end) }
 }
 
 function describeFamily({ members, labels, sign }: PossibleFamily): FamilyPossible['families'][number] {
   return { members: members.map(({ name, childName }) => childName ?? name).sort(), labels: labelsText(labels), sign }
 }
 
-function sameLabelRisks({ others }: PossibleFamily): readonly Risk[] {
-  return others.length === 0 ? [] : [{ kind: 'admits-other-members', others: others.map(printOwner) }]
+function risksOfFamily({ others, labels, namespace }: PossibleFamily): readonly Risk[] {
+  const risks: Risk[] = []
+  const keys = Object.keys(labels).filter((key) => labels[key] !== anyValue && !isRoleKey(key))
+  if (others.length > 0) risks.push({ kind: 'admits-other-members', others: others.map(printOwner) })
+  if (namespace === anyNamespace) risks.push({ kind: 'admits-any-namespace' })
+  if (keys.length > 0) risks.push({ kind: 'other-value-fails', keys })
+  return risks
 }
 
 function allowChoicesOf(members: Members): readonly Choice[] {

@@ -9,7 +9,10 @@ import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections, removableObstacles } from '#policies/assessment/namespace-view'
 import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
+import { patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { overlapsNeed, patternsWith, type StatedPattern, type Stating } from '#policies/decisions/stated-patterns'
 import { type Need, type NeedGroup, needTitle, ownersOf, portTitle } from '#policies/needs/need'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { passingKeys } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
@@ -21,6 +24,7 @@ import { joinedFields, joinItems, listEnds } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf, type Offering } from '../lasting-offer'
 import { isListedHere } from '../listing'
 import { offeredPatternFacts } from '../pattern-facts'
+import { patternOffer } from '../pattern-offer'
 import { allowingRules, distinct, partsOf, prefixOf } from '../rule-parts'
 
 export type RuleFragile = {
@@ -131,14 +135,14 @@ function rangeItem(
 
 /** The rules for the addresses of one peer are one item, which also offers a rule that lasts. */
 export function joinFragilePeers<Situation extends AnySituation>(
-  offering: Offering,
+  offering: Offering & Stating,
   items: readonly ListedItem<Situation>[],
 ): readonly ListedItem<Situation>[] {
   const keyOf = (item: ListedItem): string | undefined => {
     const [need] = item.connections
     // The offered rule has one port, which does not help a range of ports.
     if (need === undefined || !isAboutAddresses(item.situation) || portRangeOf(item)) return undefined
-    return lastingRuleOf(offering, need)?.key ?? keyOfOutsideEnd(need)
+    return `${lastingRuleOf(offering, need)?.key ?? keyOfOutsideEnd(need)} ${patternForLabels(offering, need)?.id}`
   }
   return joinItems(items, keyOf, (members) => {
     const fields = joinedFields(members)
@@ -149,9 +153,23 @@ export function joinFragilePeers<Situation extends AnySituation>(
     const item = { ...members[0], ...fields, title }
     const rule = lastingRuleOf(offering, need)
     if (rule === undefined) return item
+    const source = patternForLabels(offering, need)?.pattern.client
+    const wider = source && patternOfNeed(offering.inventory, need, rule.widening, { source })
+    if (wider !== undefined) {
+      // The members would accept the risk that the pattern removes.
+      const offer = patternOffer({ ...item, members: [] }, parsePattern(wider, '--allow'), [])
+      return { ...item, facts: [{ kind: 'offered-pattern', pattern: wider }], patternOffers: [offer] }
+    }
     const facts = offeredPatternFacts(offering, connections, rule.widening)
     return { ...item, facts, alternative: lastingOffer(item, members, rule) }
   })
+}
+
+/** The rule that lasts must be for the same pods as such a pattern, which include future ones. */
+function patternForLabels(stating: Stating, need: Need): StatedPattern | undefined {
+  return patternsWith(stating, 'allow').find(
+    ({ pattern }) => pattern.client.kind === 'labels' && overlapsNeed(stating, pattern, need),
+  )
 }
 
 function isAboutAddresses(situation: AnySituation): boolean {

@@ -1,0 +1,128 @@
+/** A run can have a server, a Service, a port or a namespace of its own. Its rule must hold for those of the next run. */
+import { expect, test } from 'vitest'
+import { changingPods, endOfDeployment, suffixOf, twoWeeks } from '../support/changing-pods'
+
+function endOfRun(kind: string, role: string, day: number, port = 0) {
+  const name = `${role}-${400 + day}`
+  const address = `10.244.${port === 0 ? 3 : 4}.${day}`
+  const labels = { app: role, 'example.org/run': `${400 + day}` }
+  return { namespace: 'jobs', name: `${name}-${suffixOf(day)}`, address, port, workload: { kind, name }, labels }
+}
+
+/** The client calls a Service that the objects no longer have. */
+function callThroughService(day: number, client: object, server: ReturnType<typeof endOfRun>, selector: object) {
+  const service = { kind: 'service', namespace: 'jobs', name: server.workload.name, labels: selector }
+  return [
+    {
+      day,
+      direction: 'EGRESS',
+      pod: client,
+      peer: { ...service, address: `10.96.1.${day}`, port: 80 },
+      node: 'a',
+      backend: server,
+    },
+    { day, direction: 'INGRESS', pod: server, peer: { kind: 'pod', ...client } },
+  ]
+}
+
+const titlesOf = (items) => items.map(({ title }) => title)
+
+test('a Deployment for each run keeps its connection while none exists', async () => {
+  const { addFlows, itemsOfPods } = changingPods([])
+  for (const day of [1, 3, 6, 10]) {
+    const server = endOfRun('Deployment', 'receiver', day, 22)
+    addFlows(callThroughService(day, endOfRun('Job', 'sender', day), server, server.labels))
+  }
+  expect(titlesOf(await itemsOfPods())).toEqual(['jobs/sender → jobs/receiver:22'])
+})
+
+test('the summary names the connection of a single Deployment that was deleted', async () => {
+  const { print } = changingPods([{ name: 'old-1', owner: 'Deployment/old', labels: { app: 'old' }, days: [1, 2, 3] }])
+  expect((await print('--start', 'all')).out).toContain('nothing makes any more: jobs/old → jobs/store:8080')
+})
+
+test('a Service for the Job of each run is one connection to those Jobs', async () => {
+  const { addFlows, itemsOfPods, review } = changingPods([])
+  for (const day of twoWeeks) {
+    const server = endOfRun('Job', 'runner', day, 6565)
+    addFlows(callThroughService(day, endOfDeployment('web'), server, { 'job-name': server.workload.name }))
+  }
+  expect(titlesOf(await itemsOfPods())).toEqual(['jobs/web → jobs/runner:6565'])
+  const { items } = await review('--start', 'all')
+  expect(titlesOf(items.filter(({ code }) => code === 'connection-unknown')).join()).not.toContain('runner-')
+})
+
+function withVisitors(portOf: (day: number, visitor: number) => number) {
+  const cluster = changingPods([])
+  for (const day of twoWeeks)
+    cluster.addFlows(
+      [1, 2, 3, 4, 5].map((visitor) => ({
+        day,
+        direction: 'INGRESS',
+        pod: endOfRun('Job', 'match', day, portOf(day, visitor)),
+        peer: { kind: null, address: `93.4.${day}.${visitor}`, port: 0 },
+      })),
+    )
+  return cluster
+}
+
+test('the visitors of a port for each run are one item, for the range', async () => {
+  const { itemsOfPods, allowEach } = withVisitors((day) => 7000 + day * 37)
+  expect(await itemsOfPods()).toMatchObject([{ section: 'question', title: 'public clients → jobs/match:1024-65535' }])
+  expect((await allowEach()).status).toBe('ready')
+})
+
+test('the visitors of several fixed ports get no range', async () => {
+  const titles = titlesOf(await withVisitors((_, visitor) => 7000 + visitor * 10).itemsOfPods())
+  expect(titles).toEqual([7010, 7020, 7030, 7040, 7050].map((port) => `public clients → jobs/match:${port}`))
+})
+
+test('a namespace for each user is one item, whose second id admits the next namespace', async () => {
+  const sessions = ['north', 'south', 'west'].map((user) => ({
+    namespace: user,
+    name: `${user}-0`,
+    owner: `Session/${user}`,
+    labels: { 'example.org/session': user },
+    days: twoWeeks,
+    isRunning: true,
+  }))
+  const { itemsOfPods, review, admits } = changingPods(sessions)
+  const { choices } = (await itemsOfPods()).find(({ code }) => code === 'family-possible')
+  expect(choices[1].risks).toEqual([{ kind: 'admits-any-namespace' }])
+  await review('--start', 'all', ...choices[1].args)
+  expect(await admits({ 'example.org/session': 'east' }, 'store', 'east')).toBe(true)
+  expect(await admits({ app: 'other' }, 'store', 'east')).toBe(false)
+})
+
+test('a job that shares its labels with another, which is not running, is not usual', async () => {
+  const job = (name: string, server: 'store' | 'vault') => ({
+    name: `${name}-x7bkq`,
+    owner: `CronJob/${name}`,
+    labels: { app: 'task' },
+    days: twoWeeks,
+    calls: [server],
+  })
+  const [item] = await changingPods([job('export', 'store'), job('rotate', 'vault')]).itemsOfPods()
+  expect(item.section).toBe('question')
+  expect(item.choices[0].risks).toMatchObject([{ kind: 'admits-same-labels', others: ['CronJob jobs/rotate'] }])
+})
+
+test('the rule that lasts for the private server of a family is for its future members too', async () => {
+  const { addFlows, itemsOfPods, review, read } = changingPods([])
+  const peer = { kind: null, address: '10.50.3.7', port: 5432 }
+  for (const role of ['export', 'report'])
+    addFlows(
+      twoWeeks.map((day) => ({
+        day,
+        direction: 'EGRESS',
+        node: 'a',
+        pod: endOfRun('Job', role, day),
+        peer: { ...peer, dnsName: 'db.example.org' },
+      })),
+    )
+  const [{ choices }] = await itemsOfPods()
+  const { items } = await review('--start', 'all', ...choices[1].args)
+  const { codes } = await review(...items.find(({ code }) => code === 'rule-fragile').choices[1].args)
+  expect(codes).not.toContain('rule-fragile')
+  expect(read('policies/jobs/portolan-decisions.txt')).toContain('allow jobs/example.org/run=* -> 10.50.0.0/16:5432')
+})
