@@ -23,8 +23,8 @@ import type { Pod } from '#objects/model/pod'
 import type { Service } from '#objects/model/service'
 
 const dnsNamespaces: readonly string[] = ['kube-system', 'openshift-dns']
-const dnsLabel = 'k8s-app'
-const dnsNames: readonly string[] = ['kube-dns', 'coredns']
+export const dnsLabel = 'k8s-app'
+export const dnsNames: readonly string[] = ['kube-dns', 'coredns']
 
 export type ClusterDnsAccess = {
   readonly servers: readonly EndpointClass[]

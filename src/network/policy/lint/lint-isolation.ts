@@ -3,7 +3,13 @@ import type { Finding } from '#base/finding'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import { locationOf } from '#objects/model/meta'
-import type { NetworkPolicy, NetworkPolicyPort } from '#objects/model/network-policy'
+import type {
+  NetworkPolicy,
+  NetworkPolicyPeer,
+  NetworkPolicyPort,
+  NetworkPolicyRule,
+} from '#objects/model/network-policy'
+import { dnsLabel, dnsNames } from '../cluster-dns-access'
 import { lintFinding } from '../findings'
 import { directionWording } from './lint-context'
 
@@ -61,8 +67,7 @@ function lintDirection(policy: NetworkPolicy, direction: Direction): readonly Fi
       }),
     ]
   }
-  // A policy with no rules at all is an intentional default deny.
-  if (!isNamed || hasRules || policy[other].length === 0) return []
+  if (!isNamed || hasRules || isDefaultDeny(policy, other)) return []
   // A generated policy denies a direction without recorded flows on purpose.
   if (policy.meta.labels['app.kubernetes.io/managed-by'] === 'portolan') return []
   const cause = hasPolicyTypes ? `policyTypes names ${type}` : `policyTypes is missing, which implies ${type}`
@@ -73,6 +78,25 @@ function lintDirection(policy: NetworkPolicy, direction: Direction): readonly Fi
       hint: `write policyTypes: [${directionWording[other].type}] if ${direction} should stay open`,
     }),
   ]
+}
+
+/** Whether a policy closes this direction too. A default deny usually keeps DNS, so that rule shows no other purpose. */
+function isDefaultDeny(policy: NetworkPolicy, direction: Direction): boolean {
+  if (policy[direction].length === 0) return true
+  const namesBothTypes = policy.hasPolicyTypes && policy.policyTypes.includes('Egress')
+  return direction === 'egress' && namesBothTypes && policy.egress.every(allowsOnlyDns)
+}
+
+/** DNS servers without privileges, as on OpenShift, listen on 5353. */
+const dnsPorts: ReadonlySet<NetworkPolicyPort['port']> = new Set([53, 5353, 'dns', 'dns-tcp'])
+
+function allowsOnlyDns({ peers, ports }: NetworkPolicyRule): boolean {
+  if (ports.length === 0) return peers.length > 0 && peers.every(selectsClusterDns)
+  return ports.every(({ port, endPort }) => dnsPorts.has(port) && (endPort ?? port) === port)
+}
+
+function selectsClusterDns(peer: NetworkPolicyPeer): boolean {
+  return peer.kind === 'selectors' && dnsNames.includes(peer.podSelector?.matchLabels[dnsLabel] ?? '')
 }
 
 function lintProtocols(policy: NetworkPolicy): readonly Finding[] {
