@@ -185,9 +185,11 @@ test('the web UI and the command both apply files under a trial if no order is s
 test('a guarantee does not claim a default deny that is only assumed', async () => {
   await print(...closing)
   writeFileSync(path('shop/portolan-decisions.txt'), 'deny internet -> shop/db\n', { flag: 'a' })
-  expect(await print()).toContain('never internet -> shop/db holds in the files')
+  expect(await print()).toContain('never internet -> shop/db holds for direct connections in the files')
   for (const name of readdirSync(path('shop'))) if (name.endsWith('.yaml')) rmSync(path(`shop/${name}`))
-  expect(await print()).toContain('never internet -> shop/db holds once the default deny is written')
+  expect((await print()).replaceAll(/\s+/g, ' ')).toContain(
+    'never internet -> shop/db holds for direct connections once the default deny is written',
+  )
 })
 
 test('closing cluster DNS without a record of its calls states that risk', async () => {

@@ -126,10 +126,10 @@ const guaranteeStates = { violated: 'is violated', unknown: 'cannot be tested' }
 
 function wordGuaranteeState({ status, isTestedInCluster, exceptions }: GuaranteeSummary, isAssumed: boolean): string {
   const holding = isAssumed
-    ? 'holds once the default deny is written'
+    ? 'holds for direct connections once the default deny is written'
     : isTestedInCluster
-      ? 'holds'
-      : 'holds in the files'
+      ? 'holds for direct connections'
+      : 'holds for direct connections in the files'
   const state = status === 'holds' ? holding : guaranteeStates[status]
   return `${state}${exceptions.length === 0 ? '' : `, with ${counted(exceptions.length, 'exception')}`}`
 }
