@@ -88,7 +88,7 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     const own = all.filter(({ object }) => object.namespace === 'shop')
     expect(own.map(({ object }) => object.name)).toEqual(['web', 'web-0'])
     expect(own[0].message).toBe(
-      `Network policy blocks shop/web → data/db:5432 at the server's ingress. It worked on 4 days. The last attempt was at ${(await outage()).lastAttempt.slice(0, 19).replace('T', ' ')} UTC. Its id is ${(await outage()).id}. For the repair, run: portolan policy review -n shop --broker`,
+      `Network policy blocks shop/web → data/db:5432 at the server's ingress. It worked on 4 days. The last attempt was at ${(await outage()).lastAttempt.slice(0, 19).replace('T', ' ')} UTC. Its id is ${(await outage()).id}. To repair it, unless the block is intended, run: portolan policy review -n shop --broker`,
     )
     expect(all.find(({ object }) => object.name === 'exporter').message).toContain('secret-deny')
   })
@@ -145,6 +145,9 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
       for (const line of await series('blocked_unexpected')) lines.add(line)
     }
     expect([names.size, lines.size]).toEqual([10, 1])
+    const ofScan = (await events()).find(({ name }) => names.has(name))
+    expect(ofScan.message).toContain('a new call or an intruder, so the block may be intended. To examine it, run:')
+    expect(ofScan.message).not.toContain('repair')
     expect((await events())[0].message).toContain((await outage()).id)
     expect((await review()).notes).toMatchObject([
       { text: expect.stringContaining('50 failed connections of shop/web') },

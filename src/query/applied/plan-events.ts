@@ -130,7 +130,11 @@ function eventsOn(objects: readonly Meta[], key: string, notice: Notice): Wanted
 
 /** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
 function noticeOfBlocked(connection: BlockedConnection, namespace: string): Notice {
-  const { id, title } = connection
+  const { id, title, isExpected } = connection
+  // The broker knows no decisions, so the user may have denied even a connection that used to work.
+  const advice = isExpected
+    ? 'To repair it, unless the block is intended'
+    : 'It can be a new call or an intruder, so the block may be intended. To examine it'
   const denials = connection.denials.map(({ direction, policies }) => ({
     direction,
     policies: policies.filter((policy) => policy.namespace === namespace),
@@ -139,7 +143,7 @@ function noticeOfBlocked(connection: BlockedConnection, namespace: string): Noti
     `Network policy blocks ${title} at ${printDenyingEnds(denials)}.`,
     printPast(connection),
     printLastAttempt(connection.lastAttempt),
-    `Its id is ${id}. For the repair, run: ${reviewCommand(namespace)}`,
+    `Its id is ${id}. ${advice}, run: ${reviewCommand(namespace)}`,
   ]
   return {
     reason: 'ConnectionBlocked',
