@@ -83,6 +83,28 @@ describe('an unused rule', () => {
     expect(cluster.read('policies/shop/shop.api-deployment.networkpolicy.yaml')).not.toContain('legacy')
   })
 
+  test.each([
+    ['--allow', 0],
+    ['--remove', 1],
+  ])('for the internet is one item for both IP families, which %s settles', async (verb, status) => {
+    const cluster = statedCluster({
+      workloads,
+      calls: [...calls, ['shop/api', '52.10.4.9 pager.example.com', 443, early]],
+    })
+    const { internetId } = (await cluster.close()).items.find((item) => item.internetId)
+    await cluster.review('--allow', internetId)
+    const unused = async (...words: string[]) => {
+      const { items, err } = await cluster.review('--since', '2026-11-05T00:00:00Z', ...words)
+      expect(err).not.toContain('error')
+      return items.filter(({ kind, title }) => kind === 'unused' && title.endsWith(':443'))
+    }
+    const items = await unused('--remove', 'gone')
+    expect(items).toMatchObject([{ title: 'shop/api → the internet:443' }])
+    expect(items[0].facts[0]).toMatchObject({ lastUsed: '2026-11-03', gone: null })
+    expect(await unused(verb, items[0].id)).toEqual([])
+    expect(await cluster.evaluate('shop/deployment/api', '52.10.4.9:443')).toBe(status)
+  })
+
   test('that matches no pod says why, and is not gone', async () => {
     const { items } = await openLasting('by-hand', 'shop').review()
     expect(items.filter(({ kind }) => kind === 'unused').map(({ facts }) => facts[0])).toMatchObject([

@@ -30,6 +30,7 @@ import { unseenOf } from '../listing'
 import { lacksOf } from '../record-lacks'
 import { allowingRules, isRarelyRecorded, keyOfPart, pathOfRule, peerParts, prefixOf } from '../rule-parts'
 import { portMatchTitle, ruleTitle, selectorText, soleTitle, subjectTitle } from '../rule-titles'
+import { wideRulesOf } from '../wide-rules'
 
 /** `recordedSince` is the first day of the examined record, and `lastUsed` is null if no connection ever used the rule. */
 export type RuleUnused = {
@@ -52,7 +53,8 @@ export function unusedItems(view: Assessed): readonly Item<RuleUnused>[] {
     .flatMap((policy) => policy.rules.flatMap((rule) => idleParts({ view, usage, policy, rule })))
   // A peer of the file can compile to several, each with its own description.
   const byPart = [...groupBy(idle, ({ part }) => keyOfPart(part)).values()].map(([first]) => first)
-  return [...groupBy(byPart, ({ title }) => title)].flatMap(([title, same]) => {
+  const byTitle = groupBy(byPart, ({ title }) => title)
+  const items = [...byTitle].flatMap<ListedItem<RuleUnused>>(([title, same]) => {
     const id = itemId('unused', namespace, title)
     // The title changes when another workload gets the labels of the rule, so an acceptance also has the rule itself.
     const digest = digestOf([namespace, ...same.map(({ meaning }) => meaning)])
@@ -73,6 +75,7 @@ export function unusedItems(view: Assessed): readonly Item<RuleUnused>[] {
     const recordedSince = printDay(Math.max(period.from, since))
     return {
       id,
+      namespace,
       kind: 'unused',
       section: 'unused',
       title,
@@ -83,6 +86,21 @@ export function unusedItems(view: Assessed): readonly Item<RuleUnused>[] {
       parts,
       accepts: [{ namespace, id, subject: title, digest }],
     }
+  })
+  return joinIpFamilies(items, ({ title }) => byTitle.get(title)?.[0].titleOfBothFamilies)
+}
+
+/** A rule for every address has a range for each IP family. They are one item, and each keeps its id. */
+function joinIpFamilies(
+  items: readonly ListedItem<RuleUnused>[],
+  titleOf: (item: Item) => string | undefined,
+): readonly Item<RuleUnused>[] {
+  const keyOf = (item: Item): string | undefined =>
+    titleOf(item) && `${titleOf(item)} ${verbsOf(item)} ${isAboutGoneEnd(item)}`
+  return joinItems(items, keyOf, (members) => {
+    if (members.length < 2) return undefined
+    const latest = members.reduce((a, b) => ((b.situation.lastUsed ?? '') > (a.situation.lastUsed ?? '') ? b : a))
+    return { ...latest, ...joinedFields(members), title: titleOf(latest) ?? latest.title }
   })
 }
 
@@ -180,7 +198,14 @@ type Examined = {
 }
 
 /** `meaning` identifies the part whatever workloads match it. */
-type IdlePart = { readonly title: string; readonly meaning: string; readonly part: RulePart; readonly end: EndOfRule }
+type IdlePart = {
+  readonly title: string
+  readonly meaning: string
+  readonly part: RulePart
+  readonly end: EndOfRule
+  /** Set if its peer is a whole IP family. */
+  readonly titleOfBothFamilies: string | undefined
+}
 
 /** `undefined` stands for the peers of a rule that has none, and so admits everyone. */
 type Peer = PeerMatch | undefined
@@ -230,8 +255,12 @@ function idlePart(
     return covering.includes(peer) ? 'the internet' : (soleTitle(usage.ownersAt(peer)) ?? describePeer(peer))
   })
   const selectors = peers.map((peer) => peer && textOfPeer(peer)).join()
+  const titleWith = (peerTitle: string): string => ruleTitle(policy, subjectTitle(view, policy), peerTitle, ports)
+  const isWholeFamily = peers.length === 1 && prefixOf(peers[0])?.length === 0
+  const wide = isWholeFamily ? wideRulesOf(view).find((one) => one.rule === rule && one.breadth === 'crowd') : undefined
   return {
-    title: ruleTitle(policy, subjectTitle(view, policy), [...new Set(titles)].join(', '), ports),
+    title: titleWith([...new Set(titles)].join(', ')),
+    titleOfBothFamilies: wide && titleWith(wide.peerTitle),
     meaning: ruleTitle(policy, selectorText(view.context.cluster, policy), selectors, ports),
     part: { policy, path },
     end: examineEnds(view, policy, peers),
