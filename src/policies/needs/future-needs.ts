@@ -63,6 +63,7 @@ export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources, m
       : `${own === source ? 'to' : `${own.key} from`} ${network} ${port}/${protocol}`
   })
   for (const [key, pool] of pools) if (key !== undefined) addChangingPeers(needs, sources, key, pool)
+  joinEarlierVisitors(all)
   const named = sources.canAllowNames ? [] : outer.filter(({ target }) => target.kind === 'name')
   for (const [name, same] of groupBy(named, ({ target }) => target.title)) {
     const present = moved.get(name)
@@ -139,6 +140,15 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
   const unrecorded = { kind: 'address', address: next, ...(isManyNames && { dnsName: 'any.invalid' }) } as const
   for (const [need] of isChanging ? groupBy(members, ({ source }) => source.owner).values() : [])
     Object.assign(addNeed(needs, { ...need, [side]: peer }), { group }).uses.push(...usesAt(sources, need, unrecorded))
+}
+
+/** Only the recent record shows that a port is public. Its rule then admits the earlier visitors too. */
+function joinEarlierVisitors(needs: readonly Need[]): void {
+  const visits = needs.filter(({ source, reasons }) => source.kind === 'public' && reasons.size === 0)
+  for (const same of groupBy(visits, ({ target, port, protocol }) => `${target.key} ${port}/${protocol}`).values()) {
+    const crowd = same.find(({ group }) => group?.widening === everyPublicClient)?.group
+    if (crowd !== undefined) for (const need of same) need.group ??= crowd
+  }
 }
 
 /** Without rules for names, a client must reach every address that any workload got for the name. */
