@@ -367,3 +367,26 @@ describePostgres('a restore', () => {
     ])
   })
 })
+
+test('a caller of one namespace is warned that it cannot see a name move elsewhere', async () => {
+  const create = async (_: string, { spec }) => ({
+    status: { authenticated: true, user: { username: 'team' }, allowed: spec.resourceAttributes?.namespace === 'shop' },
+  })
+  const broker = await openHttpBroker({
+    authCluster: { create, signal: AbortSignal.abort() } as unknown as ClusterClient,
+    tokens: [{ source: 'test', value: 'a-static-token-that-reads', scopes: ['read'] }],
+  })
+  const shop = agentsOf(broker)
+  const tokenFile = join(scratch, 'team')
+  writeFileSync(tokenFile, 'team')
+  const review = () =>
+    runWords(['policy', 'review', shop.policies, '-n', 'shop', '--broker', broker.url, '--token-file', tokenFile])
+  const web = shop.pod('web')
+  await shop.report('a', [web], [shop.flow(web, '192.168.9.9')])
+  expect((await review()).err).not.toContain('other namespaces')
+  await shop.report('a', [web], [shop.flow(web, '192.168.9.8', { dnsName: 'db.example.com' })])
+  expect(await review()).toMatchObject({
+    out: expect.stringContaining('shop/web → db.example.com:80'),
+    err: expect.stringContaining('the flows of other namespaces cannot be read'),
+  })
+})

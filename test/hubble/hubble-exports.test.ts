@@ -92,3 +92,10 @@ test('the lines of other namespaces count only as covered time, unless they are 
     { from: at('2026-12-01T15:00:00'), until: at('2026-12-01T15:00:00') },
   ])
 })
+
+test('a call of another namespace to a name is read, because it can show that the name has moved', () => {
+  const line = linesOf('two-names').find((one) => one.includes('destination_names')) ?? ''
+  const joiner = createHubbleJoin()
+  flowsFileReader('flows', joiner, 'pay').add(`${line.slice(0, -1)},"node_name":"n1","time":"2026-12-01T10:00:00Z"}\n`)
+  expect(joiner.take().map(({ detail }) => detail?.dnsName)).toContain('login.example.net')
+})

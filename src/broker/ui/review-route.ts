@@ -10,7 +10,7 @@ import type { App } from '../app'
 import { packFiles } from '../review/pack-files'
 import { readAccessConfig, readFlowFilter, strictQuerySchema } from '../routes/v1-parameters'
 import type { UiBackend } from './ui-backend'
-import { readRecordedFlows } from './workload-flows'
+import { readRecordedFlows, withCallsElsewhere } from './workload-flows'
 
 const maxBodyBytes = 2 * 1024 * 1024
 const defaultWindowMicros = 14 * 86_400 * microsPerSecond
@@ -34,10 +34,11 @@ export function addReviewRoute(app: App, backend: UiBackend): void {
     if (filter === undefined) return reply
     const { namespace } = query
     const { since, ...allTime } = filter
-    const recorded =
+    const own =
       broker === undefined
         ? { flows: [], directory: await backend.directory() }
         : await readRecordedFlows(backend, namespace, allTime, since ?? broker.clock.now() - defaultWindowMicros)
+    const recorded = broker === undefined ? own : await withCallsElsewhere(broker, namespace, own)
     const directory = body.directory ?? 'policies'
     const given = new Map(body.files.map(({ path, text }) => [path, text]))
     const request = {

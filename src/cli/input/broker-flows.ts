@@ -4,6 +4,7 @@ import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { pluralize } from '#base/text'
 import { withoutUndefined } from '#base/without-undefined'
+import { calledNamesOf, queryOfCallsElsewhere } from '#flows/called-names'
 import { captureGaps } from '#flows/capture-gaps'
 import { type Directory, directoryOfMemory, joinDirectories } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
@@ -32,6 +33,8 @@ export type FlowScope = {
   readonly needsOnlyRelatedPods?: boolean
   /** Adds the connections that retention has removed, if the broker has a long memory. Flows are then summed. */
   readonly remembers?: boolean
+  /** Adds the calls of other namespaces to the names that `namespace` calls. */
+  readonly followsNames?: boolean
   /** Ignores the outages of agents before this time or age, although older flows are read. */
   readonly gapsSince?: string
 }
@@ -41,7 +44,7 @@ type TimeRange = { readonly since?: string; readonly until?: string }
 export async function openBrokerFlows(
   io: Io,
   flags: TimeRange & { readonly broker: string; readonly tokenFile?: string },
-  { namespace, isAddedUp, needsOnlyRelatedPods, remembers, gapsSince }: FlowScope,
+  { namespace, isAddedUp, needsOnlyRelatedPods, remembers, followsNames, gapsSince }: FlowScope,
 ): Promise<FlowSource> {
   const client = openBrokerClient(flags)
   const query = queryOf(flags, namespace)
@@ -86,7 +89,42 @@ export async function openBrokerFlows(
     }
   }
   const directory = whole ?? (await readBrokerDirectory(client))
-  return sourceOf(directory, (take) => readBrokerFindings(io, client, { path, query, take }))
+  return sourceOf(directory, (take) =>
+    followsNames === true && namespace !== undefined
+      ? readWithCallsElsewhere(io, client, namespace, { path, query, take })
+      : readBrokerFindings(io, client, { path, query, take }),
+  )
+}
+
+/** A user who may read only some namespaces gets the flows of `namespace`, and a warning. */
+async function readWithCallsElsewhere(
+  io: Io,
+  client: BrokerClient,
+  namespace: string,
+  scope: QueryScope,
+): Promise<readonly Finding[]> {
+  const names = new Set<string>()
+  const findings = await readBrokerFindings(io, client, {
+    ...scope,
+    take(flows) {
+      for (const name of calledNamesOf(flows)) names.add(name)
+      scope.take(flows)
+    },
+  })
+  if (names.size === 0) return findings
+  const query = new URLSearchParams(scope.query)
+  query.delete('namespace')
+  for (const [parameter, values] of Object.entries(queryOfCallsElsewhere(namespace, names)))
+    for (const value of values) query.append(parameter, value)
+  try {
+    await readBrokerFindings(io, client, { ...scope, query })
+  } catch (error) {
+    if (!(error instanceof Failure) || error.code !== 'broker.refused') throw error
+    io.err(
+      `warning: the flows of other namespaces cannot be read, so a server's new address is unknown until ${namespace} calls it\n`,
+    )
+  }
+  return findings
 }
 
 /** Lists the agents. The list is empty if the broker has none, or if the user may read only some namespaces. */

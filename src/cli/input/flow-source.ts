@@ -89,7 +89,7 @@ async function readFiles(
   const findings: Finding[] = []
   // Each node has its own export, so the events of one connection can be in several files.
   const join = createHubbleJoin()
-  // Only a review asks for the gaps, and it needs no flow of another namespace.
+  // Only a review asks for the gaps, and of other namespaces it needs only the calls to names.
   const isReview = gapsSince !== undefined
   for (const { file, isListed } of await listFlowFiles(paths)) {
     const reader = flowsFileReader(file, join, isReview ? namespace : undefined)

@@ -64,6 +64,7 @@ export async function openRecord(
     objects: flags.from ?? [],
     ...(namespace !== undefined && { namespace }),
     remembers: true,
+    followsNames: true,
     isAddedUp: true,
     gapsSince: flags.since ?? '14d',
   })

@@ -80,7 +80,7 @@ type Reading = {
 
 /**
  * Reads a file of flows. Hubble events are added to `join`, and returned when it releases them. With `namespace`, the events
- * of other namespaces count only as covered time.
+ * of other namespaces count only as covered time, unless they show the address of a DNS name.
  */
 export function flowsFileReader(file: string, join = createHubbleJoin(), namespace?: string): FlowsFileReader {
   const { meter } = join
@@ -120,11 +120,14 @@ export function flowsFileReader(file: string, join = createHubbleJoin(), namespa
 /** Hubble writes the node and the time again at the end of a line, so a match also shows that the line is whole. */
 const lineEnd = /^\},"node_name":"([^"\\]*)","time":"([^"\\]*)"\}\r?$/
 
+const dnsNamesField = /_names": ?\["/
+
 /** Recognizes the lines of Hubble that name only other namespaces, without parsing them. */
 function otherNamespaces(namespace: string, meter: CoverageMeter): (line: string) => boolean {
   const own = new RegExp(`namespace(?:": ?"|=)${namespace.replaceAll(/\W/g, '.')}"`)
   return (line) => {
     if (!line.startsWith('{"flow":{') || own.test(line) || !line.includes('"pod_name":')) return false
+    if (dnsNamesField.test(line)) return false
     const [, node = '', text = ''] = lineEnd.exec(line.slice(line.lastIndexOf('},"node_name":'))) ?? []
     const time = parseInstant(text)
     if (time !== undefined) noteTime(meter.events, withoutCluster(node), time)
