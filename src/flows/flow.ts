@@ -60,6 +60,8 @@ export type StoredFlow = CapturedFields & {
   readonly day: string
   /** The days with traffic, if the row adds up several. */
   readonly days?: readonly string[]
+  /** The bytes by UTC date, if the row adds up several days of a call to a server outside the cluster. */
+  readonly dailyBytes?: Readonly<Record<string, number>>
   readonly firstSeen: Instant
   readonly lastSeen: Instant
   readonly hits: number

@@ -32,6 +32,7 @@ export type ObservedFlow = Pick<
   | 'hits'
   | 'bytes'
   | 'days'
+  | 'dailyBytes'
   | 'direction'
   | 'protocol'
   | 'ownPort'

@@ -118,6 +118,11 @@ export const FlowRecord = Type.Object(
     days: Type.Optional(
       Type.Array(Type.String(), { description: 'The UTC days with traffic, if the row adds up several' }),
     ),
+    dailyBytes: Type.Optional(
+      Type.Record(Type.String(), Type.Number(), {
+        description: 'The bytes by UTC date, if the row adds up several days of a call to a server outside the cluster',
+      }),
+    ),
     merged: Type.Optional(
       Type.Object(
         {
@@ -176,6 +181,7 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
     ...(flow.signals && { signals: flow.signals }),
     ...(detail?.lookup && { lookup: detail.lookup }),
     ...(flow.days && { days: [...flow.days] }),
+    ...(flow.dailyBytes && { dailyBytes: flow.dailyBytes }),
     ...(detail?.merged && { merged: { ...detail.merged, ports: [...detail.merged.ports] } }),
     failure: detail?.failure ?? null,
     rule: detail?.rule ?? null,

@@ -47,6 +47,7 @@ function readRecord(row: JsonRow, reading: RowReporter): ObservedFlow | undefine
       hits: hitsIn(row),
       ...(Array.isArray(row.days) && { days: row.days.filter((day) => typeof day === 'string') }),
       ...(typeof row.bytes === 'number' && row.bytes >= 0 && { bytes: row.bytes }),
+      ...dailyBytesIn(row),
       pod: {
         namespace: stringField(pod, 'namespace'),
         name,
@@ -102,6 +103,15 @@ function detailIn(row: JsonRow, reading: RowReporter): Pick<ObservedFlow, 'detai
   const workload = workloadOf(stringField(owner, 'kind'), stringField(owner, 'name'))
   const pod = { namespace: stringField(backend, 'namespace'), name: stringField(backend, 'name'), workload }
   return { detail: { ...common, backend: { ...endpoint, ...pod } } }
+}
+
+function dailyBytesIn(row: JsonRow): Pick<ObservedFlow, 'dailyBytes'> | undefined {
+  const byDate = objectField(row, 'dailyBytes')
+  if (byDate === undefined) return undefined
+  const counted = Object.entries(byDate).flatMap(([date, bytes]) =>
+    typeof bytes === 'number' && bytes > 0 ? [[date, bytes] as const] : [],
+  )
+  return { dailyBytes: Object.fromEntries(counted) }
 }
 
 function mergedIn(row: JsonRow | undefined): MergedConnections | undefined {

@@ -28,6 +28,7 @@ import { openItems, type RuleOpen } from './codes/rule-open'
 import { joinUnusedEnds, type RuleUnused, unusedItems } from './codes/rule-unused'
 import { type RuleWide, wideItems } from './codes/rule-wide'
 import { joinMovedServers, type ServerMoved } from './codes/server-moved'
+import { largeTransferItems, type TransferLarge } from './codes/transfer-large'
 import { deniedItemsWithTrials, type TrialConnections } from './codes/trial-connections'
 import { forgottenTrialItems, type TrialForgotten } from './codes/trial-forgotten'
 import { type WorkloadLeftOpen, withLeftOpenItems } from './codes/workload-left-open'
@@ -62,6 +63,7 @@ export type Situation =
   | ServerMoved
   | FamilyPossible
   | PatternSituation
+  | TransferLarge
   | TrialConnections
   | TrialForgotten
   | WorkloadLeftOpen
@@ -100,10 +102,12 @@ function itemsOfNamespace(view: Assessed, closed: readonly Direction[]): readonl
   const workloads = [...unseenOf(view)].map(([owner, why]) =>
     workloadItem(view, owner, why, byAwaited.get(owner) ?? []),
   )
+  const undecided = undecidedItems(view)
   return [
     ...deniedItemsWithTrials(view, byAwaited.get(undefined) ?? []),
     ...unknownItems(view),
-    ...undecidedItems(view),
+    ...undecided,
+    ...largeTransferItems(view, undecided).filter(isUndecided),
     ...withLeftOpenItems(view, itemsOfRules(view, closed)),
     ...appliedOpenItems(view, closed),
     ...bypassItems(view, closed),

@@ -190,6 +190,11 @@ export function namespacesOf(need: NeedEnds): readonly string[] {
   return [...new Set(ownersOf(need).map(({ namespace }) => namespace))]
 }
 
+/** True if a workload of the namespace calls a name or a public address. */
+export function isOutsideCallOf(namespace: string, { source, target }: NeedEnds): boolean {
+  return source.owner?.namespace === namespace && (target.kind === 'name' || target.kind === 'public')
+}
+
 /** The end whose policies decide one direction. */
 export function subjectOf({ source, target }: NeedEnds, direction: Direction): End {
   return direction === 'ingress' ? target : source

@@ -1,6 +1,7 @@
 /** The totals of the flows of one connection, as one end recorded them. */
 import { microsPerSecond, parseInstant } from '#flows/instant'
 import type { ObservedFlow } from '#flows/observed-flow'
+import { addVolumes, hasVolume, type Volume } from './volume'
 
 export const dayMicros = 86_400 * microsPerSecond
 
@@ -15,6 +16,8 @@ export type Traffic = {
   lastDenied: number
   /** The UTC days with traffic, counted from 1970. */
   readonly days: Set<number>
+  /** Set for a call to a server outside the cluster, if its flows count bytes. */
+  volumes?: Volume[]
 }
 
 export function trafficOf(flow: ObservedFlow): Traffic {
@@ -37,15 +40,17 @@ export function trafficOf(flow: ObservedFlow): Traffic {
 /** The longest memory of a broker is shorter. */
 const maxDays = 1000
 
-export function addTraffic(
-  traffic: Traffic,
-  { firstSeen, lastSeen, hits, bytes = 0, days, detail }: ObservedFlow,
-): void {
+export function addTraffic(traffic: Traffic, flow: ObservedFlow): void {
+  const { firstSeen, lastSeen, hits, bytes = 0, days, detail } = flow
   if (detail?.failure === 'denied') traffic.lastDenied = Math.max(traffic.lastDenied, lastSeen)
   traffic.firstSeen = Math.min(traffic.firstSeen, firstSeen)
   traffic.lastSeen = Math.max(traffic.lastSeen, lastSeen)
   traffic.hits += hits
   traffic.bytes += bytes
+  if (hasVolume(flow)) {
+    traffic.volumes ??= []
+    addVolumes(traffic.volumes, flow)
+  }
   const first = Math.floor(firstSeen / dayMicros)
   const last = Math.floor(lastSeen / dayMicros)
   traffic.days.add(last)

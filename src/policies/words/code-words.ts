@@ -1,6 +1,6 @@
 /** The words for each code: the facts that only its items have, and what it means to accept one. */
 
-import { joinWithLimit } from '#base/text'
+import { joinWithLimit, printBytes } from '#base/text'
 import { parseInstant } from '#flows/instant'
 import { printLength } from '#flows/recorded-period'
 import type { ChangeSituation } from '#policies/change/review-change'
@@ -67,6 +67,13 @@ const wordings: Wordings = {
   'connection-unknown': ({ reason }) => ({
     facts: [why('Portolan cannot tell whether the policies allow it'), note(reason)],
     accepting: 'Go on without a rule for it. It works only if an existing rule happens to admit it.',
+  }),
+  'transfer-large': ({ day, bytes, earlierBytes }) => ({
+    facts: [
+      why(`it sent or received ${printBytes(bytes)} on ${day}, through a rule for the internet`),
+      note(`its busiest known day before that had ${printBytes(earlierBytes)}`),
+    ],
+    accepting: 'Accept the transfer of that day. No rule changes, and the connection keeps working.',
   }),
   'trial-connections': ({ connections, newestSince, recordedUntil }) => ({
     facts: [

@@ -6,7 +6,8 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
-import { homeOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { largeTransferBytes } from '#policies/needs/large-transfers'
+import { homeOf, isOutsideCallOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
 import { isSuspicious } from '../irregularity'
@@ -38,13 +39,10 @@ export function idOfWideAcceptance(need: Need): string {
   return idOfNeed(need, 'fragile', ' through a wider rule')
 }
 
-const largeTransferBytes = 1e9
-
 /** The servers of a client whose servers keep changing are one group, and only a large transfer among them is news. */
 function isNewOutsideCall(view: EditScope & Pick<Assessed, 'needs' | 'period' | 'since'>, need: Need): boolean {
-  const { source, target, group, lastSeen } = need
-  const isOutside = source.owner?.namespace === view.namespace && (target.kind === 'name' || target.kind === 'public')
-  if (!isOutside) return false
+  const { group, lastSeen } = need
+  if (!isOutsideCallOf(view.namespace, need)) return false
   const isNews = group?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
   return isNews && lastSeen >= view.since && isSuspicious(view, need)
 }
