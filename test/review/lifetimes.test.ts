@@ -1,6 +1,8 @@
 /** A recorded connection stays needed until the objects and the record prove that it has ended. */
 import { describe, expect, test } from 'vitest'
 import { openRecording } from '../support/recorded-cases'
+import { call, payObjects } from '../support/review'
+import { closedReviewer, day } from '../support/routine-review'
 
 const usual = ['--allow', 'usual']
 
@@ -58,4 +60,16 @@ spec:
 
 test('a new job in another namespace is not usual', async () => {
   expect((await openShop('new-job').review(...usual)).titles).toEqual(['denied tools/sync → shop/db:5432'])
+})
+
+test('a renamed CronJob keeps the rules of its labels, and is asked about only until its first run', () => {
+  const review = closedReviewer()
+  review.setting.objects = payObjects.replace('name: settle,', 'name: payout,')
+  expect(review.list()).toEqual(['unseen CronJob pay/payout'])
+  const [run] = call('settle', 'db', 5432, day(23))
+  review.setting.flows.push({
+    ...run,
+    pod: { ...run.pod, name: 'payout-0', uid: 'payout', workload: { kind: 'CronJob', name: 'payout' } },
+  })
+  expect(review.run()).toMatchObject({ status: 'ready', items: [] })
 })

@@ -54,6 +54,18 @@ test('--remove gone takes a former address of the API server that no flow names'
   expect(await cluster.evaluate('shop/deployment/api', `${present}:443`)).toBe(0)
 })
 
+test('a rule without a comment is not ready after the move if the flows name the Service of the API server', async () => {
+  const cluster = statedCluster({ workloads, calls: callsTo('10.96.0.1', 443), objects: apiServerAt(former) })
+  const service = '"peer":{"kind":"service","namespace":"default","name":"kubernetes"'
+  cluster.write('flows.jsonl', cluster.read('flows.jsonl').replaceAll('"peer":{"kind":null', service))
+  await cluster.close()
+  const file = 'policies/shop/shop.api-deployment.networkpolicy.yaml'
+  cluster.write(file, cluster.read(file).replaceAll(/#.*/g, ''))
+  expect(await cluster.review('-n', 'shop')).toMatchObject({ status: 'ready' })
+  cluster.write('cluster.yaml', cluster.read('cluster.yaml').replace(former, present))
+  expect(denied(await cluster.review('-n', 'shop'))).toMatchObject([{ title: 'shop/api → the API server:443' }])
+})
+
 const [oldDatabase, newDatabase] = ['10.20.1.15 db.example.com', '10.20.2.77 db.example.com']
 
 test('the review of one namespace sees the address that another namespace got for a name', async () => {
