@@ -1,16 +1,28 @@
 /**
  * Lives for a month in a closed cluster whose servers move. The user takes each offered rule that lasts when closing it, and
  * afterwards only runs `--remove gone`. The independent evaluator decides which connections fail.
+ * Two events need a decision, and are counted apart: a job gets labels that no rule knows, and a debug container makes a call.
  */
 import { resolve } from 'node:path'
 import { applyFiles, describeItem, enforce, row, type Say } from './bench-daily'
 import type { Row } from './print-rows'
-import { runMonths } from './simulation/months.mjs'
+import { packageMirror, runMonths } from './simulation/months.mjs'
 
 const closingDay = 8
 const start = 'policies -A -o json --start billing --start monitoring --start shop'
 
-export async function benchMonths(seed: number, days: number, say: Say): Promise<readonly Row[]> {
+const relabeledJob = 'shop/digest'
+const debugServer = 'packages.example.org'
+
+export async function benchMonths(seeds: readonly number[], days: number, say: Say): Promise<readonly Row[]> {
+  const rows: Row[] = []
+  for (const seed of seeds)
+    for (const [title, ...figures] of await benchSeed(seed, days, say))
+      rows.push([`seed ${seed}: ${title}`, ...figures])
+  return rows
+}
+
+async function benchSeed(seed: number, days: number, say: Say): Promise<readonly Row[]> {
   process.env.PORTOLAN_JS ??= resolve('bin/portolan.js')
   const [denied, asked, listed] = [new Set<string>(), new Set<string>(), new Set<string>()]
   const policies = []
@@ -25,19 +37,29 @@ export async function benchMonths(seed: number, days: number, say: Say): Promise
       if (!asked.has(item.title) && !listed.has(item.title)) say(`day ${day}:${describeItem(item)}`)
       ;(isQuestion ? asked : listed).add(item.title)
     }
+    const decisions = itemsOf(review).flatMap(decisionsFor)
+    if (decisions.length > 0) await cluster.review(['policies -A', ...decisions].join(' '))
     policies.splice(0, policies.length, ...applyFiles(cluster))
   }
   const cluster = await runMonths({ days: closingDay + days + 1, seed, atSix })
   await cluster.stop()
   for (const connection of denied) say(`denied ${connection}`)
-  const count = (text: string): number => [...listed].filter((title) => title.includes(text)).length
+  const count = (text: string, titles = listed): number => [...titles].filter((title) => title.includes(text)).length
+  const otherDenials = denied.size - count(relabeledJob, denied) - count(packageMirror, denied)
+  const otherQuestions = asked.size - count(relabeledJob, asked) - count(debugServer, asked)
   const rulesFor = (name: string): number =>
     policies.filter(({ spec }) => JSON.stringify(spec.egress ?? []).includes(name)).length
   return [
-    row(`wanted connections that were denied in ${days} days`, denied.size, '0'),
-    row('further decisions', asked.size, '0'),
-    row('items for the upload behind the rule for the internet', count('drop.example.net'), '1'),
+    row('denied connections of the job with new labels', count(relabeledJob, denied), '0'),
+    row(`other wanted connections that were denied in ${days} days`, otherDenials, '0'),
+    row('items for the job with new labels', count(relabeledJob, asked), '1'),
+    row('items for the call of the debug container', count(debugServer, asked), '1'),
+    row('further decisions', otherQuestions, '0'),
+    row('items for the upload to a usual name', count('flags.example.com'), '1'),
+    row('items for the nightly and the weekly backup', count('archive.example.com'), '0'),
+    row('items for the upload to a new name', count('drop.example.net'), '1'),
     row('items for the rule that is only silent', count('shop/recs'), '1'),
+    row('items for the two silent rules of the alert path', count('monitoring/alertmanager'), '2'),
     row('rules left for the silent server', rulesFor('recs'), '1'),
     row('rules left for the deleted server', rulesFor('legacy'), '0'),
   ]
@@ -47,9 +69,18 @@ function itemsOf({ namespaces = [] }) {
   return namespaces.filter(({ status }) => status !== 'not-started').flatMap(({ items }) => items)
 }
 
-/** An item's second id is its rule that lasts. Such an offer can appear only once the exact rule is written. */
+/** An item's second id is its rule that lasts. */
+function lastingIdOf({ choices }): string {
+  return choices.findLast(({ verb }) => verb === 'allow').id
+}
+
+function decisionsFor(item): readonly string[] {
+  if (item.title.includes(debugServer)) return [`--deny ${item.id}`]
+  return item.title.includes(relabeledJob) ? [`--allow ${lastingIdOf(item)}`] : []
+}
+
+/** The offer of a rule that lasts can appear only once the exact rule is written. */
 async function close(cluster, say: Say): Promise<void> {
-  const lastingIdOf = ({ choices }): string => choices.findLast(({ verb }) => verb === 'allow').id
   let review = await cluster.review(`${start} --allow usual`)
   for (let round = 0; round < 2; round++) {
     const items = itemsOf(review)

@@ -1,8 +1,22 @@
-// A small cluster in which servers move, releases get new Deployments, nodes join, and workloads are retired.
+// A small cluster in which servers move, releases get new Deployments, nodes join, and workloads are renamed or retired.
 import { Cluster, day, hour, today } from './sim.mjs'
 
-/** The days of the events, counted from the start. */
-const eventDays = { retirement: 10, flagOff: 11, failovers: [14, 24], apiServer: 19, upload: 21 }
+/** The days of the events, counted from the start. A CronJob keeps its labels at `renaming`, and gets new ones at `relabeling`. */
+const eventDays = {
+  retirement: 10,
+  flagOff: 11,
+  failovers: [14, 24],
+  apiServer: 19,
+  upload: 21,
+  uploadToUsualName: 23,
+  renaming: 16,
+  relabeling: 26,
+  debugging: 30,
+  alerts: [2, 36],
+}
+
+/** Someone installs a package from a debug container. */
+export const packageMirror = '11.98.0.7'
 
 const databases = ['10.20.1.15', '10.20.2.77', '10.20.37.4']
 const apiServers = ['172.16.4.10', '172.16.9.31']
@@ -20,7 +34,13 @@ export async function runMonths({ days, seed, atSix }) {
     selector: { 'k8s-app': 'kube-dns' },
   })
   const orders = (pod) => c.call(pod, state.database, 5432, { dnsName: 'orders.db.example.com' })
-  const flags = (pod) => c.call(pod, `11.20.${c.between(0, 250)}.9`, 443, { dnsName: 'flags.example.com' })
+  const flags = (pod, bytes) =>
+    c.call(pod, `11.20.${c.between(0, 250)}.9`, 443, { dnsName: 'flags.example.com', bytes })
+  const archive = (pod) =>
+    c.call(pod, `11.30.${c.between(0, 250)}.9`, 443, { dnsName: 'archive.example.com', bytes: c.between(4, 9) * 1e9 })
+  const visitors = (pod) => {
+    for (let n = 0; n < 12; n++) c.call(`11.${c.between(100, 250)}.${c.between(0, 250)}.7`, pod, 8443)
+  }
   const kubelets = (pod) => c.nodes.map((node) => c.call(pod, node.address, 10250))
   const apiServer = (pod) => c.call(pod, state.apiServer, 6443)
   const pricing = c.app('shop/pricing', { kind: 'None', ports: [8080] })
@@ -29,9 +49,23 @@ export async function runMonths({ days, seed, atSix }) {
   const api = c.app('shop/api', {
     calls: [orders, flags, pricing, legacy, (pod) => state.hasFlag && c.call(pod, recs)],
   })
-  const ledger = c.app('billing/ledger', { calls: [orders, apiServer] })
+  const ledger = c.app('billing/ledger', { calls: [orders, apiServer, archive] })
   const prometheus = c.app('monitoring/prometheus', { kind: 'StatefulSet', calls: [kubelets, apiServer] })
-  const backup = c.app('billing/backup', { kind: 'CronJob', schedule: '0 3 * * 1', calls: [orders] })
+  const backup = c.app('billing/backup', { kind: 'CronJob', schedule: '0 3 * * 1', calls: [orders, archive] })
+  const pager = (pod) => c.call(pod, `11.40.${c.between(0, 250)}.9`, 443, { dnsName: 'pager.example.com' })
+  const alertmanager = c.app('monitoring/alertmanager', { kind: 'StatefulSet', ports: [9093] })
+  const edge = c.app('shop/edge', {
+    ports: [8443],
+    service: { type: 'LoadBalancer', externalTrafficPolicy: 'Local' },
+    calls: [visitors],
+  })
+  const nightlyJob = (name, app) =>
+    c.app(`shop/${name}`, { kind: 'CronJob', schedule: '0 3 * * *', selector: { app }, calls: [orders, pricing] })
+  let report = nightlyJob('report', 'report')
+  const renameReport = (name, app) => {
+    c.removeApp(report)
+    report = nightlyJob(name, app)
+  }
 
   const work = (pod) => {
     if (pod.app !== dns) c.call(pod, dns)
@@ -69,7 +103,13 @@ export async function runMonths({ days, seed, atSix }) {
     state.hasFlag = n < eventDays.flagOff
     if (n === eventDays.apiServer) publishApiServer()
     if (n === eventDays.retirement) c.removeApp(legacy)
-    if (n === eventDays.upload) c.call(api.pods[0], '11.99.0.7', 443, { dnsName: 'drop.example.net' })
+    if (n === eventDays.upload) c.call(api.pods[0], '11.99.0.7', 443, { dnsName: 'drop.example.net', bytes: 3e9 })
+    if (n === eventDays.uploadToUsualName) flags(api.pods[0], 3e9)
+    if (n === eventDays.debugging) c.call(api.pods[0], packageMirror, 80, { dnsName: 'packages.example.org' })
+    if (eventDays.alerts.includes(n)) {
+      c.call(prometheus.pods[0], alertmanager)
+      pager(alertmanager.pods[0])
+    }
     if (n % 5 === 0) deployRelease(41 + n / 5)
     if (n > 10 && n % 6 === 0) c.node()
   }
@@ -83,7 +123,8 @@ export async function runMonths({ days, seed, atSix }) {
     },
   })
   publishApiServer()
-  for (const [n, app] of [dns, recs, legacy, api, ledger, prometheus].entries()) c.pod(app, nodes[n % 3])
+  for (const [n, app] of [dns, recs, legacy, api, ledger, prometheus, alertmanager, edge].entries())
+    c.pod(app, nodes[n % 3])
   c.now = first
   await c.start()
   await c.report()
@@ -91,11 +132,13 @@ export async function runMonths({ days, seed, atSix }) {
     c.now = first + n * day + 2 * hour
     changeCluster(n)
     c.now += hour
-    const run = n % 7 === 0 && c.pod(backup, nodes[0])
+    const runs = (n % 7 === 0 ? [report, backup] : [report]).map((job) => c.pod(job, nodes[0]))
     c.now += 5
     for (const pod of c.apps.flatMap((app) => (app === pricing ? [] : app.pods))) work(pod)
     c.now += 300
-    if (run) c.end(run)
+    for (const run of runs) c.end(run)
+    if (n === eventDays.renaming) renameReport('summary', 'report')
+    if (n === eventDays.relabeling) renameReport('digest', 'digest')
     c.now = first + n * day + 6 * hour
     await c.settle()
     await atSix(c, n)

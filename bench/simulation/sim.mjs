@@ -391,7 +391,7 @@ export class Cluster {
     from,
     to,
     port = (to.app ?? to).ports[0],
-    { count = 3, dnsName, failure, backend = to.selector && this.pick(to.pods) } = {},
+    { count = 3, bytes = 900 * count, dnsName, failure, backend = to.selector && this.pick(to.pods) } = {},
   ) {
     const server = backend || to
     const common = {
@@ -402,7 +402,7 @@ export class Cluster {
       time: this.now * 1e6,
       starts: Array.from({ length: count }, (_, n) => n),
       packets: 9 * count,
-      bytes: 900 * count,
+      bytes,
     }
     const record = ({ node, namespace, name, uid, address, endedAt }, more) =>
       node &&
