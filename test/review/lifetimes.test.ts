@@ -73,3 +73,12 @@ test('a renamed CronJob keeps the rules of its labels, and is asked about only u
   })
   expect(review.run()).toMatchObject({ status: 'ready', items: [] })
 })
+
+test('a CronJob that is renamed with its labels is offered the calls of the deleted one', () => {
+  const review = closedReviewer()
+  review.setting.objects = payObjects.replaceAll('settle', 'payout')
+  const { choices } = review.run().items.find(({ code }) => code === 'workload-unseen')
+  expect(choices[1].effect).toEqual({ kind: 'allow-former-calls', predecessor: 'pay/settle', servers: ['pay/db:5432'] })
+  expect(review.run({ allow: [choices[1].args[1]] }).status).toBe('ready')
+  expect(review.text()).toContain('stated: pay/payout -> pay/db:5432')
+})

@@ -77,7 +77,7 @@ test('the visitors of several fixed ports get no range', async () => {
   expect(titles).toEqual([7010, 7020, 7030, 7040, 7050].map((port) => `public clients → jobs/match:${port}`))
 })
 
-test('a namespace for each user is one item, whose second id admits the next namespace', async () => {
+test('a namespace for each user is one item, with one id for those namespaces and one for the next too', async () => {
   const sessions = ['north', 'south', 'west'].map((user) => ({
     namespace: user,
     name: `${user}-0`,
@@ -88,10 +88,14 @@ test('a namespace for each user is one item, whose second id admits the next nam
   }))
   const { itemsOfPods, review, admits } = changingPods(sessions)
   const { choices } = (await itemsOfPods()).find(({ code }) => code === 'family-possible')
-  expect(choices[1].risks).toEqual([{ kind: 'admits-any-namespace' }])
   await review('--start', 'all', ...choices[1].args)
-  expect(await admits({ 'example.org/session': 'east' }, 'store', 'east')).toBe(true)
-  expect(await admits({ app: 'other' }, 'store', 'east')).toBe(false)
+  const next = { 'example.org/session': 'next' }
+  expect([await admits(next, 'store', 'west'), await admits(next, 'store', 'east')]).toEqual([true, false])
+  const wide = changingPods(sessions)
+  expect(choices[2].risks).toEqual([{ kind: 'admits-any-namespace' }])
+  await wide.review('--start', 'all', ...choices[2].args)
+  expect(await wide.admits(next, 'store', 'east')).toBe(true)
+  expect(await wide.admits({ app: 'other' }, 'store', 'east')).toBe(false)
 })
 
 test('a job that shares its labels with another, which is not running, is not usual', async () => {

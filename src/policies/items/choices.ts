@@ -23,6 +23,8 @@ export type Effect =
   | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd; readonly ports: string }
   /** A workload without a record gets its declared connections. `hasLabelRules` is set if rules for its labels allow it more. */
   | { readonly kind: 'allow-declared'; readonly hasCalls: boolean; readonly hasLabelRules: boolean }
+  /** It also gets the calls that a deleted workload made. */
+  | { readonly kind: 'allow-former-calls'; readonly predecessor: string; readonly servers: readonly string[] }
   | { readonly kind: 'block-declared' }
   /** Portolan cannot tell whether a rule admits the connections, so it only stores the denial. */
   | { readonly kind: 'block-unless-admitted' }
@@ -42,10 +44,14 @@ export type Effect =
   /** No rule changes. The item's code determines what the user accepts. */
   | { readonly kind: 'accept' }
 
-/** The value `*` of a label stands for any. */
+/** As a namespace or the value of a label, `*` stands for any. */
 export type FamilyEnd =
-  | { readonly kind: 'labels'; readonly namespace: string; readonly labels: Readonly<Record<string, string>> }
-  | { readonly kind: 'named'; readonly name: string }
+  | {
+      readonly kind: 'labels'
+      readonly namespaces: readonly string[]
+      readonly labels: Readonly<Record<string, string>>
+    }
+  | { readonly kind: 'named'; readonly names: readonly string[] }
   | { readonly kind: 'internet' }
 
 /** What a choice permits or breaks beyond the recorded connections. */

@@ -30,7 +30,7 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly namespaces?: readonly string[]
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
-  /** Further choices, which store or withdraw a pattern. Each has the id of that pattern. */
+  /** Further choices, each with its own id, which store or withdraw patterns. */
   readonly patternOffers?: readonly Item[]
 }
 
@@ -48,8 +48,8 @@ type DecisionScope = {
   readonly widening?: Widening | undefined
   /** Set if `--allow` writes a rule for every pod of the closed namespaces. */
   readonly offer?: Baseline | 'dns-proxy'
-  /** Set if `--allow` stores this pattern. */
-  readonly pattern?: string
+  /** Set if `--allow` stores these patterns. */
+  readonly patterns?: readonly string[]
   /** Set if a decision is stored for each of `connections`, and not for the item. */
   readonly isDecidedByNeed?: boolean
   /** Set if a denial is stored once, for all clients of this kind. */

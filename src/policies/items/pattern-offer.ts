@@ -1,45 +1,69 @@
-/** A further id of an item, which stores a pattern. */
+/** A further id of an item, which stores patterns. */
 
-import { addressBitsOf } from '#base/prefix'
+import { addressBitsOf, parsePrefixOrIp } from '#base/prefix'
+import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
+import { itemId } from '#policies/decisions/ids'
+import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { statePattern } from '#policies/decisions/stated-patterns'
+import { addressesOf, type Need, type Side, type Widening } from '#policies/needs/need'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
-import { choice, type FamilyEnd, type Risk } from './choices'
+import { type Choice, choice, type FamilyEnd, type Risk } from './choices'
 import { distinctValues } from './facts'
 import type { Item } from './item'
+import type { Offering } from './lasting-offer'
 
-/** With the id of the pattern, the decision is repeated and undone as that of any pattern. */
-export function patternOffer(
-  item: Item,
-  pattern: Pattern,
-  risks: readonly Risk[],
-): Item & { readonly pattern: string } {
-  const { id, text } = statePattern({ verb: 'allow', pattern })
-  const own = distinctValues([
-    ...risksOfServer(pattern.server),
-    ...risks.filter(({ kind }) => kind !== 'address-can-change'),
-  ])
-  const choices = [
-    choice(
-      'allow',
-      {
-        kind: 'allow-family',
-        client: describeEnd(pattern.client),
-        server: describeEnd(pattern.server),
-        ports: pattern.ports === undefined ? '*' : printPorts(pattern.ports),
-      },
-      own,
-    ),
-  ]
-  return { ...item, id, formerIds: [], pattern: text, choices }
+/** With the id of its only pattern, the decision is repeated and undone as that of any pattern. */
+export function patternOffer(item: Item, patterns: readonly Pattern[], allowing: Choice): Item {
+  const stated = patterns.map((pattern) => statePattern({ verb: 'allow', pattern }))
+  const ids = stated.map(({ id }) => id).join()
+  const id = stated.length === 1 ? ids : itemId(item.kind, '', `patterns ${ids}`)
+  return { ...item, id, formerIds: [], patterns: stated.map(({ text }) => text), choices: [allowing] }
 }
 
-function risksOfServer(end: PatternEnd): readonly Risk[] {
-  if (end.kind === 'internet') return [{ kind: 'data-can-leave' }]
-  const isOneAddress = end.kind === 'range' && end.prefix.length === addressBitsOf(end.prefix.ip.family)
-  return isOneAddress ? [{ kind: 'address-can-change' }] : []
+/** `patterns` differ only in a namespace or an address. Without any, there is no offer. */
+export function familyOffers(item: Item, patterns: readonly Pattern[], risks: readonly Risk[]): readonly Item[] {
+  const [first] = patterns
+  if (first === undefined) return []
+  const effect = {
+    kind: 'allow-family',
+    client: describeEnd(patterns.map(({ client }) => client)),
+    server: describeEnd(patterns.map(({ server }) => server)),
+    ports: first.ports === undefined ? '*' : printPorts(first.ports),
+  } as const
+  const own = [...risksOfPattern(first), ...risks.filter(({ kind }) => kind !== 'address-can-change')]
+  return [patternOffer(item, patterns, choice('allow', effect, distinctValues(own)))]
 }
 
-function describeEnd(end: PatternEnd): FamilyEnd {
-  if (end.kind === 'labels') return end
-  return end.kind === 'internet' ? { kind: 'internet' } : { kind: 'named', name: printEnd(end) }
+/** `ends` replace those of the need. Without rules for names, a name has a pattern for each of its addresses. */
+export function patternsOfNeed(
+  { inventory, context }: Offering,
+  need: Need,
+  widening: Widening | undefined,
+  ends: Partial<Record<Side, PatternEnd | undefined>>,
+): readonly Pattern[] {
+  const hasOnlyAddresses = need.target.kind === 'name' && widening?.peer === undefined && !canAllowNames(context)
+  const prefixes = addressesOf(need).flatMap((address) => parsePrefixOrIp(address) ?? [])
+  const targets = hasOnlyAddresses ? prefixes.map((prefix) => ({ kind: 'range', prefix }) as const) : [ends.target]
+  return targets
+    .flatMap((target) => patternOfNeed(inventory, need, widening, { ...ends, target }) ?? [])
+    .map((text) => parsePattern(text, '--allow'))
+}
+
+export function risksOfPattern({ client, server }: Pattern): readonly Risk[] {
+  const risks: Risk[] = []
+  if (server.kind === 'internet') risks.push({ kind: 'data-can-leave' })
+  if (server.kind === 'range' && server.prefix.length === addressBitsOf(server.prefix.ip.family))
+    risks.push({ kind: 'address-can-change' })
+  if ([client, server].some((end) => end.kind === 'labels' && end.namespace === '*'))
+    risks.push({ kind: 'admits-any-namespace' })
+  return risks
+}
+
+function describeEnd(ends: readonly PatternEnd[]): FamilyEnd {
+  const [first] = ends
+  if (first?.kind === 'internet') return { kind: 'internet' }
+  if (first?.kind !== 'labels') return { kind: 'named', names: [...new Set(ends.map(printEnd))] }
+  const namespaces = new Set(ends.flatMap((end) => (end.kind === 'labels' ? end.namespace : [])))
+  return { kind: 'labels', namespaces: [...namespaces], labels: first.labels }
 }

@@ -98,7 +98,6 @@ export function countNamespaces(owners: readonly PodOwner[]): number {
 /** A program can give each user a namespace. Every pod that it has started in this role must have the connection. */
 function findFamilyOfNamespaces(evidence: FamilyEvidence, members: Members): PossibleFamily | undefined {
   const { inventory } = evidence
-  if (countNamespaces(members) < minSeries) return undefined
   const sign = hasWrittenTemplate(members[0]) ? signOfControllers(evidence, members) : signOfProgram(evidence, members)
   const family = sign && familyOf(inventory, members, sign, labelsOfProgram(inventory, members))
   return family?.others.length === 0 ? family : undefined
@@ -126,7 +125,7 @@ function signOfProgram({ clusterNeeds }: FamilyEvidence, members: Members): Fami
   if (haveAppearedInTurn(clusterNeeds, members)) return { kind: 'arrivals' }
   if (kind === 'Pod' || kind === 'Job') return members.length > 1 ? { kind: 'no-template' } : undefined
   if (members.every((member) => generatedParts(member).some(isCounterOrId))) return { kind: 'generated-name' }
-  return members.length >= minSeries ? { kind: 'controller', ownerKind: kind } : undefined
+  return members.length > 1 ? { kind: 'controller', ownerKind: kind } : undefined
 }
 
 /** Whether the rule for `owner` requires a value that `labels` do not, besides the name of its program. */

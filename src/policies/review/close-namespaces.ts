@@ -160,14 +160,14 @@ function decideFamilies(
 ): Outcome {
   const { assess, allow = [], deny = [] } = setting
   const reasons = new Map(
-    families.flatMap(({ id, pattern = '' }) => {
+    families.flatMap(({ id, patterns = [] }) => {
       const reason = setting.reasons?.get(id)
-      return reason === undefined ? [] : [[pattern, reason] as const]
+      return reason === undefined ? [] : patterns.map((pattern) => [pattern, reason] as const)
     }),
   )
   const stated = decidePatterns(given, judged, {
     assess,
-    allow: families.flatMap(({ pattern }) => pattern ?? []),
+    allow: [...new Set(families.flatMap(({ patterns = [] }) => patterns))],
     reasons,
   })
   invariant(stated !== undefined, 'each family has a pattern')

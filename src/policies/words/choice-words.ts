@@ -30,6 +30,8 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
       return wordFamilyRule(effect)
     case 'allow-declared':
       return `${wordDeclared(effect.hasCalls, effect.hasLabelRules)} Any other call will fail.`
+    case 'allow-former-calls':
+      return `If it replaces the deleted ${effect.predecessor}, also allow its calls to ${joinWithLimit(effect.servers, Number.POSITIVE_INFINITY)}.`
     case 'block-declared':
       return 'Mark the workload as unwanted, and add no rule for it. Only its DNS lookups will work.'
     case 'block-unless-admitted':

@@ -45,10 +45,10 @@ export function wordFamilyRule({ client, server, ports }: Extract<Effect, { kind
 
 function wordEnd(end: FamilyEnd): string {
   if (end.kind === 'internet') return 'the whole internet'
-  if (end.kind === 'named') return end.name
+  if (end.kind === 'named') return joinWithLimit(end.names, 5)
   const labels = Object.entries(end.labels)
     .sort(([, a], [, b]) => Number(a === anyValue) - Number(b === anyValue))
     .map(([key, value]) => (value === anyValue ? `any value of the label ${key}` : `${key}=${value}`))
-  const pods = `every present and future pod of ${end.namespace === '*' ? 'any namespace' : end.namespace}`
+  const pods = `every present and future pod of ${end.namespaces.includes('*') ? 'any namespace' : joinWithLimit(end.namespaces, 5)}`
   return labels.length === 0 ? pods : `${pods} with ${joinWithLimit(labels, Number.POSITIVE_INFINITY)}`
 }

@@ -1,15 +1,12 @@
 /** `family-possible`: workloads with shared labels have one connection, and the record cannot show whether more will follow. */
 
-import { parsePrefixOrIp } from '#base/prefix'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
-import { addressesOf, type Need, ownersOf, portTitle, type Widening } from '#policies/needs/need'
+import { type Need, ownersOf, portTitle, type Widening } from '#policies/needs/need'
 import type { FamilySign, PossibleFamily } from '#policies/needs/possible-families'
-import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
 import { isRoleKey } from '#policies/record/label-meanings'
 import { printOwner } from '#policies/record/pod-owners'
@@ -20,7 +17,7 @@ import { distinctValues, type Fact } from '../facts'
 import { type FamilyConnection, familyConnectionOf } from '../family-connections'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
-import { patternOffer } from '../pattern-offer'
+import { familyOffers, patternsOfNeed } from '../pattern-offer'
 import { sharedLabelRisks } from '../side-effects'
 import { internetChoiceOf } from './connection-denied'
 
@@ -66,7 +63,7 @@ function familyItem(
   const fields = joinedFields(members)
   const { connections, section } = fields
   const [need] = connections
-  const patterns = need === undefined ? [] : patternsOf(assessment, families, need, members)
+  const patterns = need === undefined ? [] : patternsOfOffers(assessment, families, need, members)
   if (need === undefined || patterns.length === 0) return undefined
   const newcomers = isEstablished ? newcomersOf(members) : []
   const risks = sharedRisksOf(connection, members, newcomers)
@@ -84,12 +81,13 @@ function familyItem(
     choices: [...presentChoiceOf(members, risks), blocking(members.length, section === 'blocked')],
   }
   const familyRisks = risksOfOffer(assessment, families, need, risks)
-  const offers = patterns.map((pattern) => patternOffer(item, pattern, familyRisks))
+  const offers = patterns.flatMap((ofOffer) => familyOffers(item, ofOffer, familyRisks))
+  const editable = offers.flatMap((offer) => (offer.patterns?.length === 1 ? offer.patterns : [])).slice(0, 1)
   const internet = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
   const internetRisks = [...risks.filter(({ kind }) => kind !== 'address-can-change'), nextMemberFails]
   return {
     ...item,
-    facts: [...item.facts, ...offers.slice(0, 1).map(({ pattern }): Fact => ({ kind: 'offered-pattern', pattern }))],
+    facts: [...item.facts, ...editable.map((pattern): Fact => ({ kind: 'offered-pattern', pattern }))],
     ...(internet.length === members.length && {
       alternative: { ...internetChoiceOf(item, internetRisks), members: internet },
     }),
@@ -173,42 +171,48 @@ function titleOf(members: Members, need: Need): string {
   return `${client} → ${server}${widening?.ports ? need.group?.name.ports : portTitle(need)}`
 }
 
-/** Without rules for names, a name has two patterns: for its address, and for its network or the internet. */
-function patternsOf(
-  { inventory, context }: ClusterAssessment,
+/**
+ * The patterns of each offer, from narrow to wide. The members of several namespaces get one for those, and one for any.
+ * Without rules for names, a name gets one for its addresses, and one for its network or the internet.
+ */
+function patternsOfOffers(
+  assessment: ClusterAssessment,
   families: FamilyConnection['families'],
-  need: Need,
+  first: Need,
   members: Members,
-): readonly Pattern[] {
-  const endOf = (family: PossibleFamily | undefined): PatternEnd | undefined =>
-    family && { kind: 'labels', namespace: family.namespace, labels: family.labels }
-  const patternOf = (wider: Widening | undefined, target = endOf(families.target)): readonly Pattern[] => {
-    const text = patternOfNeed(inventory, need, wider, { source: endOf(families.source), target })
-    return text === undefined ? [] : [parsePattern(text, '--allow')]
-  }
+): readonly (readonly Pattern[])[] {
+  const need = { ...first, uses: members.flatMap(({ connections }) => connections).flatMap(({ uses }) => uses) }
   const { widening, alternative } = members.find((member) => member.widening?.peer !== undefined) ?? members[0]
-  const internet = alternative === undefined ? [] : patternOf(theInternet)
-  if (need.target.kind !== 'name' || widening?.peer !== undefined || canAllowNames(context))
-    return [...patternOf(widening), ...internet]
-  const connections = members.flatMap((member) => member.connections)
-  const [address = '', second] = new Set(connections.flatMap(addressesOf))
-  const prefix = second === undefined ? parsePrefixOrIp(address) : undefined
-  const range = lastingRangeOf(inventory, { ...need, uses: connections.flatMap(({ uses }) => uses) })
-  return [
-    ...(prefix === undefined ? [] : patternOf(widening, { kind: 'range', prefix })),
-    ...(range === undefined ? internet : patternOf({ ...widening, ...range })),
-  ]
+  const canMove = need.target.kind === 'name' && widening?.peer === undefined && !canAllowNames(assessment.context)
+  const lasting = alternative ? theInternet : canMove ? lastingRangeOf(assessment.inventory, need) : undefined
+  const widenings = [widening, ...(lasting === undefined ? [] : [{ ...widening, ...lasting }])]
+  const spread = Object.values(families).find(({ namespace }) => namespace === anyNamespace)
+  const present = new Set(
+    spread?.members
+      .filter(({ running, isScheduled }) => running.size > 0 || isScheduled)
+      .map(({ namespace }) => namespace),
+  )
+  const patternsIn = (namespace: string, wider: Widening | undefined): readonly Pattern[] => {
+    const endOf = (family: PossibleFamily | undefined): PatternEnd | undefined =>
+      family && { kind: 'labels', namespace: family === spread ? namespace : family.namespace, labels: family.labels }
+    return patternsOfNeed(assessment, need, wider, { source: endOf(families.source), target: endOf(families.target) })
+  }
+  return [[...present].sort(), [anyNamespace]]
+    .flatMap((namespaces) => widenings.map((wider) => namespaces.flatMap((namespace) => patternsIn(namespace, wider))))
+    .filter(({ length }) => length > 0 && length <= maxPatterns)
 }
+
+/** Each pattern is a line of the decisions, and is proven by an assessment of its own. */
+const maxPatterns = 12
 
 function describeFamily({ members, labels, sign }: PossibleFamily): FamilyPossible['families'][number] {
   return { members: members.map(({ name, childName }) => childName ?? name).sort(), labels: labelsText(labels), sign }
 }
 
-function risksOfFamily({ others, labels, namespace }: PossibleFamily): readonly Risk[] {
+function risksOfFamily({ others, labels }: PossibleFamily): readonly Risk[] {
   const risks: Risk[] = []
   const keys = Object.keys(labels).filter((key) => labels[key] !== anyValue && !isRoleKey(key))
   if (others.length > 0) risks.push({ kind: 'admits-other-members', others: others.map(printOwner) })
-  if (namespace === anyNamespace) risks.push({ kind: 'admits-any-namespace' })
   if (keys.length > 0) risks.push({ kind: 'other-value-fails', keys })
   return risks
 }

@@ -9,10 +9,8 @@ import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections, removableObstacles } from '#policies/assessment/namespace-view'
 import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
-import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed, patternsWith, type StatedPattern, type Stating } from '#policies/decisions/stated-patterns'
 import { type Need, type NeedGroup, needTitle, ownersOf, portTitle } from '#policies/needs/need'
-import { parsePattern } from '#policies/patterns/parse-pattern'
 import { passingKeys } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
@@ -24,7 +22,7 @@ import { joinedFields, joinItems, listEnds } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf, type Offering } from '../lasting-offer'
 import { isListedHere } from '../listing'
 import { offeredPatternFacts } from '../pattern-facts'
-import { patternOffer } from '../pattern-offer'
+import { familyOffers, patternsOfNeed } from '../pattern-offer'
 import { allowingRules, distinct, partsOf, prefixOf } from '../rule-parts'
 
 export type RuleFragile = {
@@ -154,12 +152,9 @@ export function joinFragilePeers<Situation extends AnySituation>(
     const rule = lastingRuleOf(offering, need)
     if (rule === undefined) return item
     const source = patternForLabels(offering, need)?.pattern.client
-    const wider = source && patternOfNeed(offering.inventory, need, rule.widening, { source })
-    if (wider !== undefined) {
-      // The members would accept the risk that the pattern removes.
-      const offer = patternOffer({ ...item, members: [] }, parsePattern(wider, '--allow'), [])
-      return { ...item, facts: [{ kind: 'offered-pattern', pattern: wider }], patternOffers: [offer] }
-    }
+    const wider = source === undefined ? [] : patternsOfNeed(offering, need, rule.widening, { source })
+    // With its members, the offer would also accept the risk that it removes.
+    if (wider.length > 0) return { ...item, patternOffers: familyOffers({ ...item, members: [] }, wider, []) }
     const facts = offeredPatternFacts(offering, connections, rule.widening)
     return { ...item, facts, alternative: lastingOffer(item, members, rule) }
   })

@@ -12,6 +12,7 @@ import { choice, type Effect } from '../choices'
 import { distinctValues, type Fact } from '../facts'
 import type { Item } from '../item'
 import { trialOf, unseenIdOf } from '../listing'
+import { predecessorOffers } from '../predecessor-offers'
 import { sideEffectsOf } from '../side-effects'
 import { trialLimitsOf } from '../trial-limits'
 import type { Silence } from '../unseen-workloads'
@@ -37,7 +38,7 @@ export function workloadItem(
 ): Item<WorkloadUnseen> {
   const isOnTrial = trialOf(assessed, owner) !== undefined
   const risks = distinctValues(declared.flatMap((need) => sideEffectsOf(assessed, need)))
-  return {
+  const item: Item<WorkloadUnseen> = {
     id: unseenIdOf(owner),
     // Nothing of it is cut off during the trial, which is the way to learn what it calls.
     kind: isOnTrial ? 'fragile' : 'unseen',
@@ -61,6 +62,7 @@ export function workloadItem(
     parts: [],
     adds: 'current',
   }
+  return { ...item, patternOffers: predecessorOffers(assessed, owner, item) }
 }
 
 function allowingEffect(
