@@ -130,3 +130,26 @@ test('the rule that lasts for the private server of a family is for its future m
   expect(codes).not.toContain('rule-fragile')
   expect(read('policies/jobs/portolan-decisions.txt')).toContain('allow jobs/example.org/run=* -> 10.50.0.0/16:5432')
 })
+
+test.each([undefined, 'Deployment/vault'])(
+  'pods that were taken out of a pool get their own rule, with the owner %s',
+  async (owner) => {
+    const labels = { app: 'taken', function: 'resize' }
+    const pods = twoWeeks.map((day) => ({ name: `vault-5d8f6b94c7-${suffixOf(day)}`, owner, labels, days: [day] }))
+    const { allowEach, admits } = changingPods(pods)
+    expect((await allowEach()).status).toBe('ready')
+    expect([await admits(labels), await admits({ app: 'vault' })]).toEqual([true, false])
+  },
+)
+
+test('the list of usual connections shows a selector that lacks the name of its job', async () => {
+  const runs = twoWeeks.map((day) => ({
+    name: `nightly-${suffixOf(day)}-0`,
+    owner: `Job/nightly-${suffixOf(day)}`,
+    labels: { app: 'batch' },
+    days: [day],
+  }))
+  expect((await changingPods(runs).print('--start', 'all')).out).toContain(
+    'nightly stands for every pod with app=batch',
+  )
+})

@@ -7,6 +7,7 @@ import { generatedParts, nameInFormerIds, withoutGeneratedParts } from '#flows/g
 import type { Labels, Workload } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
+import { wasReleasedBy } from './released-pods'
 
 export type OwnedPod = {
   readonly namespace: string
@@ -171,7 +172,8 @@ export function ownerOfPod(owners: PodOwners, pod: OwnedPod): PodOwner {
   const { namespace } = pod
   const unselected = nameOfUnselectedPod(index, pod)
   const childName = unselected ?? (childNames.size === 0 ? undefined : childNames.get(`${namespace}/${pod.name}`))
-  const given = childName ? { kind: 'Pod', name: childName } : (pod.workload ?? controllerByName(byKey, index, pod))
+  const creator = childName ? { kind: 'Pod', name: childName } : (pod.workload ?? controllerByName(byKey, index, pod))
+  const given = wasReleasedBy(index, creator, pod) ? { kind: 'Pod', name: pod.name } : creator
   const isNamed = given.kind === 'Job' && namedJobs(index).has(`${namespace}/${given.name}`)
   const { kind, name: ownName } = isNamed ? given : withoutRun(owners, namespace, given)
   const familyName = groupNames.get(`${namespace}/${kind}/${ownName}`)

@@ -8,7 +8,7 @@ import type { Labels } from '#flows/ip-owner'
 import { findBehaviorFamilies } from './behavior-families'
 import { commonLabels, withoutNumbers } from './compare-labels'
 import type { FlowCollector } from './gather-flows'
-import { isCounterOrId } from './label-meanings'
+import { isCounterOrId, isRoleKey } from './label-meanings'
 import { behaviorsOf, isBrief } from './owner-behavior'
 import type { PodOwner, PodOwners } from './pod-owners'
 import { hasTemplateKind } from './pod-owners'
@@ -48,10 +48,10 @@ export function findSuccessions(owners: PodOwners, collector: FlowCollector): Su
     const { namespace, kind } = group[0].owner
     const isTaken = (key: string): boolean =>
       groups.has(key) || (owners.byKey.has(key) && !group.some(({ owner }) => owner.key === key))
-    let name = commonName(group) || nameFromLabels(group, isCounterOrId) || 'runs'
+    let name = commonName(group) || nameFromLabels(group) || 'runs'
     if (isTaken(`${namespace}/${kind}/${name}`)) name += `-${sha256Hex(likenessOf(group[0]), 4).toLowerCase()}`
-    // Up to 0.8.0, an id could become the name of a group.
-    const formerName = (commonName(group) === '' && nameFromLabels(group, () => false)) || name
+    // Up to 0.8.0, any label could name a group, even an id.
+    const formerName = (commonName(group) === '' && sharedValues(group).find(isPlainName)) || name
     groups.set(`${namespace}/${kind}/${name}`, { comesAndGoes: comesAndGoes(group), formerName })
     for (const { owner } of group) names.set(owner.key, name)
   }
@@ -135,6 +135,13 @@ function commonName(members: readonly Member[]): string {
   return first.slice(0, end < 0 ? undefined : end).join('-')
 }
 
-function nameFromLabels(members: readonly Member[], isUnfit: (value: string) => boolean): string | undefined {
-  return sharedValues(members).find((value) => /^[a-z\d]+(?:-[a-z\d]+)*$/.test(value) && !isUnfit(value))
+/** A label for the role of the pods comes first. Another can name their controller. */
+function nameFromLabels(members: readonly Member[]): string | undefined {
+  const shared = Object.entries(commonLabels(members.map(labelsOf)))
+  const roles = shared.flatMap(([key, value]) => (isRoleKey(key) ? value.toLowerCase() : []))
+  return [...roles, ...sharedValues(members)].find((value) => isPlainName(value) && !isCounterOrId(value))
+}
+
+function isPlainName(value: string): boolean {
+  return /^[a-z\d]+(?:-[a-z\d]+)*$/.test(value)
 }

@@ -125,7 +125,9 @@ export function wordRisk(risk: Risk): string {
     case 'admits-unusual':
       return `It also lets the unusual ${joinWithLimit(risk.connections, 5)} through.`
     case 'admits-same-labels':
-      return `${joinWithLimit(risk.others, 3)} has the labels of ${risk.workload}, and gets the same access.`
+      return risk.others.length === 1
+        ? `${risk.others[0]} has the labels of ${risk.workload}, and gets the same access.`
+        : `${joinWithLimit(risk.others, 3)} have the labels of ${risk.workload}, and get the same access.`
     case 'admits-other-members':
       return `That includes ${joinWithLimit(risk.others, 5)}, which this item is not about.`
     case 'admits-any-namespace':

@@ -5,6 +5,7 @@ import { compareText, joinWithLimit } from '#base/text'
 import type { Period } from '#flows/directory'
 import type { ReviewConnection } from '#policies/review/describe-item'
 import { isBlocking, type ReviewSection, reviewSections, sectionHeadings } from '#wire/review-sections'
+import { wordFact } from './fact-words'
 import { type AnyItem, wordItem } from './item-words'
 import type { Block, ItemBlock } from './layout'
 import { counted, firstLines } from './phrases'
@@ -99,16 +100,27 @@ export const maxUsual = 12
 
 function layOutUsual(items: readonly AnyItem[], { isWide, listsUsual }: ItemOptions): readonly Block[] {
   if (isWide) return items.map((item) => layOutItem({ item, period: null }, true))
-  if (listsUsual || items.length <= maxUsual) return [{ kind: 'rows', rows: items.map(rowOfUsual) }]
+  const selectors = wordSelectors(items)
+  if (listsUsual || items.length <= maxUsual)
+    return [{ kind: 'rows', rows: [...items.map(rowOfUsual), ...selectors.map((text) => ({ text }))] }]
   const caution = `${usualCaution} -o wide lists them all.`
-  return [{ kind: 'rows', rows: [...summarizeUsual(items), caution].map((text) => ({ text })) }]
+  return [{ kind: 'rows', rows: [...summarizeUsual(items), ...selectors, caution].map((text) => ({ text })) }]
 }
 
 export const usualCaution = 'An intruder who was there from the start looks usual too.'
 
 /** The rows without their ids. */
 export function wordUsualRows(items: readonly AnyItem[]): readonly string[] {
-  return items.length <= maxUsual ? items.map((item) => rowOfUsual(item).text) : summarizeUsual(items)
+  const rows = items.length <= maxUsual ? items.map((item) => rowOfUsual(item).text) : summarizeUsual(items)
+  return [...rows, ...wordSelectors(items)]
+}
+
+/** A row has no facts, so this adds the selectors that the name of a workload does not suggest. */
+function wordSelectors(items: readonly AnyItem[]): readonly string[] {
+  const facts = items
+    .flatMap(({ facts: [, ...shared] }) => shared)
+    .filter((fact) => fact.kind === 'selected-by' && !fact.selector.includes(fact.workload))
+  return firstLines([...new Set(facts.flatMap(wordFact).map(({ text }) => text))], 5)
 }
 
 function rowOfUsual(item: AnyItem): { readonly id: string; readonly text: string } {

@@ -5,7 +5,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
-import { type Need, ownersOf, portTitle, type Widening } from '#policies/needs/need'
+import { type Need, ownersOf, portTitle, type Widening, workloadEnd } from '#policies/needs/need'
 import type { FamilySign, PossibleFamily } from '#policies/needs/possible-families'
 import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
 import { isRoleKey } from '#policies/record/label-meanings'
@@ -205,8 +205,11 @@ function patternsOfOffers(
 /** Each pattern is a line of the decisions, and is proven by an assessment of its own. */
 const maxPatterns = 12
 
-function describeFamily({ members, labels, sign }: PossibleFamily): FamilyPossible['families'][number] {
-  return { members: members.map(({ name, childName }) => childName ?? name).sort(), labels: labelsText(labels), sign }
+function describeFamily({ members, namespace, labels, sign }: PossibleFamily): FamilyPossible['families'][number] {
+  const names = members.map((member) =>
+    namespace === anyNamespace ? workloadEnd(member).title : (member.childName ?? member.name),
+  )
+  return { members: names.sort(), labels: labelsText(labels), sign }
 }
 
 function risksOfFamily({ others, labels }: PossibleFamily): readonly Risk[] {
