@@ -29,7 +29,7 @@ writeFileSync(
 const [web] = runner.pods('web')
 
 console.log(`
-The lab is running. Press Ctrl-C to remove it.
+The lab is running. To remove it, press Ctrl-C or run: kill -INT ${process.pid}
 
   Web UI  ${release.brokerUrl}
   Token   ${env.PORTOLAN_TOKEN}
