@@ -16,15 +16,20 @@ export const generatedNamePatterns = {
 const runKind = new RegExp(generatedNamePatterns.runKind)
 const [ofOwner, ofPod] = [new RegExp(generatedNamePatterns.ofOwner, 'g'), new RegExp(generatedNamePatterns.ofPod, 'g')]
 
-export function generatedParts({ kind, name }: Workload): readonly string[] {
-  const found = name.match(kind === 'Pod' ? ofPod : ofOwner)
-  const parts = (found ?? []).map((part) => part.slice(1))
+export function generatedParts(workload: Workload): readonly string[] {
+  const parts = possiblyGeneratedParts(workload)
   // People name pods too, and a word such as https has only the letters of a random suffix.
-  return kind === 'Pod' && !parts.some((part) => /\d/.test(part)) ? [] : parts
+  return workload.kind === 'Pod' && !parts.some((part) => /\d/.test(part)) ? [] : parts
 }
 
-export function withoutGeneratedParts({ kind, name }: Workload): Workload {
-  const generated = generatedParts({ kind, name })
+/** A fifth of the generated suffixes have no digit. Only the names of their siblings tell them from a word. */
+export function possiblyGeneratedParts({ kind, name }: Workload): readonly string[] {
+  return (name.match(kind === 'Pod' ? ofPod : ofOwner) ?? []).map((part) => part.slice(1))
+}
+
+export function withoutGeneratedParts(workload: Workload, partsOf = generatedParts): Workload {
+  const { kind, name } = workload
+  const generated = partsOf(workload)
   if (generated.length === 0) return { kind, name }
   const [first, ...rest] = name.split('-')
   return { kind, name: [first, ...rest.filter((part) => !generated.includes(part))].join('-') }

@@ -1,7 +1,7 @@
 import { cpSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { decisions, guarded, market, never, reporting } from '../support/stated-cases'
-import { deployment } from '../support/stated-cluster'
+import { deployment, statedCluster } from '../support/stated-cluster'
 
 test('a guarantee is a line of the decisions, and holds in a closed cluster', async () => {
   const { review, read } = await guarded()
@@ -123,4 +123,12 @@ test('the run that allows an exception names its guarantee', async () => {
     `Exception ${exception} is now an exception to the guarantee never ${never} Stated`,
   )
   expect((await print()).out).not.toContain('Exception')
+})
+
+test('a violation does not advise starting a namespace that has no workload', async () => {
+  const objects = '---\n{apiVersion: v1, kind: Namespace, metadata: {name: empty}}\n'
+  const cluster = statedCluster({ workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]], objects })
+  await cluster.close('--allow', '* -> shop/db:9000')
+  const { items } = await cluster.review('--deny', 'empty/* -> shop/db')
+  expect(items.find(({ code }) => code === 'guarantee-violated').facts[0].openNamespaces).toEqual([])
 })

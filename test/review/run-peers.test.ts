@@ -25,6 +25,13 @@ function callThroughService(day: number, client: object, server: ReturnType<type
   ]
 }
 
+function callsOfDatabase(address: string, days: readonly number[]) {
+  const peer = { kind: null, address, port: 5432, dnsName: 'db.example.org' }
+  return ['export', 'report'].flatMap((role) =>
+    days.map((day) => ({ day, direction: 'EGRESS', node: 'a', pod: endOfRun('Job', role, day), peer })),
+  )
+}
+
 const titlesOf = (items) => items.map(({ title }) => title)
 
 test('a Deployment for each run keeps its connection while none exists', async () => {
@@ -113,17 +120,7 @@ test('a job that shares its labels with another, which is not running, is not us
 
 test('the rule that lasts for the private server of a family is for its future members too', async () => {
   const { addFlows, itemsOfPods, review, read } = changingPods([])
-  const peer = { kind: null, address: '10.50.3.7', port: 5432 }
-  for (const role of ['export', 'report'])
-    addFlows(
-      twoWeeks.map((day) => ({
-        day,
-        direction: 'EGRESS',
-        node: 'a',
-        pod: endOfRun('Job', role, day),
-        peer: { ...peer, dnsName: 'db.example.org' },
-      })),
-    )
+  addFlows(callsOfDatabase('10.50.3.7', twoWeeks))
   const [{ choices }] = await itemsOfPods()
   const { items } = await review('--start', 'all', ...choices[1].args)
   const { codes } = await review(...items.find(({ code }) => code === 'rule-fragile').choices[1].args)
@@ -152,4 +149,83 @@ test('the list of usual connections shows a selector that lacks the name of its 
   expect((await changingPods(runs).print('--start', 'all')).out).toContain(
     'nightly stands for every pod with app=batch',
   )
+})
+
+test.each(['denial', 'stated range'])('a %s settles the item of the visitors of changing ports', async (decision) => {
+  const { itemsOfPods } = withVisitors((day) => 7000 + day * 37)
+  const [{ id }] = await itemsOfPods()
+  const words = decision === 'denial' ? ['--deny', id] : ['--allow', 'internet -> jobs/match:7000-8000']
+  expect(await itemsOfPods(...words)).toEqual([])
+})
+
+test('a visitor of a port far from the changing ones is suspicious, and the range names it', async () => {
+  const items = await withVisitors((day, visitor) =>
+    day === 9 && visitor === 1 ? 19_100 : 7000 + day * 37,
+  ).itemsOfPods()
+  const title = '93.4.9.1 → jobs/match:19100'
+  expect(items).toMatchObject([{ section: 'suspicious', title }, { section: 'question' }])
+  expect(items[1].choices[0].risks).toContainEqual({ kind: 'admits-unusual', connections: [title] })
+})
+
+test('the repair of a moved server is for the future members of a family too', async () => {
+  const { addFlows, itemsOfPods, review, read } = changingPods([])
+  addFlows(callsOfDatabase('10.50.3.7', twoWeeks))
+  await review('--start', 'all', ...(await itemsOfPods())[0].choices[1].args)
+  addFlows(callsOfDatabase('10.50.9.9', [15]))
+  const [moved] = await itemsOfPods()
+  expect(moved.code).toBe('server-moved')
+  expect(await itemsOfPods('--allow', moved.id)).toEqual([])
+  expect(read('policies/jobs/portolan-decisions.txt')).toContain('allow jobs/example.org/run=* -> 10.50.9.9:5432')
+})
+
+test.each([
+  ['pods', (name: string) => ({ name })],
+  ['Deployments', (name: string) => ({ name: `${name}-0`, owner: `Deployment/${name}` })],
+])('%s whose labels have only a generated suffix are one end, also if one has no digit', async (_, namesOf) => {
+  const sessions = twoWeeks.map((day) => {
+    const suffix = day === 9 ? 'mfcsg' : suffixOf(day)
+    return { ...namesOf(`session-${suffix}`), labels: { 'session-id': suffix }, days: [day] }
+  })
+  const { itemsOfPods, allowEach, admits } = changingPods(sessions)
+  expect(titlesOf(await itemsOfPods())).toEqual(['jobs/session → jobs/store:8080'])
+  await allowEach()
+  expect(await admits({ 'session-id': 'next' })).toBe(true)
+})
+
+test('the rule for the primary of a database still holds after a failover', async () => {
+  const instances = (primary: number) =>
+    [1, 2].map((number) => ({
+      name: `pg-${number}`,
+      owner: 'Cluster/pg',
+      labels: { cluster: 'pg', instance: `pg-${number}`, role: number === primary ? 'primary' : 'replica' },
+      days: twoWeeks,
+      isRunning: true,
+    }))
+  const { addFlows, recordPods, read, write, allowEach, review } = changingPods(instances(1))
+  const selector = { cluster: 'pg', role: 'primary' }
+  const service = {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { namespace: 'jobs', name: 'pg' },
+    spec: { clusterIP: '10.96.1.1', selector, ports: [{ port: 80, targetPort: 5432 }] },
+  }
+  const addService = (): void => write('cluster.yaml', `${read('cluster.yaml')}\n---\n${JSON.stringify(service)}`)
+  const [{ name, labels }] = instances(1)
+  const primary = {
+    namespace: 'jobs',
+    name,
+    labels,
+    address: '10.244.1.1',
+    port: 5432,
+    workload: { kind: 'Cluster', name: 'pg' },
+  }
+  addFlows(twoWeeks.flatMap((day) => callThroughService(day, endOfDeployment('web'), primary, selector)))
+  addService()
+  await allowEach()
+  expect(read('policies/jobs/jobs.web-deployment.networkpolicy.yaml')).toContain('role: primary')
+  const flows = read('flows.jsonl')
+  recordPods(instances(2))
+  write('flows.jsonl', flows)
+  addService()
+  expect((await review()).status).toBe('ready')
 })

@@ -2,18 +2,29 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { hasPort } from '#base/port-range'
 import { isGone, type Lifetimes } from '#policies/needs/lifetime'
-import { addressesOf, type End, failedPublicClients, hasPassed, type Need, publicClients } from '#policies/needs/need'
+import {
+  addressesOf,
+  type End,
+  failedPublicClients,
+  hasPassed,
+  homeOf,
+  type Need,
+  publicClients,
+} from '#policies/needs/need'
+import { includesEndpoint } from '#policies/patterns/pattern-scope'
 import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
 import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
-import { type ItemKind, idsOfNeed, membersOf } from './ids'
+import { type ItemKind, idsOfNeed, itemId, membersOf } from './ids'
 
 export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
 
 /** Whether the user denied a need, or removed its rule after its last connection. */
 export function isDecided(deciding: Deciding, need: Need): boolean {
+  if (isOutsideStatedPorts(deciding, need)) return true
   if (deciding.decisions.byId.size === 0) return false
-  if (isDeniedByUser(deciding, need)) return true
+  if (isDeniedByUser(deciding, need) || isInDeniedRange(deciding, need)) return true
   const stillHolds = ({ verb, time = 0, isUndeclared }: Decision): boolean =>
     verb !== 'retire' || (need.lastSeen <= time && !(isUndeclared && need.reasons.size > 0))
   if (decisionsOf(deciding, need).some(stillHolds)) return true
@@ -23,6 +34,27 @@ export function isDecided(deciding: Deciding, need: Need): boolean {
   return (
     follows !== undefined && (group?.isStandard || !isDeniedByUser(deciding, follows)) && isDecided(deciding, follows)
   )
+}
+
+/** A need for the next port of a range is a guess. A pattern with a range for the same ends says what the ports really are. */
+function isOutsideStatedPorts({ decisions, inventory }: Deciding, { follows, group, facts, uses }: Need): boolean {
+  const pair = uses[0]?.pair
+  if (follows === undefined || pair === undefined || facts.length > 0 || !group?.widening?.portSource) return false
+  return decisions.patterns.some(({ verb, pattern: { client, server, ports } }) => {
+    if (verb !== 'allow' || ports?.protocol !== pair.protocol || ports.ranges === 'any') return false
+    return (
+      ports.ranges.some((range) => range.from < range.to && hasPort(range, follows.port)) &&
+      includesEndpoint(inventory, client, pair.source.endpoint) &&
+      includesEndpoint(inventory, server, pair.target.endpoint)
+    )
+  })
+}
+
+/** The denial of the public clients of a range of ports is stored once, with the id of their item. */
+function isInDeniedRange({ decisions }: Deciding, need: Need): boolean {
+  const { key, widening } = need.group ?? {}
+  if (key === undefined || widening?.ports === undefined || widening.peer?.kind !== 'world') return false
+  return decisions.byId.get(itemId('denied', homeOf(need), key))?.verb === 'deny'
 }
 
 export function decisionsOf({ decisions }: Deciding, need: Need, kind: ItemKind = 'denied'): readonly StoredDecision[] {

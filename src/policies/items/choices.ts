@@ -72,6 +72,8 @@ export type Risk =
   /** `others` have the labels of a family, and not its connection. */
   | { readonly kind: 'admits-other-members'; readonly others: readonly string[] }
   | { readonly kind: 'admits-any-namespace' | 'members-reach-each-other' }
+  /** Earlier patterns for the same labels have the former address of the server. */
+  | { readonly kind: 'extends-patterns'; readonly patterns: readonly string[] }
   /** The rule for a family requires the recorded value of these labels. */
   | { readonly kind: 'other-value-fails'; readonly keys: readonly string[] }
   /** The rule admits every Job of the namespace, unless it has one of `exceptLabels` or one of `exceptNames`. */

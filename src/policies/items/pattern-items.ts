@@ -6,7 +6,6 @@ import { judgeGuarantee, namespacesOfPattern, type PolicyStates } from '#policie
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { podEndsOf } from '#policies/patterns/pattern'
-import { populationOf } from '#policies/patterns/population'
 import { type GuaranteeUnknown, unknownGuaranteeItem } from './codes/guarantee-unknown'
 import { type GuaranteeViolated, violatedItem } from './codes/guarantee-violated'
 import { deniedPatternItem, type PatternDenied } from './codes/pattern-denied'
@@ -44,8 +43,7 @@ function itemsOfGuarantee(
   states: PolicyStates,
 ): readonly Item<PatternSituation>[] {
   const verdict = judgeGuarantee(assessment, guarantee, states)
-  const canStart = (name: string): boolean =>
-    populationOf(assessment).namespaces.has(name) && !assessment.judged.has(name)
+  const canStart = (name: string): boolean => assessment.inventory.byLabel.has(name) && !assessment.judged.has(name)
   if (verdict.kind === 'violated') return [violatedItem(guarantee, verdict, canStart)]
   return verdict.kind === 'unknown' ? [unknownGuaranteeItem(guarantee, verdict)] : unmatchedItems(assessment, guarantee)
 }

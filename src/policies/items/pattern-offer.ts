@@ -4,7 +4,13 @@ import { addressBitsOf, parsePrefixOrIp } from '#base/prefix'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import { itemId } from '#policies/decisions/ids'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
-import { statePattern } from '#policies/decisions/stated-patterns'
+import {
+  overlapsNeed,
+  patternsWith,
+  type StatedPattern,
+  type Stating,
+  statePattern,
+} from '#policies/decisions/stated-patterns'
 import { addressesOf, type Need, type Side, type Widening } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
@@ -43,11 +49,18 @@ export function patternsOfNeed(
   ends: Partial<Record<Side, PatternEnd | undefined>>,
 ): readonly Pattern[] {
   const hasOnlyAddresses = need.target.kind === 'name' && widening?.peer === undefined && !canAllowNames(context)
-  const prefixes = addressesOf(need).flatMap((address) => parsePrefixOrIp(address) ?? [])
+  const prefixes = (need.presentAddresses ?? addressesOf(need)).flatMap((address) => parsePrefixOrIp(address) ?? [])
   const targets = hasOnlyAddresses ? prefixes.map((prefix) => ({ kind: 'range', prefix }) as const) : [ends.target]
   return targets
     .flatMap((target) => patternOfNeed(inventory, need, widening, { ...ends, target }) ?? [])
     .map((text) => parsePattern(text, '--allow'))
+}
+
+/** A new rule for the server of a need must be for the same pods as such a pattern, which include future ones. */
+export function patternForLabels(stating: Stating, need: Need): StatedPattern | undefined {
+  return patternsWith(stating, 'allow').find(
+    ({ pattern }) => pattern.client.kind === 'labels' && overlapsNeed(stating, pattern, need),
+  )
 }
 
 export function risksOfPattern({ client, server }: Pattern): readonly Risk[] {

@@ -10,6 +10,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed } from '#policies/standing/judge-need'
 import { choice } from './choices'
 import { distinctValues } from './facts'
+import { isSuspicious } from './irregularity'
 import type { Item } from './item'
 import { patternOffer, patternsOfNeed, risksOfPattern } from './pattern-offer'
 
@@ -40,12 +41,16 @@ export function predecessorOffers(view: Assessed, owner: PodOwner, item: Item): 
   })
 }
 
-/** Only a call that the files allow has been wanted. */
+/** A suspicious call counts only if the files allow it. */
 function isCallOfDeletedJob(view: Assessed, need: Need): boolean {
   const [client, server] = [need.source.owner, need.target.owner]
   if (client?.kind !== 'CronJob' || client.namespace !== view.namespace || !isGone(view, client)) return false
   if (need.group?.isStandard || (server !== undefined && isGone(view, server))) return false
-  return hasWorked(need) && view.verdictOf(need).kind === 'allowed' && !isDeniedByUser(view, need)
+  return (
+    hasWorked(need) &&
+    (view.verdictOf(need).kind === 'allowed' || !isSuspicious(view, need)) &&
+    !isDeniedByUser(view, need)
+  )
 }
 
 function describeServer(need: Need): string {

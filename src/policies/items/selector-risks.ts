@@ -3,8 +3,8 @@
 import { printSelector } from '#network/policy/selector-text'
 import type { LabelSelector } from '#objects/model/selector'
 import { type Need, ownersOf } from '#policies/needs/need'
-import { isCreatedAnew } from '#policies/record/label-meanings'
-import { printOwner } from '#policies/record/pod-owners'
+import { isCreatedAnew, isRoleKey } from '#policies/record/label-meanings'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { anyValue } from '#policies/record/required-labels'
 import { jobNameLabel } from '#policies/record/select-job'
 import { type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
@@ -13,14 +13,24 @@ import type { Fact } from './facts'
 
 /** No object shows the selector of pods that are created anew, so their item does. */
 export function selectorFacts(inventory: PodInventory, needs: readonly Need[]): readonly Fact[] {
-  const owners = new Set(needs.flatMap((need) => (need.group?.isStandard ? [] : ownersOf(need))))
-  return [...owners].filter(isCreatedAnew).flatMap((owner): readonly Fact[] => {
+  return ownersCreatedAnew(needs).flatMap((owner): readonly Fact[] => {
     const selection = selectionOf(inventory, owner)
     if (selection === undefined || isWiderThanName(selection)) return []
     return [
       { kind: 'selected-by', workload: owner.childName ?? owner.name, selector: printLikePattern(selection.selector) },
     ]
   })
+}
+
+/** Whether or not a wider rule is offered, the next run can have another value for a label of its selector. */
+export function nextRunRisks(inventory: PodInventory, needs: readonly Need[]): readonly Risk[] {
+  const requiresValue = (owner: PodOwner): boolean =>
+    owner.hasRuns && !Object.keys(selectionOf(inventory, owner)?.selector.matchLabels ?? {}).every(isRoleKey)
+  return ownersCreatedAnew(needs).some(requiresValue) ? [{ kind: 'next-member-fails' }] : []
+}
+
+function ownersCreatedAnew(needs: readonly Need[]): readonly PodOwner[] {
+  return [...new Set(needs.flatMap((need) => (need.group?.isStandard ? [] : ownersOf(need))))].filter(isCreatedAnew)
 }
 
 export function risksOfSelection(selection: PodSelection): readonly Risk[] {
@@ -66,11 +76,13 @@ function riskOfJobSelector({ owner, others, selector: { matchExpressions } }: Po
  * Whether no required label has the workload's name or its first words, and owners with other names have those labels.
  * The selector then either lists these owners as exceptions, which the next one is not, or includes them as members.
  */
-function isWiderThanName({ owner, selector }: PodSelection): boolean {
+function isWiderThanName({ owner, selector, laterRuns = [] }: PodSelection): boolean {
   const { name, members } = owner
   const hasName = (value: string): boolean => value.includes(name) || name.startsWith(`${value}-`)
   if (owner.selector !== undefined || Object.values(selector.matchLabels).some(hasName)) return false
   const listsExceptions = selector.matchExpressions.some(({ operator }) => operator === 'NotIn')
   const hasOnlyKeys = Object.keys(selector.matchLabels).length === 0
-  return listsExceptions || hasOnlyKeys || [...members].some((member) => !member.startsWith(name))
+  return (
+    listsExceptions || laterRuns.length > 0 || hasOnlyKeys || [...members].some((member) => !member.startsWith(name))
+  )
 }

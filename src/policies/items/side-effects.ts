@@ -1,5 +1,6 @@
 /** What the rule for a need would admit besides that need. */
 
+import { hasPort } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { podsByAddress } from '#network/policy/audit/pod-range'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
@@ -64,7 +65,7 @@ export function isUnnamable({ policyIndex }: Pick<Judging, 'policyIndex'>, { use
   )
 }
 
-/** The other unusual needs on the same port that a rule for a range or the internet would admit. */
+/** The other unusual needs on the same ports that a rule for a range or the internet would admit. */
 export function unusualAdmitted(
   assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
   needs: readonly [Need, ...Need[]],
@@ -74,7 +75,7 @@ export function unusualAdmitted(
   const owners = new Set<PodOwner | undefined>(needs.flatMap(ownersOf))
   const others = assessed.needs.filter(
     (need) =>
-      need.port === port &&
+      hasPort(widening.ports ?? { from: port, to: port }, need.port) &&
       need.protocol === protocol &&
       owners.has(source.owner ? need.source.owner : need.target.owner) &&
       !needs.includes(need) &&

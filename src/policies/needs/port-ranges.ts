@@ -136,7 +136,22 @@ function changingOf(needs: readonly Need[]): readonly Need[] {
   // Among many runs, a few get the same port by chance.
   const maxDays = Math.max(2, daysOf(needs.flatMap(({ facts }) => facts)) / 4)
   const brief = new Map(byPort.filter(([, facts]) => hitsOf(facts) <= typical * 4 && daysOf(facts) <= maxDays))
-  return keepsChanging(brief, minChangingPorts) ? needs.filter(({ port }) => brief.has(port)) : []
+  if (!keepsChanging(brief, minChangingPorts)) return []
+  const span = spanWithoutOutliers([...brief.keys()])
+  // A busy port in the midst of a small pool was only handed out more often.
+  const isSmallPool = span.to - span.from < brief.size * 10
+  return needs.filter((need) => isIn(span, need) && (isSmallPool || brief.has(need.port)))
+}
+
+const minPortsForOutliers = 10
+
+/** A port far from all others has another source, which can be an intruder. The limits are Tukey's outer fences. */
+function spanWithoutOutliers(ports: readonly number[]): PortRange {
+  const sorted = ports.toSorted((a, b) => a - b)
+  const [lower = 0, upper = 0] = [0.25, 0.75].map((share) => sorted[Math.floor(sorted.length * share)])
+  const margin = sorted.length < minPortsForOutliers ? Number.POSITIVE_INFINITY : 3 * (upper - lower)
+  const near = sorted.filter((port) => port >= lower - margin && port <= upper + margin)
+  return { from: near[0] ?? 0, to: near.at(-1) ?? 0 }
 }
 
 function isDeclaredPort({ reasons, uses, port, protocol }: Need): boolean {

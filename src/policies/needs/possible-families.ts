@@ -142,7 +142,12 @@ function findVersionFamily(evidence: FamilyEvidence, members: Members): Possible
     const differ =
       new Set(members.map(({ labelSets }) => JSON.stringify(commonLabels([...labelSets.values()])))).size > 1
     if (!differ || !haveAppearedInTurn(clusterNeeds, members)) return undefined
-    return familyOf(inventory, members, { kind: 'arrivals' }, labelsOfVersions(inventory, members))
+    return familyOf(
+      inventory,
+      members,
+      { kind: 'arrivals' },
+      labelsOfVersions(inventory, members) ?? labelsOfProgram(inventory, members),
+    )
   }
   const ownerKind = controllerOf(evidence, first)?.kind
   if (

@@ -33,9 +33,11 @@ export function namesOwner(end: PodsEnd, owner: PodOwner): boolean {
   if (end.kind === 'labels')
     return labelSetsOf(owner).some((labels) => hasRequiredLabels(end.labels, { ...labels, ...controllerLabels(owner) }))
   const { name, workloadKind = owner.kind.toLowerCase() } = end
+  // The pods that a pod owns have the name of that pod, which must not stand for them.
+  const hasOwnName = owner.childName === undefined || end.workloadKind !== undefined
   return (
     workloadKind === owner.kind.toLowerCase() &&
-    (name === owner.name || name === owner.childName || owner.members.has(name))
+    (name === owner.childName || (hasOwnName && (name === owner.name || owner.members.has(name))))
   )
 }
 

@@ -140,7 +140,7 @@ function itemToDecide(review: Review, { verb, id }: Choice, removesRules: boolea
   if ((verb === 'allow' && isDone) || (verb === 'deny' && isDeniedGroup(review, id))) return undefined
   throw badRequest(
     judged.size < namespaces.size
-      ? `--${verb} ${id}: no started namespace has this item; start a namespace with --start or -n`
+      ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to undo a decision, find its id in portolan-decisions.txt or beside its rule`
       : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,
   )
 }

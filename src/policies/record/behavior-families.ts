@@ -8,6 +8,7 @@ import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Labels } from '#flows/ip-owner'
 import { commonLabels, withoutNumbers } from './compare-labels'
+import { isCommonKey } from './label-meanings'
 import type { Behavior, Contact } from './owner-behavior'
 import { hasTemplateKind, isUuid, ownerOfPod, type PodOwner, type PodOwners } from './pod-owners'
 import { dayMicros } from './traffic'
@@ -57,9 +58,15 @@ export function findBehaviorFamilies(
   return families
 }
 
+/** A generated suffix can lack a digit. */
+const lettersOfSuffix = /\b[bcdfghjklmnpqrstvwxz]{5}\b/g
+
 function labelsWithoutNumbers({ labels }: Candidate): string {
   return JSON.stringify(
-    Object.entries(labels).map(([key, value]) => [key, isUuid(value) ? '#' : withoutNumbers(value)]),
+    Object.entries(labels).map(([key, value]) => [
+      key,
+      isUuid(value) ? '#' : withoutNumbers(value).replaceAll(lettersOfSuffix, '#'),
+    ]),
   )
 }
 
@@ -75,7 +82,9 @@ function setsWithOneLabel(candidates: readonly Candidate[]): readonly (readonly 
 /** Releases whose labels differ only in numbers. One has replaced another with mostly the same peers, and two at most run now. */
 function areVersions(owners: PodOwners, members: readonly Candidate[]): boolean {
   const shared = Object.keys(commonLabels(members.map(({ labels }) => labels)))
-  if (shared.length === 0 || shared.length === Object.keys(members[0]?.labels ?? {}).length) return false
+  const keys = Object.keys(members[0]?.labels ?? {})
+  const canBeSelected = shared.length > 0 || (members.length >= minArrivalDays && !keys.every(isCommonKey))
+  if (!canBeSelected || shared.length === keys.length) return false
   const recorded = members.filter(isRecorded).sort((a, b) => a.behavior.from - b.behavior.from)
   const ended = endedAmong(owners, recorded)
   const contactsOf = contactsWithin(members)

@@ -1,6 +1,7 @@
 /** Names the pods that another pod owns, such as the executors of a Spark driver, so that they are not taken for that pod. */
 
 import { groupBy } from '#base/group-by'
+import { generatedParts, possiblyGeneratedParts, withoutGeneratedParts } from '#flows/generated-names'
 import { lastingWorkload, type OwnedPod, ownerOfPod, type PodOwners } from './pod-owners'
 
 /** The children that would share one owner with a parent that has no owner itself, with the name of their own. */
@@ -31,7 +32,9 @@ export function isChild({ name, workload }: OwnedPod): boolean {
 
 /** Their own name without its generated parts and its last number, if they agree on one that the parent lacks. */
 function nameOfChildren(children: readonly OwnedPod[]): string {
-  const stemOf = (name = ''): string => lastingWorkload({ kind: 'Pod', name }).name
+  const areRuns = children.some(({ name }) => generatedParts({ kind: 'Pod', name }).length > 0)
+  const partsOf = areRuns ? possiblyGeneratedParts : generatedParts
+  const stemOf = (name = ''): string => withoutGeneratedParts({ kind: 'Pod', name }, partsOf).name
   const [name, second] = new Set(children.map((pod) => stemOf(pod.name).replace(/-\d+$/, '')))
   const parent = stemOf(children[0]?.workload?.name)
   return name === undefined || second !== undefined || name === parent ? `${parent}-pods` : name

@@ -6,7 +6,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import type { DirectoryIndex } from '#flows/directory'
-import { generatedParts, withoutGeneratedParts } from '#flows/generated-names'
+import { generatedParts, possiblyGeneratedParts, withoutGeneratedParts } from '#flows/generated-names'
 import type { Instant } from '#flows/instant'
 import type { Workload } from '#flows/ip-owner'
 import { collectedConnections, type FlowCollector } from './gather-flows'
@@ -24,7 +24,7 @@ export function findRuns(index: DirectoryIndex, collector: FlowCollector): IsRun
   const wasBrief = ({ hasPod, from, until }: Life): boolean =>
     !hasPod && until - from <= Math.min(maxRunMicros, recordMicros * 0.8)
   const lasts = (life: Life | undefined): boolean => life?.hasPod === true && life.until - life.from > maxRunMicros
-  const tasks = new Set<string>()
+  const tasks = new Set(tasksOfBarePods(index))
   for (const [task, same] of groupBy(lives.values(), (life) => taskOf(life.namespace, life))) {
     const runs = same.filter((life) => generatedParts(life).length > 0)
     // People choose names too, and a word such as pgsql has only the letters of a random suffix.
@@ -35,12 +35,22 @@ export function findRuns(index: DirectoryIndex, collector: FlowCollector): IsRun
     tasks.has(taskOf(namespace, workload)) && !lasts(lives.get(keyOf(namespace, workload)))
 }
 
+/** The names that several pods without a controller have, each with a suffix that is certainly generated. */
+function tasksOfBarePods({ pods }: DirectoryIndex): readonly string[] {
+  const runs = pods
+    .map(({ namespace, name, workload }) => ({ namespace, ...(workload ?? { kind: 'Pod', name }) }))
+    .filter((owner) => owner.kind === 'Pod' && generatedParts(owner).length > 0)
+  return [...groupBy(runs, (run) => taskOf(run.namespace, run))].flatMap(([task, [first, ...others]]) =>
+    others.some(({ name }) => name !== first.name) ? task : [],
+  )
+}
+
 function keyOf(namespace: string, { kind, name }: Workload): string {
   return `${namespace}/${kind}/${name}`
 }
 
 function taskOf(namespace: string, workload: Workload): string {
-  return keyOf(namespace, withoutGeneratedParts(workload))
+  return keyOf(namespace, withoutGeneratedParts(workload, possiblyGeneratedParts))
 }
 
 function measureLives(

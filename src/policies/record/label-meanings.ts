@@ -66,4 +66,4 @@ export function isCommonKey(key: string): boolean {
 }
 
 const commonKey =
-  /^(?:app\.kubernetes\.io|helm\.sh|[a-z.]*istio\.io|linkerd\.io)\/|^(?:name|pod|run|role|tier|type|instance|release|chart|version|env|environment|team|owner)$/
+  /^(?:app\.kubernetes\.io|helm\.sh|[a-z.]*istio\.io|linkerd\.io)\/|^(?:name|run|role|tier|type|instance|release|chart|version|env|environment|team|owner)$/

@@ -3,7 +3,7 @@
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { DirectoryIndex, Period } from '#flows/directory'
-import { generatedParts, nameInFormerIds, withoutGeneratedParts } from '#flows/generated-names'
+import { generatedParts, nameInFormerIds, possiblyGeneratedParts, withoutGeneratedParts } from '#flows/generated-names'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { stableLabels } from '#flows/stable-labels'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
@@ -56,7 +56,7 @@ export type PodOwner = Workload & {
   readonly captured: Period[]
 }
 
-/** Whether an owner of a custom kind is one run of a task, which has its name without the generated parts. */
+/** Whether a pod or an owner of a custom kind is one run of a task, which has its name without the generated parts. */
 export type IsRun = (namespace: string, workload: Workload) => boolean
 
 export type PodOwners = {
@@ -142,6 +142,9 @@ function addPod(owners: PodOwners, pod: RecordedPod & { readonly isRunning: bool
   // A run has its whole name until the record shows that it is one.
   if (workload !== null && isCustomKind(workload.kind))
     for (const name of [workload.name, nameInFormerIds(workload)]) if (name !== owner.name) owner.formerNames.add(name)
+  const bareName =
+    owner.kind === 'Pod' && nameInFormerIds(workload?.kind === 'Pod' ? workload : { kind: 'Pod', name: pod.name })
+  if (bareName && bareName !== owner.name) owner.formerNames.add(bareName)
   if (pod.labels === null) return
   const labels = stableLabels(pod.labels)
   const text = JSON.stringify(labels)
@@ -280,8 +283,8 @@ export function isCustomKind(kind: string): boolean {
 
 /** The same for an owner of any kind. */
 export function withoutRun({ isRun }: PodOwners, namespace: string, workload: Workload): Workload {
-  const isCustomRun = isCustomKind(workload.kind) && isRun(namespace, workload)
-  return isCustomRun ? withoutGeneratedParts(workload) : lastingWorkload(workload)
+  const isShownRun = (isCustomKind(workload.kind) || workload.kind === 'Pod') && isRun(namespace, workload)
+  return isShownRun ? withoutGeneratedParts(workload, possiblyGeneratedParts) : lastingWorkload(workload)
 }
 
 const uuid = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/

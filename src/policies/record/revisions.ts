@@ -154,7 +154,12 @@ export function isSetLater(
 function currentLabels({ index }: PodOwners, owner: PodOwner, labels: Labels): Labels | undefined {
   const differences = (other: Labels): number =>
     Object.keys({ ...labels, ...other }).filter((key) => labels[key] !== other[key]).length
-  const [closest] = [...owner.running.values()].sort((a, b) => differences(a) - differences(b))
+  // After a failover, another pod has the role by which a Service leads to this one.
+  const roles = owner.running.size < 2 ? [] : Object.entries(labels).filter((label) => isSetLater(index, owner, label))
+  const lostRoles = (other: Labels): number => roles.filter(([key, value]) => other[key] !== value).length
+  const [closest] = [...owner.running.values()].sort(
+    (a, b) => lostRoles(a) - lostRoles(b) || differences(a) - differences(b),
+  )
   const template = index.workloadsByName.get(printOwner(owner))?.labels
   // A Job whose pods have all ended has only its template.
   if (closest === undefined && template === undefined) return undefined

@@ -75,7 +75,7 @@ function comesAndGoes(members: readonly Member[]): boolean {
     if (from - end > 2 * dayMicros) return true
     end = Math.max(end, until)
   }
-  return recorded.filter(isBrief).length * 2 > members.length
+  return recorded.filter(({ from, until }) => until - from < dayMicros).length * 2 > members.length
 }
 
 function labelsOf({ owner }: Member): Labels {

@@ -112,9 +112,9 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
   }
   let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
-  const families = before.items.flatMap(({ patternOffers = [] }) =>
-    patternOffers.filter(({ id }) => setting.allow?.includes(id)),
-  )
+  const families = before.items
+    .flatMap((item) => [item, item.alternative ?? [], item.patternOffers ?? []].flat())
+    .filter(({ id, patterns }) => patterns !== undefined && setting.allow?.includes(id))
   if (families.length > 0) return decideFamilies(given, judged, setting, families)
   if (isRepair(before, setting)) return repair(given, closing, judged, setting)
   const shown = before
@@ -175,10 +175,17 @@ function decideFamilies(
   const asked = families
     .flatMap(({ connections }) => connections.map((need) => idOfNeed(need)))
     .filter((id) => next.decisions.asked.has(id))
-  // An id writes the default deny, which a repair must not do.
-  const members = families.flatMap(({ section, members = [] }) =>
-    section === 'blocked' ? [] : members.map(({ id }) => id),
-  )
+  const has = ({ connections }: Item, verdict: 'denied' | 'unknown'): boolean =>
+    connections.some((need) => next.verdictOf(need).kind === verdict)
+  // An id writes the default deny, which a repair must not do. A connection that stays unknown has an item of its own.
+  const members = families
+    .flatMap(({ section, members: own = [] }) =>
+      own.filter(
+        (member) =>
+          has(member, 'denied') || (section !== 'blocked' && !(member.kind === 'denied' && has(member, 'unknown'))),
+      ),
+    )
+    .map(({ id }) => id)
   const others = allow.filter((word) => !families.some(({ id }) => id === word))
   const ids = [...new Set([...others, ...[...asked, ...members].filter((id) => !deny.includes(id))])]
   const outcome = decide(next, judged, { ...setting, allow: ids })

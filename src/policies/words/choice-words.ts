@@ -134,6 +134,8 @@ export function wordRisk(risk: Risk): string {
       return 'Whoever can create a pod in any namespace can give it these labels.'
     case 'members-reach-each-other':
       return 'Each of these clients can then reach all of these servers, also those of another run, user or instance.'
+    case 'extends-patterns':
+      return `As before, future pods get this access too, through ${joinWithLimit(risk.patterns, 3)}.`
     case 'other-value-fails':
       return `The call still fails for a pod with another value of ${risk.keys.join(' or ')}.`
     case 'admits-unlabeled-jobs':

@@ -101,6 +101,8 @@ export function layOutFindings(review: Review, isWide: boolean): readonly Block[
   const all = reports.flatMap(({ namespace, findings }) =>
     findings.filter(isShown).map((finding) => ({ namespace, lines: wordFinding(finding) })),
   )
+  const mayBeDecided =
+    !review.hasFiles && reports.some(({ items }) => items.some(({ section }) => section === 'blocked'))
   const lacksObjects = reports.some(({ failsAsUnapplied, unapplied }) => failsAsUnapplied && unapplied === null)
   return [
     ...[...groupBy(all, ({ lines }) => lines.join('\n')).values()].flatMap((same) => {
@@ -111,6 +113,10 @@ export function layOutFindings(review: Review, isWide: boolean): readonly Block[
       )
       return field('Warning', [same.length >= reports.length ? message : `${namespaces}: ${message}`, ...hints])
     }),
+    ...field(
+      'Note',
+      mayBeDecided ? ['without a directory, the review does not know what you have blocked or guaranteed'] : [],
+    ),
     ...field('Warning', lacksObjects ? ['the input does not show the applied policies, so add --context'] : []),
   ]
 }

@@ -20,7 +20,8 @@ export function layOutNextStep(items: readonly AnyItem[], { command, clusterComm
     commands: [words],
   })
   const [first] = items
-  if (command !== clusterCommand && first?.section === 'blocked' && !takes(first, 'allow'))
+  const isForbidden = first?.facts.some(({ kind }) => kind === 'against-guarantee')
+  if (command !== clusterCommand && first?.section === 'blocked' && !takes(first, 'allow') && !isForbidden)
     return [next('Next', 'Only the other end denies it. To decide it there, review all namespaces:', clusterCommand)]
   const repairs = items.filter(
     (item) => item.section === 'blocked' && item.choices.some(({ isSuggested }) => isSuggested),

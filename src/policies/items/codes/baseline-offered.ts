@@ -14,6 +14,7 @@ import {
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { endOfOwner, portsOfNeed } from '#policies/decisions/pattern-of-need'
+import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { countUse } from '#policies/needs/count-use'
 import { isGone } from '#policies/needs/lifetime'
@@ -47,8 +48,11 @@ export function baselineItems(
     const count = new Set([...users].map(({ namespace }) => namespace).filter((name) => closing.has(name))).size
     return count >= minNamespaces && count * 2 > closing.size
   }
+  // Whoever has stated a pattern for all of these connections has chosen their rule.
+  const isStated = (need: Need): boolean =>
+    patternsWith(assessment, 'allow').some(({ pattern }) => overlapsNeed(assessment, pattern, need))
   return sharedPeers(assessment)
-    .filter(isShared)
+    .filter((peer) => isShared(peer) && !peer.needs.every(isStated))
     .flatMap(({ baseline, users }): readonly ListedItem<BaselineOffered>[] => {
       const id = idOfBaseline(baseline)
       const lacking = views.filter((view) => !allowsBaseline(view, baseline, view.newcomer, baseline.direction))
@@ -104,7 +108,11 @@ function patternFactOf({ inventory }: Pick<ClusterAssessment, 'inventory'>, base
   return { kind: 'offered-pattern', pattern: printPattern({ client, server, ports: portsOfNeed(baseline) }) }
 }
 
-type SharedPeer = { readonly baseline: Baseline; readonly users: ReadonlySet<PodOwner> }
+type SharedPeer = {
+  readonly baseline: Baseline
+  readonly users: ReadonlySet<PodOwner>
+  readonly needs: readonly Need[]
+}
 
 const knownPeers = new WeakMap<ClusterNeeds, readonly SharedPeer[]>()
 
@@ -133,7 +141,7 @@ function sharedPeers({
         const users = new Set(same.flatMap((need) => subjectOf(need, direction).owner ?? []).filter(isUser))
         if (users.size < minNamespaces || !hasPortNumbers(protocol)) return []
         return peer && peer.kind !== 'Pod' && selectionOf(inventory, peer)
-          ? [{ baseline: { direction, peer, port, protocol }, users }]
+          ? [{ baseline: { direction, peer, port, protocol }, users, needs: same }]
           : []
       })
     })

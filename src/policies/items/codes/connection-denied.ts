@@ -23,7 +23,7 @@ import { irregularityOf, isSuspicious } from '../irregularity'
 import type { Item } from '../item'
 import { canBeAllowed } from '../listing'
 import { guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
-import { selectorFacts } from '../selector-risks'
+import { nextRunRisks, selectorFacts } from '../selector-risks'
 import { sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effects'
 
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
@@ -120,7 +120,7 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
     blocked: needs.flatMap((need) => blockedOf(assessed.today, need) ?? []),
     irregularities: needs.flatMap((need) => irregularityOf(assessed, need) ?? []),
     cautions,
-    sideEffects,
+    sideEffects: [...sideEffects, ...nextRunRisks(assessed.inventory, inspected)],
   }
 }
 

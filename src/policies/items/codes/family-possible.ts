@@ -132,7 +132,7 @@ function sharedRisksOf(
 ): readonly Risk[] {
   const own = new Set(members.flatMap(({ connections }) => connections.flatMap(ownersOf)).map(printOwner))
   const risks = distinctValues(allowChoicesOf(members).flatMap((allowing) => allowing.risks))
-    .filter(({ kind }) => !(isEstablished && signsOfIntruder.has(kind)))
+    .filter(({ kind }) => kind !== nextMemberFails.kind && !(isEstablished && signsOfIntruder.has(kind)))
     .filter(
       (risk) =>
         members.length === 1 || risk.kind !== 'admits-same-labels' || !risk.others.every((other) => own.has(other)),

@@ -9,7 +9,7 @@ import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections, removableObstacles } from '#policies/assessment/namespace-view'
 import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
-import { overlapsNeed, patternsWith, type StatedPattern, type Stating } from '#policies/decisions/stated-patterns'
+import type { Stating } from '#policies/decisions/stated-patterns'
 import { type Need, type NeedGroup, needTitle, ownersOf, portTitle } from '#policies/needs/need'
 import { passingKeys } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
@@ -22,7 +22,7 @@ import { joinedFields, joinItems, listEnds } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf, type Offering } from '../lasting-offer'
 import { isListedHere } from '../listing'
 import { offeredPatternFacts } from '../pattern-facts'
-import { familyOffers, patternsOfNeed } from '../pattern-offer'
+import { familyOffers, patternForLabels, patternsOfNeed } from '../pattern-offer'
 import { allowingRules, distinct, partsOf, prefixOf } from '../rule-parts'
 
 export type RuleFragile = {
@@ -158,13 +158,6 @@ export function joinFragilePeers<Situation extends AnySituation>(
     const facts = offeredPatternFacts(offering, connections, rule.widening)
     return { ...item, facts, alternative: lastingOffer(item, members, rule) }
   })
-}
-
-/** The rule that lasts must be for the same pods as such a pattern, which include future ones. */
-function patternForLabels(stating: Stating, need: Need): StatedPattern | undefined {
-  return patternsWith(stating, 'allow').find(
-    ({ pattern }) => pattern.client.kind === 'labels' && overlapsNeed(stating, pattern, need),
-  )
 }
 
 function isAboutAddresses(situation: AnySituation): boolean {

@@ -6,12 +6,14 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { peerAddressesOf } from '#policies/needs/lasting-range'
-import { addressesOf, type Need, portTitle, theApiServer } from '#policies/needs/need'
+import { addressesOf, type Need, portTitle, theApiServer, type Widening } from '#policies/needs/need'
+import { printPattern } from '#policies/patterns/pattern'
 import { blocking, type Choice } from '../choices'
 import { distinctValues } from '../facts'
 import { type AnySituation, type Item, type ListedItem, verbsOf } from '../item'
 import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf } from '../lasting-offer'
+import { patternForLabels, patternsOfNeed } from '../pattern-offer'
 import { prefixOf } from '../rule-parts'
 import { internetChoiceOf } from './connection-denied'
 
@@ -100,7 +102,36 @@ function movedItem(
     choices: [...repairOf(members), blocking(connections.length, section === 'blocked')],
   }
   const alternative = members[0].widening === undefined && widerRepairOf(assessment, item, members)
-  return alternative ? { ...item, alternative } : item
+  const own = withPatterns(assessment, item, members[0].widening)
+  return alternative ? { ...own, alternative: withPatterns(assessment, alternative, alternative.widening) } : own
+}
+
+/** If a pattern allows the former address, the repair states the new one for the same labels. */
+function withPatterns<Repair extends Item>(
+  assessment: ClusterAssessment,
+  repair: Repair,
+  widening: Widening | undefined,
+): Repair {
+  const stored = new Set(assessment.decisions.patterns.map(({ text }) => text))
+  const texts = repair.connections.flatMap((need) => {
+    const source = patternForLabels(assessment, need)?.pattern.client
+    return source === undefined ? [] : patternsOfNeed(assessment, need, widening, { source }).map(printPattern)
+  })
+  const patterns = [...new Set(texts)].filter((text) => !stored.has(text))
+  if (patterns.length === 0) return repair
+  const choices = repair.choices.map(
+    (own): Choice =>
+      own.verb === 'allow'
+        ? {
+            ...own,
+            risks: [
+              ...own.risks.filter(({ kind }) => kind !== 'next-member-fails'),
+              { kind: 'extends-patterns', patterns },
+            ],
+          }
+        : own,
+  )
+  return { ...repair, takenBy: undefined, choices, patterns }
 }
 
 function repairOf(members: Members): readonly Choice[] {
