@@ -72,7 +72,7 @@ function addBlocked(a: BlockedFact, b: BlockedFact): BlockedFact {
   }
 }
 
-/** Names every end at one side of these needs. */
-export function listEnds(needs: readonly Need[], side: Side): string {
-  return joinWithLimit([...new Set(needs.map((need) => need[side].title))].sort(), Number.POSITIVE_INFINITY)
+/** Names the ends at one side of these needs. */
+export function listEnds(needs: readonly Need[], side: Side, limit = Number.POSITIVE_INFINITY): string {
+  return joinWithLimit([...new Set(needs.map((need) => need[side].title))].sort(), limit)
 }

@@ -158,16 +158,19 @@ function risksOfOffer(
   ]
 }
 
+/** A scheduler can have hundreds of tasks. The connections of the item name the others. */
+const maxNamed = 12
+
 function titleOf(members: Members, need: Need): string {
   const [{ title, widening }, second] = members
   if (second === undefined) return title
   const connections = members.flatMap((member) => member.connections)
   const { name } = (widening?.peer && need.group) ?? {}
-  const client = (need.source.owner === undefined && name?.client) || listEnds(connections, 'source')
+  const client = (need.source.owner === undefined && name?.client) || listEnds(connections, 'source', maxNamed)
   const areToItself = connections.every(({ source, target }) => source.key === target.key)
   const server = areToItself
     ? 'their own pods'
-    : (need.target.owner === undefined && name?.server) || listEnds(connections, 'target')
+    : (need.target.owner === undefined && name?.server) || listEnds(connections, 'target', maxNamed)
   return `${client} → ${server}${widening?.ports ? need.group?.name.ports : portTitle(need)}`
 }
 
