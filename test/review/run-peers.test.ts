@@ -84,15 +84,35 @@ test('the visitors of several fixed ports get no range', async () => {
   expect(titles).toEqual([7010, 7020, 7030, 7040, 7050].map((port) => `public clients → jobs/match:${port}`))
 })
 
+const sessions = ['north', 'south', 'west'].map((user) => ({
+  namespace: user,
+  name: `${user}-0`,
+  owner: `Session/${user}`,
+  labels: { 'example.org/session': user },
+  days: twoWeeks,
+  isRunning: true,
+}))
+
+test.each([true, false])(
+  'the rule for a family ends the offer of a baseline (declined in the same command: %s)',
+  async (isDeclined) => {
+    const { review } = changingPods(sessions)
+    const { items } = await review('--start', 'all', '--allow', 'jobs/web -> jobs/store:8080')
+    const [baseline, family] = ['baseline-offered', 'family-possible'].map((wanted) =>
+      items.find(({ code }) => code === wanted),
+    )
+    const { err, codes } = await review(
+      '--start',
+      'all',
+      ...family.choices[2].args,
+      ...(isDeclined ? ['--deny', baseline.id] : []),
+    )
+    expect(err).toBe('')
+    expect(codes).not.toContain('baseline-offered')
+  },
+)
+
 test('a namespace for each user is one item, with one id for those namespaces and one for the next too', async () => {
-  const sessions = ['north', 'south', 'west'].map((user) => ({
-    namespace: user,
-    name: `${user}-0`,
-    owner: `Session/${user}`,
-    labels: { 'example.org/session': user },
-    days: twoWeeks,
-    isRunning: true,
-  }))
   const { itemsOfPods, review, admits } = changingPods(sessions)
   const { choices } = (await itemsOfPods()).find(({ code }) => code === 'family-possible')
   await review('--start', 'all', ...choices[1].args)
@@ -182,11 +202,11 @@ test.each([
   ['pods', (name: string) => ({ name })],
   ['Deployments', (name: string) => ({ name: `${name}-0`, owner: `Deployment/${name}` })],
 ])('%s whose labels have only a generated suffix are one end, also if one has no digit', async (_, namesOf) => {
-  const sessions = twoWeeks.map((day) => {
+  const visits = twoWeeks.map((day) => {
     const suffix = day === 9 ? 'mfcsg' : suffixOf(day)
     return { ...namesOf(`session-${suffix}`), labels: { 'session-id': suffix }, days: [day] }
   })
-  const { itemsOfPods, allowEach, admits } = changingPods(sessions)
+  const { itemsOfPods, allowEach, admits } = changingPods(visits)
   expect(titlesOf(await itemsOfPods())).toEqual(['jobs/session → jobs/store:8080'])
   await allowEach()
   expect(await admits({ 'session-id': 'next' })).toBe(true)

@@ -10,6 +10,7 @@ import { type Assessed, editableDirections, viewOf } from '#policies/assessment/
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idsOfNeed, itemId } from '#policies/decisions/ids'
 import { blocking, removal } from '#policies/items/choices'
+import { baselineItems } from '#policies/items/codes/baseline-offered'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
 import { deniedItem, deniedItems, internetChoiceOf } from '#policies/items/codes/connection-denied'
 import { unknownItem } from '#policies/items/codes/connection-unknown'
@@ -78,11 +79,18 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
       id,
     ) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??
+    withId(everyBaseline(listing), id) ??
     (isCluster
       ? findInViews(listing, (view) => withId(listItems(view.assessment, only(listing.closed, view.namespace)), id))
       : undefined)
   )
 }
+
+/** One command can decide a baseline, and also state the pattern that ends its offer. */
+const everyBaseline = memoize(({ assessment, closed }: Listing): readonly ListedItem[] => {
+  const views = [...closed.keys()].filter((name) => assessment.judged.has(name)).map((name) => viewOf(assessment, name))
+  return assessment.decisions.patterns.length === 0 ? [] : baselineItems(assessment, views, [])
+})
 
 /** Each need of a grouped item has an id of its own. So have the public clients of a port, however they are grouped. */
 function partOfItem(assessed: Assessed, id: string): Item | undefined {

@@ -1,5 +1,5 @@
 /**
- * Finds the owners of custom kinds that are single runs of one task. A generated name alone does not show that, because an
+ * Finds the owners that are single runs of one task. For a custom kind, a generated name alone does not show that, because an
  * operator can also generate the name of a database. The record must show that such owners end soon.
  */
 

@@ -38,19 +38,18 @@ export type BaselineOffered = {
 
 const minNamespaces = 3
 
-/** `views` are the namespaces that are being closed. */
+/** `views` are the namespaces that are being closed. A baseline is not offered if the `stated` patterns have all of its connections. */
 export function baselineItems(
   assessment: ClusterAssessment,
   views: readonly Assessed[],
+  stated = patternsWith(assessment, 'allow'),
 ): readonly ListedItem<BaselineOffered>[] {
   const closing = new Set(views.map(({ namespace }) => namespace))
   const isShared = ({ users }: SharedPeer): boolean => {
     const count = new Set([...users].map(({ namespace }) => namespace).filter((name) => closing.has(name))).size
     return count >= minNamespaces && count * 2 > closing.size
   }
-  // Whoever has stated a pattern for all of these connections has chosen their rule.
-  const isStated = (need: Need): boolean =>
-    patternsWith(assessment, 'allow').some(({ pattern }) => overlapsNeed(assessment, pattern, need))
+  const isStated = (need: Need): boolean => stated.some(({ pattern }) => overlapsNeed(assessment, pattern, need))
   return sharedPeers(assessment)
     .filter((peer) => isShared(peer) && !peer.needs.every(isStated))
     .flatMap(({ baseline, users }): readonly ListedItem<BaselineOffered>[] => {
