@@ -1,5 +1,7 @@
 /** A run can have a server, a Service, a port or a namespace of its own. Its rule must hold for those of the next run. */
+
 import { expect, test } from 'vitest'
+import { itemId } from '#policies/decisions/ids'
 import { changingPods, endOfDeployment, suffixOf, twoWeeks } from '../support/changing-pods'
 
 function endOfRun(kind: string, role: string, day: number, port = 0) {
@@ -248,4 +250,15 @@ test('the rule for the primary of a database still holds after a failover', asyn
   write('flows.jsonl', flows)
   addService()
   expect((await review()).status).toBe('ready')
+})
+
+test('the id that 0.8.0 gave the workloads with one peer still decides the members of a family', async () => {
+  const { review, admits } = changingPods(sessions.map((session) => ({ ...session, namespace: 'lab' })))
+  const id = itemId('denied', 'lab', 'to jobs/Deployment/store:8080')
+  expect((await review('--start', 'all')).codes).toContain('family-possible')
+  for (const _ of ['decided', 'repeated']) expect((await review('--start', 'all', '--allow', id)).code).toBe(1)
+  expect(await admits(sessions[0].labels, 'store', 'lab')).toBe(true)
+  expect(await admits({ 'example.org/session': 'next' }, 'store', 'lab')).toBe(false)
+  await review('--remove', id)
+  expect(await admits(sessions[0].labels, 'store', 'lab')).toBe(false)
 })

@@ -12,7 +12,12 @@ import { idsOfNeed, itemId } from '#policies/decisions/ids'
 import { blocking, removal } from '#policies/items/choices'
 import { baselineItems } from '#policies/items/codes/baseline-offered'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
-import { deniedItem, deniedItems, internetChoiceOf } from '#policies/items/codes/connection-denied'
+import {
+  deniedItem,
+  deniedItems,
+  internetChoiceOf,
+  itemsWithoutFamilies,
+} from '#policies/items/codes/connection-denied'
 import { unknownItem } from '#policies/items/codes/connection-unknown'
 import { familyConnectionOf } from '#policies/items/family-connections'
 import { alone } from '#policies/items/group-needs'
@@ -82,8 +87,17 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
     withId(everyBaseline(listing), id) ??
     (isCluster
       ? findInViews(listing, (view) => withId(listItems(view.assessment, only(listing.closed, view.namespace)), id))
-      : undefined)
+      : undefined) ??
+    findFormerGroup(listing, id)
   )
+}
+
+function findFormerGroup(listing: Listing, id: string): ListedItem | undefined {
+  if (needOfId(listing.assessment, id) !== undefined) return undefined
+  return findInViews(listing, (view) => {
+    const denied = view.judged.has(view.namespace) ? needsWith(view, 'denied') : []
+    return withId(itemsWithoutFamilies(view, denied), id)
+  })
 }
 
 /** One command can decide a baseline, and also state the pattern that ends its offer. */
@@ -127,7 +141,7 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
       const { kind, isPartlyAllowed } = view.verdictOf(one)
       return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
     })
-    const groups = isAlone ? [] : deniedItems(view, allowed).flatMap((one) => [one, internetChoiceOf(one)])
+    const groups = isAlone ? [] : itemsWithoutFamilies(view, allowed).flatMap((one) => [one, internetChoiceOf(one)])
     const item = withId(groups, id) ?? (need && allowed.includes(need) ? deniedItem(view, alone(need)) : undefined)
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
@@ -208,5 +222,5 @@ function partsOfAllowed(view: Judging & EditScope, { connections, widening }: It
 export function isDeniedGroup(listing: Listing, id: string): boolean {
   const deniedIn = (view: Pick<Assessed, 'decisions' | 'inventory' | 'needs' | 'unlisted'>): readonly Need[] =>
     view.needs.filter((need) => isDeniedByUser(view, need))
-  return findInViews(listing, (view) => withId(deniedItems(view, deniedIn(view)), id)) !== undefined
+  return findInViews(listing, (view) => withId(itemsWithoutFamilies(view, deniedIn(view)), id)) !== undefined
 }

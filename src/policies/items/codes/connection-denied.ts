@@ -29,13 +29,26 @@ import { sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effect
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
 
 export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonly Item<ConnectionDenied>[] {
+  return groupedItems(assessed, needs, (need) => familyConnectionOf(assessed.assessment, need) === undefined)
+}
+
+/** Up to 0.8.0, the members of a family joined the other workloads with the same peer. The ids of those items keep working. */
+export function itemsWithoutFamilies(assessed: Assessed, needs: readonly Need[]): readonly Item<ConnectionDenied>[] {
+  return groupedItems(assessed, needs, () => true)
+}
+
+function groupedItems(
+  assessed: Assessed,
+  needs: readonly Need[],
+  canJoin: (need: Need) => boolean,
+): readonly Item<ConnectionDenied>[] {
   const isPlain = memoize(
     (need: Need) =>
       blockedOf(assessed.today, need) === undefined &&
       sideEffectsOf(assessed, need).length + cautionsOf(assessed, need).length === 0 &&
       irregularityOf(assessed, need) === undefined &&
       guaranteeAgainst(assessed, need) === undefined &&
-      familyConnectionOf(assessed.assessment, need) === undefined,
+      canJoin(need),
   )
   return groupNeeds(assessed, needs, isPlain).map((group) => deniedItem(assessed, group))
 }
