@@ -141,9 +141,14 @@ export function writeFiles(directory: string, files: ReadonlyMap<string, string>
     }
     throw new Failure(
       'usage.bad-argument',
-      `${directory} cannot be written: ${errorMessageOf(error)}; choose another directory`,
+      `${directory} cannot be written: ${errorMessageOf(error)}; ${adviceForWrite(error)}`,
       error,
     )
   }
   removeLeftovers(plans.map(({ path }) => dirname(path)))
+}
+
+function adviceForWrite(error: unknown): string {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'ENOSPC' || code === 'EDQUOT' ? 'free some space, and write again' : 'choose another directory'
 }

@@ -1,8 +1,9 @@
 /** Reads the decisions of `policy review` that lie among the given policies. */
+
 import { readFileSync, statSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { type Decisions, decisionsFile, indexDecisions } from '#policies/decisions/decisions'
-import { parseDecisions } from '#policies/decisions/decisions-text'
+import { decisionsOfFiles } from '#policies/assessment/workspace'
+import { type Decisions, decisionsFile } from '#policies/decisions/decisions'
 import { listDirectory } from './list-directory'
 
 /** Each path is a directory, or a file beside the decisions. */
@@ -15,5 +16,5 @@ export async function readDecisions(paths: readonly string[]): Promise<Decisions
       : [join(dirname(path), decisionsFile)]
     for (const file of candidates) if (basename(file) === decisionsFile && statOf(file)?.isFile()) found.add(file)
   }
-  return indexDecisions([...found].flatMap((file) => parseDecisions(readFileSync(file, 'utf8'), file).decisions))
+  return decisionsOfFiles([...found].map((path) => ({ path, text: readFileSync(path, 'utf8') })))
 }

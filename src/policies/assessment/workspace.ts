@@ -20,6 +20,8 @@ export type NamespaceInput = {
   readonly decisions: { readonly path: string; readonly text: string | undefined }
   /** The decisions files below the directory, wherever the policies are. Those of another cluster's overlay are `isForeign`. */
   readonly allDecisions?: readonly { readonly file: NamespaceInput['decisions']; readonly isForeign: boolean }[]
+  /** The paths of the files that are probably meant as decisions, and are not read. */
+  readonly misnamedDecisions?: readonly string[]
   /** Set if these files also supply the policies of the namespaces that have no input of their own. */
   readonly hasOthers?: boolean
   /** Set if only a review of this namespace may edit its files, because they are outside the directory. */
@@ -54,7 +56,12 @@ export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['de
 )
 
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
-  const files = decisionFilesOf([...workspace.values()]).map(parseDecisionsOf)
+  return decisionsOfFiles(decisionFilesOf([...workspace.values()]))
+}
+
+/** Returns everything that the files decide. Every command reads its decisions through this. */
+export function decisionsOfFiles(texts: readonly NamespaceInput['decisions'][]): Decisions {
+  const files = texts.map(parseDecisionsOf)
   return indexDecisions(
     files.flatMap(({ decisions }) => decisions),
     files.flatMap(({ asked }) => asked),

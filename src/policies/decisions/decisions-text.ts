@@ -4,6 +4,7 @@
  * The order of the lines has no meaning. Releases before patterns refuse such a line, so none can ignore a guarantee.
  */
 
+import { didYouMean } from '#base/closest-name'
 import { getOrAdd } from '#base/get-or-add'
 import { addToGroup } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
@@ -12,7 +13,9 @@ import { parseInstant, printInstant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { printPattern } from '#policies/patterns/pattern'
-import { type DecidedConnection, type Decision, decisionsFile, type StoredDecision, titleOfDecision } from './decisions'
+import { hasArrow, withoutQuotes, withPlainArrows } from '#policies/patterns/typed-text'
+import { type Decision, decisionsFile, type StoredDecision, titleOfDecision } from './decisions'
+import { parseSubject } from './parse-subject'
 import { type PatternDecision, type StatedPattern, statePattern } from './stated-patterns'
 
 export type DecisionsFile = {
@@ -27,6 +30,7 @@ export type DecisionsFile = {
 const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
 /** No argument of a command is this long. A far longer reason would overflow the stack of a regular expression. */
 const maxLineLength = 1_000_000
+const verbs = ['allow', 'deny', 'accept', 'retire', 'ask', 'direction']
 const undeclared = ' (not declared)'
 
 /** `path` names the file in errors. */
@@ -38,15 +42,16 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
   const patterns: StatedPattern[] = []
   const earlier = new Map<string, { readonly verb: string; readonly line: number }>()
   for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
-    const [verb = '', id = '', third = ''] = row.trim().split(/\s+/)
+    const { verb, rest } = splitVerb(row)
+    const [id = ''] = rest.toLowerCase().split(/\s/, 1)
     const place = `${path}:${index + 1}`
     if (row.length > maxLineLength)
       throw badRequest(`${place}: the line has more than ${maxLineLength} characters; shorten its reason`)
     if (verb === '' || verb.startsWith('#')) continue
     if (/^(?:<{7}|={7}|>{7})/.test(verb))
       throw badRequest(`${place}: the file has a merge conflict; keep the lines of both sides, and delete the markers`)
-    if (verb === 'direction' && (third === 'ingress' || third === 'egress')) {
-      addToGroup(directions, id, third)
+    if (verb === 'direction') {
+      addToGroup(directions, id, parseDirection(rest, place))
       continue
     }
     if (verb === 'ask' && isId(id)) {
@@ -58,7 +63,7 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
       patterns.push(stated)
       continue
     }
-    decisions.push(parseLine(row.trim(), place))
+    decisions.push(parseLine(verb, rest, place))
     if (verb === 'retire') continue
     const first = getOrAdd(earlier, id, () => ({ verb, line: index + 1 }))
     if (first.verb !== verb)
@@ -69,23 +74,33 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
   return { decisions, directions, asked, patterns }
 }
 
+/** Returns the first word in lowercase, and the rest. The review prints a guarantee with `never`, so that means `deny`. */
+function splitVerb(row: string): { readonly verb: string; readonly rest: string } {
+  const [, word = '', rest = ''] = /^(\S*)\s*(.*)/s.exec(row.trim()) ?? []
+  const verb = word.toLowerCase()
+  return { verb: verb === 'never' ? 'deny' : verb, rest }
+}
+
+function parseDirection(text: string, place: string): Direction {
+  const [, direction] = /^\S+\s+(\w+)\s*(?:#|$)/.exec(text.toLowerCase()) ?? []
+  if (direction === 'ingress' || direction === 'egress') return direction
+  throw badRequest(`${place}: expected "direction NAMESPACE ingress" or "direction NAMESPACE egress"`)
+}
+
 /** Returns undefined for a line of another kind. */
 function parsePatternLine(row: string, place: string): StatedPattern | undefined {
-  const [, verb, rest = ''] = /^\s*(allow|deny)\s+(.*)/s.exec(row) ?? []
+  const { verb, rest } = splitVerb(row)
   const [first = '', second = ''] = rest.split(/\s+/)
   if (verb !== 'allow' && verb !== 'deny') return undefined
-  if (isId(first) || !(looksLikePattern(first) || /^(?:->|→)/.test(second))) return undefined
-  const end = rest.search(/\s[|#]|$/)
-  const pattern = parsePattern(
-    rest
-      .slice(0, end)
-      .trim()
-      .replace(/^(['"])(.*)\1$/, '$2'),
-    `${place}: ${verb}`,
-  )
+  if (isId(first) || !(looksLikePattern(first) || hasArrow(second) || second === '?')) return undefined
+  const end = rest.search(/\||\s#|$/)
+  const typed = withoutQuotes(rest.slice(0, end).trim())
+  const text = hasArrow(typed) ? typed : withPlainArrows(typed)
+  if (!hasArrow(text)) throw badRequest(`${place}: the pattern has no arrow; write ${verb} CLIENT -> SERVER`)
+  const pattern = parsePattern(text, `${place}: ${verb}`)
   if (verb === 'allow' && pattern.ports === undefined)
     throw badRequest(`${place}: an allowed pattern needs its ports; add :PORT to the server, or :* for all`)
-  const values = readFields(rest[end + 1] === '|' ? rest.slice(end + 2) : '', ['replaces', 'reason'])
+  const values = readFields(rest[end] === '|' ? rest.slice(end + 1) : '', ['replaces', 'reason'])
   if (values === undefined) throw badRequest(`${place}: expected reason="TEXT" or replaces=ID,ID after the bar`)
   return statePattern({ verb, pattern, reason: values.get('reason'), replaces: values.get('replaces')?.split(',') }, [
     place,
@@ -93,53 +108,51 @@ function parsePatternLine(row: string, place: string): StatedPattern | undefined
 }
 
 function isId(text: string): boolean {
-  return /^[0-9a-f]{8}$/.test(text)
+  return /^[0-9a-f]{8}$/i.test(text)
 }
 
-function parseLine(row: string, place: string): StoredDecision {
-  const fieldsAt = row.search(/\s\|\s+(?:from|until|digest|reason)=/)
-  const head = (fieldsAt < 0 ? row : row.slice(0, fieldsAt)).replace(/\s#.*/, '')
-  const [verb = '', id = '', ...words] = head.trim().split(/\s+/)
+function parseLine(verb: string, rest: string, place: string): StoredDecision {
+  const fieldsAt = startOfFields(rest)
+  const head = (fieldsAt < 0 ? rest : rest.slice(0, fieldsAt)).replace(/\s#.*/, '')
+  const [id = '', ...words] = head.trim().split(/\s+/)
   const time = verb === 'retire' ? parseInstant(words.shift() ?? '') : 0
   if ((verb !== 'deny' && verb !== 'accept' && verb !== 'retire') || !isId(id) || time === undefined)
     throw badRequest(
-      `${place}: expected "deny ID", "accept ID", "retire ID TIME", "ask ID", "allow PATTERN", "deny PATTERN" or "direction NAMESPACE ingress|egress"`,
+      `${place}: expected "deny ID", "accept ID", "retire ID TIME", "ask ID", "allow PATTERN", "deny PATTERN" or "direction NAMESPACE ingress|egress"${didYouMean(verb, verbs) ?? ''}`,
     )
-  const text = words.join(' ')
-  const fields = fieldsAt < 0 ? {} : parseFields(row.slice(fieldsAt + 2), place)
+  const text = withPlainArrows(withoutQuotes(words.join(' ')))
+  if (/\s(?:from|until)=\d{4}-\d\d-\d\dT|\sdigest=[0-9a-f]{12}$/.test(text))
+    throw badRequest(`${place}: expected a bar (|) before the fields`)
+  const fields = fieldsAt < 0 ? {} : parseFields(rest.slice(fieldsAt + 1), place)
   return {
     verb,
-    id,
+    id: id.toLowerCase(),
     place,
-    subject: parseSubject(verb, text),
+    subject: parseSubject(verb, text, place),
     ...(verb === 'retire' && { time, isUndeclared: text.includes(undeclared) }),
     isForInternetOnly: fields.digest === undefined && /^the internet →|→ the internet\b/.test(text),
     ...fields,
   }
 }
 
-/** The description of an accepted rule or gap can begin like a connection. */
-function parseSubject(verb: Decision['verb'], text: string): Decision['subject'] {
-  const subject = parseConnection(text) ?? text
-  return verb !== 'accept' || titleOfDecision({ subject }) === text ? subject : text
+/** Returns the index of the bar, or -1. In a remark, only a known key starts the fields. */
+function startOfFields(text: string): number {
+  const at = text.replace(/\s#.*/, '').search(/\|\s*\w+\s*=/)
+  return at >= 0 ? at : text.search(/\|\s+(?:from|until|digest|reason)=/)
 }
 
-/** Whatever someone has written after the connection does not change it. */
-function parseConnection(text: string): DecidedConnection | undefined {
-  const [, source, target, port, protocol = 'TCP', addresses] =
-    /^([^→]+) → ([^→]+?):(\d+)(?:\/(\w+))?(?: \(at ([^()]+)\))?(?:$|[ #;,])/.exec(text) ?? []
-  if (source === undefined || target === undefined) return undefined
-  return { source, target, port: Number(port), protocol, addresses: addresses?.split(' ') ?? [] }
-}
+/** Only straight double quotes have escapes. Other quotes end at the next field, so that they can contain an apostrophe. */
+const keyAndValue = /^(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|['‘“”„«](.*?)['’”“»"](?=\s+\w+=|\s+#|$)|([^\s"]+))\s*/
 
 /** Returns undefined for anything but these keys. */
 function readFields(text: string, keys: readonly string[]): ReadonlyMap<string, string> | undefined {
   const values = new Map<string, string>()
   let rest = text.trim()
   while (rest !== '' && !rest.startsWith('#')) {
-    const [field, key = '', quoted, plain] = /^(\w+)=(?:"((?:[^"\\]|\\.)*)"|([^\s"]+))\s*/.exec(rest) ?? []
-    if (field === undefined || !keys.includes(key)) return undefined
-    values.set(key, plain ?? quoted?.replaceAll(/\\(["\\])/g, '$1') ?? '')
+    const [field, name = '', escaped, quoted, plain] = keyAndValue.exec(rest) ?? []
+    const key = name.toLowerCase()
+    if (field === undefined || !keys.includes(key) || values.has(key)) return undefined
+    values.set(key, plain ?? quoted ?? escaped?.replaceAll(/\\(["\\])/g, '$1') ?? '')
     rest = rest.slice(field.length)
   }
   return values
@@ -188,16 +201,15 @@ export function printQuestion(id: string, connection: string): string {
 }
 
 export function removeQuestionLines(text: string, ids: readonly string[]): string {
-  return text
-    .split(/(?<=\n)/)
-    .filter((row) => !(row.trimStart().startsWith('ask') && ids.includes(idOf(row))))
+  return rowsOf(text)
+    .filter((row) => !(splitVerb(row).verb === 'ask' && ids.includes(idOf(row))))
     .join('')
 }
 
 /** Puts each line before the first one with a greater id, so that two branches rarely change the same place. */
 export function addDecisionLines(text: string | undefined, lines: readonly string[]): string {
   const old = text || header
-  const rows = old.replace(/\r?\n$/, '').split(/\r?\n/)
+  const rows = rowsOf(old).map((row) => row.replace(/\r?\n?$/, ''))
   for (const line of lines) {
     if (rows.includes(line)) continue
     const id = idOf(line)
@@ -211,16 +223,22 @@ export function addDecisionLines(text: string | undefined, lines: readonly strin
 }
 
 export function removeDecisionLines(text: string, ids: readonly string[]): string {
-  return text
-    .split(/(?<=\n)/)
+  return rowsOf(text)
     .filter((row) => !ids.includes(idOf(row)))
     .join('')
 }
 
 export function hasDecisionLine(text: string, id: string): boolean {
-  return text.split('\n').some((row) => idOf(row) === id)
+  return rowsOf(text).some((row) => idOf(row) === id)
+}
+
+/** Each row keeps its line ending. */
+function rowsOf(text: string): readonly string[] {
+  return text.split(/(?<=\n|\r(?!\n))/)
 }
 
 function idOf(row: string): string {
-  return parsePatternLine(row, decisionsFile)?.id ?? /^\s*(?:deny|accept|retire|ask)\s+(\w+)/.exec(row)?.[1] ?? ''
+  const { verb, rest } = splitVerb(row)
+  const id = ['deny', 'accept', 'retire', 'ask'].includes(verb) ? /^\w+/.exec(rest)?.[0].toLowerCase() : undefined
+  return parsePatternLine(row, decisionsFile)?.id ?? id ?? ''
 }

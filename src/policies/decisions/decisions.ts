@@ -1,11 +1,26 @@
 /** The decisions that no rule can record. They are in a text file, because kubectl and Argo CD apply every YAML file. */
 
+import { editDistance } from '#base/closest-name'
 import { groupBy } from '#base/group-by'
 import type { Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
 import { joinPatterns, type StatedPattern } from './stated-patterns'
 
 export const decisionsFile = 'portolan-decisions.txt'
+
+const nameOfFile = (path: string): string => path.split(/[\\/]/).at(-1) ?? ''
+
+export function isDecisionsFile(path: string): boolean {
+  return nameOfFile(path) === decisionsFile
+}
+
+/** True for a file that is not read, although its name is nearly that of the decisions. An editor's backup is not one. */
+export function isMisnamedDecisionsFile(path: string): boolean {
+  if (isDecisionsFile(path) || /(?:~|#|\.(?:bak|orig|rej|swp|part))$/.test(path)) return false
+  const [stem = ''] = nameOfFile(path).toLowerCase().split('.')
+  const letters = stem.replaceAll(/[^a-z]/g, '')
+  return letters.startsWith('p') && editDistance(letters, 'portolandecisions') <= 2
+}
 
 /** A connection, by the titles of its ends. `addresses` are those that the server's name had. */
 export type DecidedConnection = {

@@ -12,6 +12,11 @@ export const reviewFindings = {
     meaning: 'A source was not read, or a policy was taken from the cluster, so a change there is not checked.',
     fix: 'Add --download or --charts, or review the output of your own pipeline.',
   },
+  'review.misnamed-decisions': {
+    severity: 'warning',
+    meaning: 'A file has nearly the name of the decisions file, and is not read.',
+    fix: 'Rename it to portolan-decisions.txt, or move its lines there.',
+  },
   'review.cluster-differs': {
     severity: 'warning',
     meaning: 'The cluster lacks a policy as the base of a change has it, or will keep one that the change deletes.',

@@ -10,6 +10,7 @@ import { anyValue } from '#policies/record/required-labels'
 import { areValidLabels, isValidNamespace } from '#policies/record/select-pods'
 import { isPods, type Pattern, type PatternEnd, type PatternPorts, type PodsEnd } from './pattern'
 import { joinRanges, portProtocols } from './port-sets'
+import { anyArrow, hasArrow } from './typed-text'
 
 /** A part of the text, with the index at which it starts. */
 type Token = { readonly text: string; readonly at: number }
@@ -29,7 +30,7 @@ const [maxLength, maxShown] = [2000, 200]
 
 /** Whether an argument is meant as a pattern. No id has any of these characters. */
 export function looksLikePattern(text: string): boolean {
-  return /[>→/*:\s]|-$/.test(text)
+  return /[>→/*:\s]|-$/.test(text) || hasArrow(text)
 }
 
 /** `source` is the flag or the line that has the text. It throws a `QueryError` for a mistake. */
@@ -46,7 +47,7 @@ export function parsePattern(text: string, source: string): Pattern {
 
 function parseWhole(text: string): Pattern {
   if (text.length > maxLength) throw new Mistake({ at: maxLength }, `a pattern has at most ${maxLength} characters`)
-  const [arrow, second] = text.matchAll(/->|→/g)
+  const [arrow, second] = text.matchAll(anyArrow)
   if (arrow === undefined)
     throw new Mistake({ at: text.trimEnd().length }, 'expected CLIENT -> SERVER, in quotes that keep > from the shell')
   if (second !== undefined) throw new Mistake({ at: second.index }, 'a pattern has one arrow')

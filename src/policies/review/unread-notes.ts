@@ -5,6 +5,7 @@ import { joinWithLimit } from '#base/text'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny, ownDirections } from '#policies/assessment/namespace-view'
+import { decisionsFile } from '#policies/decisions/decisions'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { allowingRules } from '#policies/items/rule-parts'
 import { needTitle } from '#policies/needs/need'
@@ -23,7 +24,14 @@ export function unreadNotes(
     describeBorrowed(assessed),
     describeBorrowedDefaultDeny(assessed),
   ]
-  return messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : []))
+  return [
+    ...(assessed.input.misnamedDecisions ?? []).map((path) =>
+      reviewFinding('review.misnamed-decisions', {
+        message: `${path} is not read, so its decisions do not apply; name it ${decisionsFile}`,
+      }),
+    ),
+    ...messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : [])),
+  ]
 }
 
 function describeBorrowedDefaultDeny(

@@ -4,6 +4,7 @@ import type { Finding } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, emptyDirectory } from '#flows/directory'
+import { inputsInMemory } from '#policies/assessment/locate-decisions'
 import { type NamespaceInput, rootOf } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
@@ -33,14 +34,11 @@ export function queryFilesReview(
   request: FilesRequest,
   directory: Directory = emptyDirectory,
 ): FlowQuery<FilesReview> {
-  const files = new Map([...request.files].filter(([path]) => path !== decisionsFile))
-  const decisions = { path: rootOf(request) + decisionsFile, text: request.files.get(decisionsFile) }
-  const inputOf = (namespace: string): NamespaceInput => ({
-    files,
-    decisions,
-    directory: request.directory,
-    rendering: namespace === request.namespace ? request.rendering : { doubts: [], isOnly: false },
-  })
+  const inputWith = inputsInMemory(request.files, request.directory)
+  const inputOf = (namespace: string): NamespaceInput =>
+    inputWith(namespace, namespace === request.namespace ? request.rendering : { doubts: [], isOnly: false })
+  const pathOf = (namespace: string, key: string): string =>
+    key === decisionsFile ? inputOf(namespace).decisions.path.slice(rootOf(request).length) : key
   const query = queryReviewer(context, { ...request, inputOf }, directory)
   return {
     add: query.add,
@@ -48,7 +46,11 @@ export function queryFilesReview(
       const decided = query.finish(findings)(request)
       return {
         review: summarizeReview(decided),
-        changed: new Map([...decided.paths.keys()].flatMap((namespace) => [...changedFilesOf(decided, namespace)])),
+        changed: new Map(
+          [...decided.paths.keys()].flatMap((namespace) =>
+            [...changedFilesOf(decided, namespace)].map(([key, text]) => [pathOf(namespace, key), text] as const),
+          ),
+        ),
         findings: inputFindings(context, findings),
       }
     },

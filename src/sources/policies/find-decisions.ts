@@ -4,10 +4,8 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { badArgument } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
-import { groupBy } from '#base/group-by'
-import { type NamespaceInput, parseInput } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
-import { namespaceOf } from '#policies/files/policy-manifest'
+import type { NamespaceInput } from '#policies/assessment/workspace'
+import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import { listDirectory } from '../list-directory'
 import { type Boundary, isWithin } from '../repository/boundary'
 import { isUntrusted, parentsOf } from './find-root'
@@ -20,6 +18,7 @@ export type DecisionsFinder = {
   /** The nearest file that exists, or else the first of `places`. The search goes up to `limit`, and then to `fallbacks`. */
   readonly nearest: (places: readonly string[], limit: string, fallbacks?: readonly string[]) => File
   readonly all: (foreignDirectories: readonly string[]) => NonNullable<NamespaceInput['allDecisions']>
+  readonly misnamed: readonly string[]
 }
 
 export async function openDecisions(
@@ -36,6 +35,7 @@ export async function openDecisions(
   const below = ignored.filter((path) => basename(path) === decisionsFile && isRead(path) && isFile(path))
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   return {
+    misnamed: ignored.filter((path) => isMisnamedDecisionsFile(path) && isRead(path)),
     nearest(places, limit, fallbacks = []) {
       const above = parentsOf(resolve(places[0] ?? ''))
         .filter((one) => isWithin(limit, one))
@@ -51,18 +51,4 @@ export async function openDecisions(
         })),
       ),
   }
-}
-
-/** The folders of a plain directory in which a namespace looks for its decisions. A new file goes to `home`. */
-export function placesOfDecisions(
-  namespace: string,
-  input: Omit<NamespaceInput, 'decisions'>,
-): { readonly home: string; readonly fallbacks: readonly string[] } {
-  const { homes, manifests } = parseInput(namespace, input)
-  // One policy in another directory moves the home, and the decisions stay with the others.
-  const folders = [...manifests.values()].flatMap((one) =>
-    namespaceOf(one) === namespace ? dirname(one.origin.file) : [],
-  )
-  const mostUsedFirst = [...groupBy(folders, (one) => one)].sort(([, a], [, b]) => b.length - a.length)
-  return { home: homes.namespace.directory, fallbacks: mostUsedFirst.map(([one]) => one) }
 }

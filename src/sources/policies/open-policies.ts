@@ -5,6 +5,7 @@ import { badArgument, Failure } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { emptyCluster } from '#objects/model/cluster'
+import { placesOfDecisions } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
@@ -26,7 +27,7 @@ import { readSettings } from '../repository/settings'
 import type { AppliedMarks } from './applied-marks'
 import type { Ambiguity } from './doubt-choice'
 import { withoutPruned } from './drop-pruned'
-import { type DecisionsFinder, openDecisions, placesOfDecisions } from './find-decisions'
+import { type DecisionsFinder, openDecisions } from './find-decisions'
 import { findRoot, isUntrusted } from './find-root'
 import { groupPieces, type Repository, type Scope } from './group-pieces'
 import type { Tree } from './pair-trees'
@@ -168,7 +169,7 @@ function readView(opened: Opened, scope: Scope, found: ReturnType<typeof renderN
   const { given, repository, plain } = opened
   const { parse } = opened.options
   const { obstacle } = found
-  const common = { scope, obstacle, hasOthers: scope.isOnly }
+  const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
   if ('rendering' in found) {
     const decisions = opened.decisions.nearest(found.places, repository.root)
     const { files, homes } = found.rendering

@@ -1,5 +1,5 @@
 /** Reads the policy files that a user picks for the review on a broker. */
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import { ApiError } from '../api/client'
 
 export type LoadedFiles = {
@@ -15,7 +15,10 @@ export async function readDirectory(picked: readonly File[]): Promise<LoadedFile
   const files: { path: string; text: string }[] = []
   for (const file of picked) {
     const path = file.webkitRelativePath.replace(/^[^/]*\//, '') || file.name
-    const isRead = /\.(?:ya?ml|json)$/i.test(path) || ['Kustomization', decisionsFile].includes(file.name)
+    const isRead =
+      /\.(?:ya?ml|json)$/i.test(path) ||
+      ['Kustomization', decisionsFile].includes(file.name) ||
+      isMisnamedDecisionsFile(path)
     if (!isRead || /(?:^|\/)\./.test(path)) continue
     const bytes = await file.arrayBuffer()
     try {

@@ -1,0 +1,49 @@
+/** Finds the decisions files of a plain directory: all that count, and the one in which a namespace stores new decisions. */
+
+import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
+import { decisionsFile, isDecisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
+import type { PolicyFiles } from '#policies/files/parse-policies'
+import { directoryOf } from '#policies/files/plain-home'
+import { namespaceOf } from '#policies/files/policy-manifest'
+import { type NamespaceInput, parseInput, rootOf } from './workspace'
+
+type InputOf = (namespace: string, rendering: NamespaceInput['rendering']) => NamespaceInput
+
+/** Returns the input of each namespace, for a directory that is in memory. The keys of `texts` are paths in it. */
+export function inputsInMemory(texts: PolicyFiles, directory: string | undefined): InputOf {
+  const root = rootOf({ directory })
+  const misnamed = [...texts.keys()].filter((key) => isMisnamedDecisionsFile(key) && !/\.(?:ya?ml|json)$/i.test(key))
+  const files = new Map([...texts].filter(([key]) => key !== decisionsFile && !misnamed.includes(key)))
+  const opened = new Map<string, NamespaceInput['decisions']>()
+  const open = (key: string): NamespaceInput['decisions'] =>
+    getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key) }))
+  const allDecisions = [...texts.keys()].filter(isDecisionsFile).map((key) => ({ file: open(key), isForeign: false }))
+  const misnamedDecisions = misnamed.map((key) => root + key)
+  return (namespace, rendering) => {
+    const input = { files, directory, rendering }
+    const { home, fallbacks } = placesOfDecisions(namespace, input)
+    const candidates = [...withParents(home), ...fallbacks].map((folder) => folder + decisionsFile)
+    const decisions = open(candidates.find((key) => texts.has(key)) ?? home + decisionsFile)
+    return { ...input, decisions, allDecisions, misnamedDecisions }
+  }
+}
+
+/** Each folder is empty or ends with a slash. */
+function withParents(folder: string): readonly string[] {
+  return folder === '' ? [folder] : [folder, ...withParents(directoryOf(folder.slice(0, -1)))]
+}
+
+/** The folders of a plain directory in which a namespace looks for its decisions. A new file goes to `home`. */
+export function placesOfDecisions(
+  namespace: string,
+  input: Omit<NamespaceInput, 'decisions'>,
+): { readonly home: string; readonly fallbacks: readonly string[] } {
+  const { homes, manifests } = parseInput(namespace, input)
+  // One policy in another directory moves the home, and the decisions stay with the others.
+  const folders = [...manifests.values()].flatMap((one) =>
+    namespaceOf(one) === namespace ? directoryOf(one.origin.file) : [],
+  )
+  const mostUsedFirst = [...groupBy(folders, (one) => one)].sort(([, a], [, b]) => b.length - a.length)
+  return { home: homes.namespace.directory, fallbacks: mostUsedFirst.map(([one]) => one) }
+}

@@ -1,0 +1,48 @@
+/** Parses the text after the id of a decision: a connection, or the description of another item. */
+
+import { parseIp } from '#base/ip'
+import { parsePort } from '#base/port-range'
+import { badRequest } from '#diagnosis/context/query-error'
+import { type DecidedConnection, type Decision, titleOfDecision } from './decisions'
+
+/**
+ * Returns the connection, or else the text, whose arrows must be plain. It throws for a denial that it cannot read,
+ * because that would stop applying as soon as its connection has left the record.
+ */
+export function parseSubject(verb: Decision['verb'], text: string, place: string): Decision['subject'] {
+  const subject = parseConnection(text) ?? text
+  // The description of an accepted rule or gap can begin like a connection.
+  if (verb === 'accept') return titleOfDecision({ subject }) === text ? subject : text
+  if (verb === 'deny' && typeof subject === 'string' && !describesDeniedItem(text))
+    throw badRequest(
+      `${place}: expected one connection after the id, such as "shop/web -> shop/db:5432"; start a remark with #`,
+    )
+  return subject
+}
+
+const connection = /^([^→]+) → ([^→]*?[^→ ]):(\d+)(?:\/(TCP|UDP|SCTP|ICMP\w*))?(?: \(at ([^()]+)\))?($|[ #;,].*)/i
+
+/** A remark can follow the connection, unless it looks like more ports, a protocol, addresses or another connection. */
+function parseConnection(text: string): DecidedConnection | undefined {
+  const [, source, target, digits = '', protocol = 'TCP', at, remark = ''] = connection.exec(text) ?? []
+  const port = parsePort(digits)
+  const addresses = at?.split(/[ ,]+/) ?? []
+  if (source === undefined || target === undefined || port === undefined) return undefined
+  if (/^[ ,;/-]+(?:\d+|UDP|SCTP)(?:$|[,/])|^ \(at |^[ ;].*→/i.test(remark)) return undefined
+  return {
+    source,
+    target,
+    port,
+    protocol: protocol.replace(/^(?:tcp|udp|sctp)$/i, (one) => one.toUpperCase()),
+    addresses,
+  }
+}
+
+/** True for the forms in which a release has stored a denial that only its id identifies. */
+function describesDeniedItem(text: string): boolean {
+  const server = /^[^→]+ → ([^→]+)$/.exec(text)?.[1]
+  if (server === undefined) return text === '' || /^[A-Z]\w* [^\s/]+\/[^:→]+$/.test(text)
+  const hasRange = /:\d+-\d+(?:\/\w+)?(?:$|[ ,;])/.test(server)
+  const hasNoPort = !/:|[ ;]\d+$/.test(server) || parseIp(server.replace(/ \(\w+\)$/, '')) !== undefined
+  return hasRange || hasNoPort
+}
