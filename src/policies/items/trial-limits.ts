@@ -5,7 +5,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { isPods } from '#policies/patterns/pattern'
 import { namesOwner } from '#policies/patterns/pattern-scope'
-import { populationOf } from '#policies/patterns/population'
+import { populationOf } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
 
 /** `broken` are the guarantees that no `--except` keeps, because their other end is no other namespace. */

@@ -7,7 +7,6 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { patternsWith, type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
-import { rejectUnknownNames } from '#policies/patterns/check-names'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import {
   isPods,
@@ -19,7 +18,8 @@ import {
   printPattern,
 } from '#policies/patterns/pattern'
 import { labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { populationOf } from '#policies/patterns/population'
+import { rejectUnknownNames } from '#policies/reach/check-names'
+import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import { canHavePort } from '#policies/rules/render-name-policy'

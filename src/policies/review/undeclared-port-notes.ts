@@ -9,7 +9,7 @@ import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { isPods, podEndsOf, printEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { type Member, type PopulationSources, populationOf } from '#policies/patterns/population'
+import { type Member, type PopulationSources, populationOf } from '#policies/reach/population'
 
 export function undeclaredPortNotes(
   assessed: PopulationSources & Pick<Assessed, 'namespace'>,

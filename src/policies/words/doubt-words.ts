@@ -1,7 +1,7 @@
 /** Says why a pattern cannot be evaluated, and what would settle it. */
 
-import type { UnknownCause } from '#policies/patterns/explain-undecided'
-import type { Doubt } from '#policies/patterns/find-possible'
+import type { UnknownCause } from '#policies/reach/explain-undecided'
+import type { Doubt } from '#policies/reach/find-possible'
 
 type DoubtWords = { readonly why: string; readonly fix: string }
 

@@ -3,7 +3,7 @@
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { presentOwnersOf } from '#policies/patterns/population'
+import { presentOwnersOf } from '#policies/reach/population'
 import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { GuaranteeSummary } from '#policies/review/pattern-summary'
 import type { Review } from '#policies/review/summarize-review'

@@ -2,7 +2,7 @@
 
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
-import type { Crossing } from '#policies/patterns/find-cuts'
+import type { Crossing } from '#policies/reach/find-cuts'
 import { choice } from '../choices'
 import type { Item } from '../item'
 import { describeExample, type ExampleConnection } from './guarantee-violated'

@@ -5,7 +5,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing, matchesNoPod } from '#policies/assessment/judge-guarantees'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { type PodsEnd, podEndsOf, printEnd } from '#policies/patterns/pattern'
-import { presentOwnersOf } from '#policies/patterns/population'
+import { presentOwnersOf } from '#policies/reach/population'
 import { choice } from '../choices'
 import type { Item } from '../item'
 

@@ -6,11 +6,11 @@ import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import { QueryError } from '#diagnosis/context/query-error'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
+import { isPods, type Pattern, type PodsEnd, podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
+import { labelSetsOf, namesOwner, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { anyValue } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
-import { isPods, type Pattern, type PodsEnd, podEndsOf, printEnd, printPattern } from './pattern'
-import { labelSetsOf, namesOwner, ownersOfEnd } from './pattern-scope'
 import type { Population } from './population'
 
 type Known = Pick<Population, 'inventory' | 'namespaces'>

@@ -6,8 +6,8 @@ import { memoize } from '#base/memoize'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { CompiledPolicy, Direction, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
+import { everyPort, portProtocols, unitePorts } from '#policies/patterns/port-sets'
 import { demandOf, type PodDemand, type Requirements, sharedRequirementsOf } from './pod-requirements'
-import { everyPort, portProtocols, unitePorts } from './port-sets'
 
 export type Grant = {
   /** What it requires of the pod that its policy selects, and of the other end. */

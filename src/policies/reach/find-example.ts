@@ -1,11 +1,11 @@
 /** Finds one allowed connection of a pattern. A reader understands one of present workloads best, so that comes first. */
 
+import { isPods, type Pattern, type PodsEnd } from '#policies/patterns/pattern'
+import { includesEndpoint, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { findPossible, judgePair, type Possibility, type Question } from './find-possible'
 import { possiblePeersOf } from './neighbors'
 import { outsideMembers } from './outside-members'
-import { isPods, type Pattern, type PodsEnd } from './pattern'
-import { includesEndpoint, ownersOfEnd } from './pattern-scope'
 import type { Member, Population } from './population'
 
 export function findExample(population: Population, question: Question): Possibility {

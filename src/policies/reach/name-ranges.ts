@@ -3,8 +3,8 @@
 import { groupBy } from '#base/group-by'
 import { containsPrefix, type Prefix, printPrefix } from '#base/prefix'
 import type { ConnectionSet } from '#network/policy/evaluate/connection-set'
+import { subtractPorts, unitePorts } from '#policies/patterns/port-sets'
 import { printRange, privateNetworks } from './outside-members'
-import { subtractPorts, unitePorts } from './port-sets'
 
 /** `ports` are those of the addresses that no narrower range has. They can be empty. */
 export type RangeAccess = { readonly range: Prefix; readonly ports: ConnectionSet }

@@ -9,7 +9,7 @@ import { partitionAddresses } from '#network/policy/evaluate/address-segments'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, Direction, PeerMatch } from '#network/policy/rules/policy-rule'
-import type { OutsideEnd, PatternEnd } from './pattern'
+import type { OutsideEnd, PatternEnd } from '#policies/patterns/pattern'
 import { type Member, memberOf, type Population } from './population'
 
 /** The pod, and the direction in which it meets the end. `others` are further ends that the members must tell apart. */

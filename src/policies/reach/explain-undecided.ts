@@ -4,10 +4,10 @@ import { printRef } from '#base/finding'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import { intersectPorts } from '#policies/patterns/port-sets'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import type { Example } from './find-possible'
 import type { Member, Population } from './population'
-import { intersectPorts } from './port-sets'
 
 /** What the input does not show. `plugin` means that no single rule is in doubt. */
 export type UnknownCause = 'pod-address' | 'name-address' | 'condition' | 'peer' | 'plugin'

@@ -10,12 +10,12 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Labels } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { matchesAllExpressions } from '#objects/model/selector'
+import type { PodsEnd } from '#policies/patterns/pattern'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { selectorOfLabels } from '#policies/record/required-labels'
 import { labelsText } from '#policies/rules/rule-draft'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
-import type { PodsEnd } from './pattern'
-import { ownersOfEnd } from './pattern-scope'
 import {
   accountTrait,
   demandOf,

@@ -12,10 +12,10 @@ import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
 import type { Cluster } from '#objects/model/cluster'
 import type { Labels } from '#objects/model/meta'
+import { labelSetsOf } from '#policies/patterns/pattern-scope'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { endpointOfOwner } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
-import { labelSetsOf } from './pattern-scope'
 
 /** One endpoint, which stands for all that the policies treat alike. */
 export type Member = {
