@@ -85,7 +85,7 @@ test.each([
   ['*-dev/* -> payments/gateway:8080', 'no rule can name *-dev/*'],
   ['shop/web -> api.example.org:443', 'no rules for names'],
   ['shop/web -> paymnets/gateway:8080', 'did you mean payments?'],
-  ['shop/web => payments/gateway:8080', 'column 34'],
+  ['shop/web to payments/gateway:8080', 'column 34'],
 ])('%s is refused, and no file changes', async (pattern, problem) => {
   const cluster = await closed()
   const before = policyText(cluster) + cluster.read(decisions)

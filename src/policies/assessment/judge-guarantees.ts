@@ -4,11 +4,14 @@ import { getOrAdd } from '#base/get-or-add'
 import { isGlob, matchesGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { labelsMatchSelector } from '#objects/model/meta'
 import { exceptionsTo, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { isGone } from '#policies/needs/lifetime'
 import { type Pattern, type PodsEnd, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { problemOfGuarantee } from '#policies/reach/check-names'
 import { findExample } from '#policies/reach/find-example'
 import type { Doubt, Example, Possibility } from '#policies/reach/find-possible'
 import { type Population, populationOf } from '#policies/reach/population'
@@ -27,7 +30,7 @@ export type GuaranteeVerdict =
       readonly example: Example
     }
   | { readonly kind: 'unknown'; readonly doubt: Doubt | 'unread-input'; readonly example?: Example | undefined }
-  /** It names a workload or a namespace that does not exist. */
+  /** It names something that does not exist, or that no policy sees. */
   | { readonly kind: 'unmatched' }
 
 export type PolicyStates = readonly (readonly [PolicyState, PolicyIndex])[]
@@ -59,16 +62,54 @@ export function judgeGuarantee(
   const question = { pattern, exceptions: exceptions.map((one) => one.pattern) }
   const key = [guarantee, ...exceptions].map(({ id }) => id).join()
   let unknown: GuaranteeVerdict | undefined
-  for (const [state, policyIndex] of states) {
+  for (const [state, policyIndex] of states.flatMap((one) => withLaterNamespaces(assessment, one))) {
     const population = populationOf({ ...assessment, policyIndex })
     const result = getOrAdd(knownResults(population), key, () => findExample(population, question))
     if (result.kind === 'allowed') return { kind: 'violated', state, policyIndex, example: result.example }
     if (result.kind === 'unknown') unknown ??= result
   }
+  if (problemOfGuarantee(populationOf(assessment), pattern) !== undefined) return { kind: 'unmatched' }
   return (
     unknown ?? (hasUnreadPolicies(assessment, pattern) ? { kind: 'unknown', doubt: 'unread-input' } : { kind: 'holds' })
   )
 }
+
+/** Returns a connection against the guarantee that the files allow, or may allow, only after a change. */
+export function findAddedViolation(
+  before: ClusterAssessment,
+  after: ClusterAssessment,
+  guarantee: StatedPattern,
+): Possibility {
+  const exceptionsIn = (assessment: ClusterAssessment): readonly Pattern[] =>
+    exceptionsTo(assessment, guarantee).map(({ pattern }) => pattern)
+  return findExample(populationOf(after), {
+    pattern: guarantee.pattern,
+    exceptions: exceptionsIn(after),
+    earlier: { population: populationOf(before), exceptions: exceptionsIn(before) },
+  })
+}
+
+/** Returns the state, and for the files also the state in which the Namespaces have the labels that the repository adds. */
+function withLaterNamespaces(
+  { context, laterNamespaces }: ClusterAssessment,
+  given: PolicyStates[number],
+): PolicyStates {
+  const [state, policyIndex] = given
+  const { cluster } = policyIndex
+  const relabeled = [...(laterNamespaces ?? [])].flatMap(([name, { meta }]) => {
+    const present = cluster.namespaces.get(name)?.meta.labels ?? {}
+    const labels = { ...present, ...meta.labels }
+    return labelsMatchSelector(labels, present) ? [] : [[name, { meta: { ...meta, labels } }] as const]
+  })
+  if (state !== 'files' || relabeled.length === 0) return [given]
+  const later = { ...cluster, namespaces: new Map([...cluster.namespaces, ...relabeled]) }
+  return [
+    given,
+    [state, getOrAdd(withLabels, policyIndex, () => preparedPoliciesOf({ ...context, cluster: later }).base)],
+  ]
+}
+
+const withLabels = new WeakMap<PolicyIndex, PolicyIndex>()
 
 const knownResults = memoize((_population: Population) => new Map<string, Possibility>())
 

@@ -1,12 +1,18 @@
 /** What a change does to the stored patterns, and the items that those give it. */
 
-import { judgeGuarantee, type PolicyStates } from '#policies/assessment/judge-guarantees'
+import { memoize } from '#base/memoize'
+import {
+  findAddedViolation,
+  type GuaranteeVerdict,
+  judgeGuarantee,
+  type PolicyStates,
+} from '#policies/assessment/judge-guarantees'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { isClusterClosed, type NamespaceOpen, openNamespaceItems } from '#policies/items/codes/namespace-open'
 import { removedEndItem } from '#policies/items/codes/pattern-unmatched'
 import type { ListedItem } from '#policies/items/item'
-import { type PatternSituation, patternItems, patternsInScope } from '#policies/items/pattern-items'
+import { guaranteeItems, type PatternSituation, patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { type PodsEnd, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
@@ -14,7 +20,6 @@ import { printOwner } from '#policies/record/pod-owners'
 import { homeOfClosedCluster } from '#policies/review/keep-cluster-closed'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import type { Change, Stage } from './assess-change'
-import { changedAccess } from './changed-access'
 import { closedDirections } from './isolation'
 import type { Side } from './side'
 
@@ -28,7 +33,7 @@ export type ChangedPatterns = {
   readonly guaranteed: readonly Described[]
   readonly allowed: readonly Described[]
   readonly withdrawn: readonly Described[]
-  /** The guarantees that the base already violates, and that the change cannot make worse. They do not fail it. */
+  /** The guarantees that the base already violates, and to which the change adds no violation. They do not fail it. */
   readonly stillViolated: readonly Described[]
 }
 
@@ -60,19 +65,26 @@ export function describeChangedPatterns(change: Change): ChangedPatterns {
     guaranteed: withVerb(addedPatterns, 'deny'),
     allowed: withVerb(addedPatterns, 'allow').filter(({ pattern }) => !narrowed.some((one) => one.pattern === pattern)),
     withdrawn: withVerb(removedPatterns, 'allow'),
-    stillViolated: after.lasting.decisions.patterns.filter((one) => isInheritedViolation(change, one)).map(describe),
+    stillViolated: after.lasting.decisions.patterns
+      .filter((one) => judgeAddition(change)(one)?.kind === 'holds')
+      .map(describe),
   }
 }
 
-/** Whether both sides violate a guarantee of the base, while the change edits no policy and opens no access. */
-function isInheritedViolation(change: Change, stated: StatedPattern): boolean {
-  const { before, after, policies, addedPatterns } = change
-  if (stated.verb !== 'deny' || policies.size > 0 || addedPatterns.some(({ id }) => id === stated.id)) return false
-  const isViolated = ({ lasting }: Stage): boolean =>
-    judgeGuarantee(lasting, stated, [['files', lasting.policyIndex]]).kind === 'violated'
-  // A pair whose ports change can have gained one.
-  return isViolated(after) && isViolated(before) && changedAccess(change).every((row) => row.change === 'removed')
-}
+/** Returns the verdict on the connections that the change adds, if both sides violate a guarantee of the base. */
+const judgeAddition = memoize(({ before, after, addedPatterns }: Change) =>
+  memoize((stated: StatedPattern): GuaranteeVerdict | undefined => {
+    if (stated.verb !== 'deny' || addedPatterns.some(({ id }) => id === stated.id)) return undefined
+    const isViolated = ({ lasting }: Stage): boolean =>
+      judgeGuarantee(lasting, stated, [['files', lasting.policyIndex]]).kind === 'violated'
+    if (!isViolated(after) || !isViolated(before)) return undefined
+    const added = findAddedViolation(before.lasting, after.lasting, stated)
+    if (added.kind === 'allowed')
+      return { kind: 'violated', state: 'files', policyIndex: after.lasting.policyIndex, example: added.example }
+    // A doubt without a connection is about the selectors, and would fail every change.
+    return added.kind === 'unknown' && added.example !== undefined ? added : { kind: 'holds' }
+  }),
+)
 
 /** A violation by lasting policies fails a change unless it is inherited. A trial, a cut or a doubt counts only if the change causes it. */
 export function changedPatternItems(
@@ -81,7 +93,8 @@ export function changedPatternItems(
 ): readonly ListedItem<PatternSituation>[] {
   const { before, after, lingering, addedPatterns } = change
   return patternsInScope(after.lasting, namespace).flatMap((stated) => {
-    if (isInheritedViolation(change, stated)) return []
+    const added = judgeAddition(change)(stated)
+    if (added !== undefined) return added.kind === 'holds' ? [] : guaranteeItems(after.lasting, stated, added)
     const isAdded = addedPatterns.some(({ id }) => id === stated.id)
     const wasBroken =
       stated.verb === 'deny' &&

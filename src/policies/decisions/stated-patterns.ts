@@ -6,7 +6,7 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Need, Use } from '#policies/needs/need'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
-import { includesEndpoint, isNarrower } from '#policies/patterns/pattern-scope'
+import { includesEndpoint, includesUnderAnyName, isNarrower } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -71,13 +71,19 @@ export function exceptionsTo(
 
 /** Whether a pattern has any connection of a need. */
 export function overlapsNeed(stating: Omit<Stating, 'decisions'>, pattern: Pattern, need: Need): boolean {
-  return need.uses.some((use) => includesUse(stating, pattern, need, use))
+  return need.uses.some((use) => includesUse(stating, pattern, need, use, includesEndpoint))
 }
 
-function includesUse(stating: Omit<Stating, 'decisions'>, pattern: Pattern, need: Need, use: Use): boolean {
+function includesUse(
+  stating: Omit<Stating, 'decisions'>,
+  pattern: Pattern,
+  need: Need,
+  use: Use,
+  includes = includesUnderAnyName,
+): boolean {
   const { source, target, protocol, port } = use.pair
-  if (use.isProbe || !includesEndpoint(stating.inventory, pattern.server, target.endpoint)) return false
-  if (!includesEndpoint(stating.inventory, pattern.client, source.endpoint)) return false
+  if (use.isProbe || !includes(stating.inventory, pattern.server, target.endpoint)) return false
+  if (!includes(stating.inventory, pattern.client, source.endpoint)) return false
   if (need.protocol !== protocol) return pattern.ports?.protocol === undefined
   const ports: PortRanges = use.ports ? new Map([[protocol, [use.ports]]]) : singlePort(protocol, port)
   return intersectPorts(ports, portsAtServer(stating, pattern, target.endpoint)).size > 0

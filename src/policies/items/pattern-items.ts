@@ -2,6 +2,7 @@
 
 import { matchesGlob } from '#base/glob'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { GuaranteeVerdict } from '#policies/assessment/judge-guarantees'
 import { judgeGuarantee, namespacesOfPattern, type PolicyStates } from '#policies/assessment/judge-guarantees'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
@@ -29,27 +30,42 @@ export function patternItems(
   stated: StatedPattern,
   states: PolicyStates,
 ): readonly ListedItem<PatternSituation>[] {
+  if (stated.verb === 'deny') return guaranteeItems(assessment, stated, judgeGuarantee(assessment, stated, states))
+  return listed(assessment, stated, itemsOfAllowed(assessment, stated))
+}
+
+export function guaranteeItems(
+  assessment: ClusterAssessment,
+  guarantee: StatedPattern,
+  verdict: GuaranteeVerdict,
+): readonly ListedItem<PatternSituation>[] {
+  return listed(assessment, guarantee, itemsOfGuarantee(assessment, guarantee, verdict))
+}
+
+function listed(
+  assessment: ClusterAssessment,
+  stated: StatedPattern,
+  items: readonly Item<PatternSituation>[],
+): readonly ListedItem<PatternSituation>[] {
   const candidates = [...namespacesOfPattern(assessment, stated.pattern), ...assessment.workspace.keys()]
   const namespace = candidates.find((name) => assessment.judged.has(name)) ?? candidates[0]
   if (namespace === undefined) return []
-  const items =
-    stated.verb === 'deny' ? itemsOfGuarantee(assessment, stated, states) : itemsOfAllowed(assessment, stated)
   return items.map((item) => ({ ...item, namespace }))
 }
 
 function itemsOfGuarantee(
   assessment: ClusterAssessment,
   guarantee: StatedPattern,
-  states: PolicyStates,
+  verdict: GuaranteeVerdict,
 ): readonly Item<PatternSituation>[] {
-  const verdict = judgeGuarantee(assessment, guarantee, states)
-  const canStart = (name: string): boolean => assessment.inventory.byLabel.has(name) && !assessment.judged.has(name)
-  if (verdict.kind === 'violated') return [violatedItem(guarantee, verdict, canStart)]
+  if (verdict.kind === 'violated') return [violatedItem(guarantee, verdict, assessment)]
   return verdict.kind === 'unknown' ? [unknownGuaranteeItem(guarantee, verdict)] : unmatchedItems(assessment, guarantee)
 }
 
 function itemsOfAllowed(assessment: ClusterAssessment, stated: StatedPattern): readonly Item<PatternSituation>[] {
   const unmatched = unmatchedItems(assessment, stated)
-  const [cut] = unmatched.some(({ situation }) => situation.isMissing) ? [] : cutsOfPattern(assessment, stated.pattern)
+  const [cut] = unmatched.some(({ situation }) => situation.isMissing || situation.problem !== undefined)
+    ? []
+    : cutsOfPattern(assessment, stated.pattern)
   return cut === undefined ? unmatched : [deniedPatternItem(stated, cut)]
 }

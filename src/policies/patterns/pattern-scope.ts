@@ -1,13 +1,14 @@
 /** What a pattern includes: which workloads, pods and addresses, and which other patterns. */
 
 import { isGlob, matchesGlob } from '#base/glob'
-import { printIp } from '#base/ip'
+import { parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { containsIp, containsPrefix } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import { isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import type { Labels } from '#objects/model/meta'
+import { nodeIps } from '#objects/model/node'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { hasRequiredLabels, selectorOfLabels } from '#policies/record/required-labels'
@@ -80,17 +81,44 @@ export function includesEndpoint(inventory: PodInventory, end: PatternEnd, endpo
   return end.kind === 'api-server' ? inventory.index.apiServers.has(address) : classifyAddress(address) === 'internet'
 }
 
+/** Also true for a pod, a node or the API server that has an address of the end, and for an address that the end has. */
+export function includesUnderAnyName(inventory: PodInventory, end: PatternEnd, endpoint: Endpoint): boolean {
+  if (includesEndpoint(inventory, end, endpoint)) return true
+  return !isPods(end) && addressesOfEndpoint(inventory, endpoint).some((address) => hasAddress(inventory, end, address))
+}
+
+function addressesOfEndpoint({ index }: PodInventory, endpoint: Endpoint): readonly string[] {
+  if (endpoint.kind === 'pod') return endpoint.pod.podIPs
+  if (endpoint.kind === 'node') return nodeIps(endpoint.node)
+  if (endpoint.kind === 'address') return [printIp(endpoint.ip)]
+  return endpoint.name === 'kube-apiserver' ? [...index.apiServers.keys()] : []
+}
+
+/** True if the end is a range, the nodes or the API server, and has this address. */
+export function hasAddress({ index }: PodInventory, end: PatternEnd, address: string): boolean {
+  if (end.kind === 'nodes') return index.nodesByAddress.has(address)
+  if (end.kind === 'api-server') return index.apiServers.has(address)
+  if (end.kind !== 'range') return false
+  const ip = parseIp(address)
+  return ip !== undefined && containsIp(end.prefix, ip)
+}
+
 function entityOf({ kind }: PatternEnd): string | undefined {
   return kind === 'api-server' ? 'kube-apiserver' : undefined
 }
 
 /** Whether every connection of `inner` is one of `outer`, which also has others. */
 export function isNarrower(inventory: PodInventory, inner: Pattern, outer: Pattern): boolean {
-  const isWithin = (first: Pattern, second: Pattern): boolean =>
-    isEndWithin(inventory, first.client, second.client) &&
-    isEndWithin(inventory, first.server, second.server) &&
-    subtractPorts(portsOfPattern(first), portsOfPattern(second)).size === 0
-  return isWithin(inner, outer) && !isWithin(outer, inner)
+  return isWithinPattern(inventory, inner, outer) && !isWithinPattern(inventory, outer, inner)
+}
+
+/** Whether every connection of `inner` is one of `outer`. */
+export function isWithinPattern(inventory: PodInventory, inner: Pattern, outer: Pattern): boolean {
+  return (
+    isEndWithin(inventory, inner.client, outer.client) &&
+    isEndWithin(inventory, inner.server, outer.server) &&
+    subtractPorts(portsOfPattern(inner), portsOfPattern(outer)).size === 0
+  )
 }
 
 function isEndWithin(inventory: PodInventory, inner: PatternEnd, outer: PatternEnd): boolean {

@@ -14,15 +14,19 @@ import { portsOfPattern, singlePort, subtractPorts, unitePorts } from './port-se
 
 type Sources = { readonly inventory: PodInventory; readonly policyIndex: PolicyIndex }
 
-const dnsPorts = ['UDP', 'TCP'].flatMap((protocol) => [dnsPort, 5353].map((port) => singlePort(protocol, port)))
+const dnsNumbers = [dnsPort, 5353]
+const dnsPorts = ['UDP', 'TCP'].flatMap((protocol) => dnsNumbers.map((port) => singlePort(protocol, port)))
 
 export const portsOfDns: PortRanges = dnsPorts.reduce(unitePorts)
 
-/** The ports of a pattern at one of its servers. Cluster DNS is part of a pattern only if the pattern names it. */
+/** The ports of a pattern at one of its servers. Cluster DNS is part of a pattern only if the pattern names it, or its port. */
 export function portsAtServer(sources: Sources, pattern: Pattern, server: Endpoint): PortRanges {
   const ports = portsOfPattern(pattern)
   if (pattern.server.kind === 'api-server') return withApiServerPorts(sources.inventory, ports)
-  return !isSingular(pattern.server) && isClusterDns(sources, server) ? subtractPorts(ports, portsOfDns) : ports
+  if (isSingular(pattern.server) || !isClusterDns(sources, server)) return ports
+  const ranges = [...ports.values()].flat()
+  const namesDnsPort = ranges.some(({ from, to }) => dnsNumbers.includes(from) || dnsNumbers.includes(to))
+  return namesDnsPort ? ports : subtractPorts(ports, portsOfDns)
 }
 
 function isSingular(end: PatternEnd): boolean {

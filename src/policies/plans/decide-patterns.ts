@@ -14,6 +14,7 @@ import { isSuspicious } from '#policies/items/irregularity'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
+import { problemOfServer } from '#policies/reach/check-names'
 import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import type { Choices } from './choose-items'
@@ -79,6 +80,7 @@ export function writeStoredPatterns(given: ClusterAssessment, namespaces: readon
   for (const stated of namespaces.length === 0 ? [] : patternsWith(given, 'allow')) {
     const { pattern } = stated
     if (whyUnwritable(given, pattern) !== undefined || podEndsOf(pattern).some((end) => isMissing(given, end))) continue
+    if (problemOfServer(given.inventory, pattern) !== undefined) continue
     const written = writePatternWhileClosing(assess(edited.workspace, given.judged), stated, namespaces, assess)
     if (written !== undefined) edited = { workspace: written.workspace, paths: joinPaths(edited.paths, written.paths) }
   }

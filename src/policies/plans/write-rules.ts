@@ -40,6 +40,7 @@ import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import { appendRules, type Edits, policyTypeOf, withOwnLastLine } from './edit-policy'
 import { fitToCluster } from './fit-to-cluster'
+import { selectsStrangers } from './selects-strangers'
 
 /** Lets kubectl apply the default deny after the other policies, whatever their kinds. */
 export const defaultDenyLabel = 'portolan.dev/default-deny'
@@ -336,7 +337,7 @@ export function selectTarget({ inventory }: Pick<Assessed, 'inventory'>, owner: 
   return targetOf(selection)
 }
 
-/** A policy of the files that selects this workload, also in its next release, and no other. */
+/** A policy of the files that selects this workload, also in its next release, and no other present or future one. */
 function hostPolicy(
   assessed: NamespacePolicies & Pick<Assessed, 'parsed'>,
   owner: PodOwner,
@@ -367,6 +368,7 @@ function hostPolicy(
         fits &&
         others.length === 0 &&
         !selects(policy, newcomer) &&
+        !selectsStrangers(assessed, policy, owner) &&
         [...pods, revisions.nextPod(revisions.next(endpointOf(owner)), 'source')].every((pod) => selects(policy, pod))
       )
     })?.source.object

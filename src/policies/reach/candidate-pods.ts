@@ -16,6 +16,7 @@ import { selectorOfLabels } from '#policies/record/required-labels'
 import { labelsText } from '#policies/rules/rule-draft'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
+import { possiblePodsOf } from './next-replicas'
 import {
   accountTrait,
   demandOf,
@@ -37,20 +38,18 @@ export type Site = {
   /** The pods of a named workload. Without them, any pod that meets `required` is part of the end. */
   readonly pods?: readonly Member[]
   readonly required: Requirements
+  /** Set if its pods are part of the end only with the addresses that they have. */
+  readonly keepsAddresses?: boolean
 }
 
 export function sitesOf(population: Population, end: PodsEnd): readonly Site[] {
-  const { namespaces, inventory, podsOf } = population
+  const { namespaces, inventory } = population
   const placeOf = (namespace: string): Place => ({ traits: namespaceTraitsOf(population, namespace) })
   if (end.kind === 'workload')
-    return [...groupBy(ownersOfEnd(inventory, end), ({ namespace }) => namespace)]
-      .filter(([namespace]) => namespaces.has(namespace))
-      .map(([namespace, owners]) => ({
-        namespace,
-        place: placeOf(namespace),
-        pods: owners.flatMap(podsOf),
-        required: [],
-      }))
+    return sitesOfPods(
+      population,
+      ownersOfEnd(inventory, end).flatMap((owner) => possiblePodsOf(population, owner)),
+    )
   const required = requirementsOfSelector(selectorOfLabels(end.labels))
   const present = [...namespaces]
     .filter((namespace) => matchesGlob(end.namespace, namespace))
@@ -61,6 +60,17 @@ export function sitesOf(population: Population, end: PodsEnd): readonly Site[] {
   const acceptsName = (name: string): boolean => !namespaces.has(name) && matchesGlob(end.namespace, name)
   const future = { freshName: end.namespace.replaceAll('*', word), acceptsName }
   return [...present, { namespace: undefined, place: future, required }]
+}
+
+export function sitesOfPods(population: Population, all: readonly Member[]): readonly Site[] {
+  return [...groupBy(all, ({ of }) => of.namespace ?? '')]
+    .filter(([namespace]) => population.namespaces.has(namespace))
+    .map(([namespace, pods]) => ({
+      namespace,
+      place: { traits: namespaceTraitsOf(population, namespace) },
+      pods,
+      required: [],
+    }))
 }
 
 /** Whether some pod of the site can meet a demand. */
@@ -75,13 +85,17 @@ export function mayMeet({ place, pods }: Site, demand: PodDemand): boolean {
 
 const namespacePartOf = memoize((demand: Requirements) => demand.filter(({ key }) => isOfNamespace(key)))
 
-export function* podsAt(population: Population, site: Site, search: TraitSearch): Generator<Member> {
-  if (site.pods !== undefined) {
-    yield* site.pods.filter(({ of }) => matchesAllExpressions(search.required, traitsOf(of)))
-    return
-  }
+/** The most pods that one search tries. */
+export const maxPods = 256
+
+/** Returns the pods of the site that a search must try. It stops after one more than `maxPods` future ones. */
+export function podsAt(population: Population, site: Site, search: TraitSearch): readonly Member[] {
+  if (site.pods !== undefined) return site.pods.filter(({ of }) => matchesAllExpressions(search.required, traitsOf(of)))
   const required = [...site.required, ...search.required]
-  for (const traits of possibleTraits(site.place, { ...search, required })) yield podWithTraits(population, traits)
+  const found: Member[] = []
+  for (const traits of possibleTraits(site.place, { ...search, required }))
+    if (found.push(podWithTraits(population, traits)) > maxPods) break
+  return found
 }
 
 const newPods = memoize((_population: Population) => new Map<string, Member>())
@@ -145,7 +159,7 @@ export function atAddress(population: Population, member: Member, ip: Ip): Membe
 export function withPod({ policyIndex }: Population, member: Member, change: Partial<Pod>): Member {
   const { endpoint, title } = member
   return endpoint.kind === 'pod'
-    ? memberOf(policyIndex, title, { ...endpoint, pod: { ...endpoint.pod, ...change } })
+    ? { ...member, ...memberOf(policyIndex, title, { ...endpoint, pod: { ...endpoint.pod, ...change } }) }
     : member
 }
 

@@ -2,9 +2,12 @@
 
 import { didYouMean } from '#base/closest-name'
 import { isGlob, matchesGlob } from '#base/glob'
+import { printIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import { QueryError } from '#diagnosis/context/query-error'
+import type { KnownService } from '#flows/directory'
+import { dnsPort } from '#flows/identify-peer'
 import { backendPortNumbers, backendsOf } from '#flows/service-backends'
 import { isPods, type Pattern, type PodsEnd, podEndsOf, printEnd, printPattern } from '#policies/patterns/pattern'
 import { labelSetsOf, namesOwner, ownersOfEnd } from '#policies/patterns/pattern-scope'
@@ -12,6 +15,7 @@ import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { anyValue } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { Population } from './population'
+import { isSingleAddress } from './population'
 
 type Known = Pick<Population, 'inventory' | 'namespaces'>
 
@@ -20,8 +24,45 @@ export function rejectUnknownNames(known: Known, pattern: Pattern, source: strin
   const problem =
     podEndsOf(pattern)
       .map((end) => problemOfEnd(known, end))
-      .find((one) => one !== undefined) ?? problemOfPorts(known.inventory, pattern)
+      .find((one) => one !== undefined) ?? problemOfServer(known.inventory, pattern)
   if (problem !== undefined) throw new QueryError('usage.not-found', `${source} '${printPattern(pattern)}': ${problem}`)
+}
+
+/** Returns why a guarantee would hold only because it names nothing. */
+export function problemOfGuarantee(known: Known, pattern: Pattern): string | undefined {
+  const ends = podEndsOf(pattern)
+  const hasNamespace = (end: PodsEnd): boolean => [...known.namespaces].some((name) => matchesGlob(end.namespace, name))
+  if (!ends.some(hasNamespace)) return `no namespace matches ${ends.map(({ namespace }) => namespace).join(' or ')}`
+  const ofLabels = ends.flatMap((end) => (end.kind === 'labels' && problemOfEnd(known, end)) || [])
+  return ofLabels[0] ?? problemOfServer(known.inventory, pattern)
+}
+
+/** Returns the mistake of a pattern that has the name, the address or the port of a Service in place of its pods. */
+export function problemOfServer(inventory: PodInventory, pattern: Pattern): string | undefined {
+  const { server } = pattern
+  if (isPods(server)) return problemOfPorts(inventory, pattern)
+  const isNamed = ({ name, namespace, addresses }: KnownService): boolean =>
+    server.kind === 'name'
+      ? server.name === `${name}.${namespace}` ||
+        `.${server.name}`.includes(`.${name}.${namespace}.svc.`) ||
+        isReplicaName(server.name, `${name}.${namespace}`)
+      : server.kind === 'range' && isSingleAddress(server.prefix) && addresses.includes(printIp(server.prefix.ip))
+  // Some plugins evaluate the address of cluster DNS, and that of a Service without pods.
+  const service = inventory.index.services.find(
+    (one) =>
+      one.deletedAt === null &&
+      isNamed(one) &&
+      (server.kind === 'name' || (one.selector !== null && !one.ports.some(({ port }) => port === dnsPort))),
+  )
+  if (service === undefined) return undefined
+  const backends = backendsOfService(inventory, service.namespace, service.name).map(titleOf)
+  const advice = backends.length > 0 ? joinWithLimit(backends, 3) : 'the workload or the address behind it'
+  return `${printEnd(server)} is the Service ${service.namespace}/${service.name}, and policies see its backends; write ${advice}`
+}
+
+/** True for a name such as `db-0.db.shop`, which a headless Service gives to a pod of a StatefulSet. */
+function isReplicaName(host: string, service: string): boolean {
+  return host.replace(/^[^.]+-\d+\./, '') === service
 }
 
 function problemOfEnd({ inventory, namespaces }: Known, end: PodsEnd): string | undefined {

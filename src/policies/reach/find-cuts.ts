@@ -6,15 +6,21 @@ import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { matchesAllExpressions } from '#objects/model/selector'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from '#policies/patterns/pattern'
 import { includesEndpoint, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { singlePort, subtractPorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { newPod, strangerIn } from './candidate-pods'
+import { selectorOfLabels } from '#policies/record/required-labels'
+import { newPod, podsAt, strangerIn } from './candidate-pods'
 import { evaluateDirectionPorts } from './evaluate-pair'
+import { sideOf } from './grants'
+import { possiblePodsOf } from './next-replicas'
 import { outsideMembers } from './outside-members'
+import { type Requirements, requirementsOfSelector, traitsOf, traitsOfNamespace } from './pod-requirements'
 import type { Member, Population } from './population'
+import { loosestOf } from './possible-traits'
 
 /** One direction of a pod of the pattern, towards one peer. `owner` is undefined for a future pod. */
 export type Crossing = {
@@ -69,27 +75,65 @@ function crossingsIn(population: Population, pattern: Pattern, namespace: string
   return (['egress', 'ingress'] as const).flatMap((direction) => {
     const [own, other] = direction === 'egress' ? [pattern.client, pattern.server] : [pattern.server, pattern.client]
     if (!isPods(own) || !matchesGlob(own.namespace, namespace)) return []
-    return podsIn(population, own, namespace).flatMap(({ owner, member: subject }) =>
-      peersOf(population, other, { direction, subject, isAlone: own.kind === 'workload' }).map((peer) => {
-        const ports = portsAtServer(population, pattern, (direction === 'egress' ? peer : subject).endpoint)
-        return { direction, namespace, owner, subject, peer, ports }
-      }),
+    const { grants } = sideOf(population.policyIndex, direction, namespace)
+    const selectorsOf = (role: 'subject' | 'peer'): readonly Requirements[] =>
+      grants.map((grant) => grant[role]).filter((demand) => typeof demand !== 'string')
+    const future = futurePeers(population, other, selectorsOf('peer'))
+    return podsIn(population, own, namespace, selectorsOf('subject')).flatMap(({ owner, member: subject }) =>
+      [...future, ...peersOf(population, other, { direction, subject, isAlone: own.kind === 'workload' })].map(
+        (peer) => {
+          const ports = portsAtServer(population, pattern, (direction === 'egress' ? peer : subject).endpoint)
+          return { direction, namespace, owner, subject, peer, ports }
+        },
+      ),
     )
   })
 }
 
 type Pod = { readonly owner: PodOwner | undefined; readonly member: Member }
 
-function podsIn(population: Population, end: PodsEnd, namespace: string): readonly Pod[] {
+function podsIn(
+  population: Population,
+  end: PodsEnd,
+  namespace: string,
+  selectors: readonly Requirements[],
+): readonly Pod[] {
   const present = presentPods(population, end).filter(({ owner }) => owner?.namespace === namespace)
   if (end.kind === 'workload') return present
-  return [{ owner: undefined, member: newPod(population, namespace, end.labels) }, ...present]
+  const future = futurePods(population, { ...end, namespace }, selectors)
+  return [...future.map((member) => ({ owner: undefined, member })), ...present]
+}
+
+/** Returns a pod with only the labels of the end, and those whose further labels fail one of the `selectors`. */
+function futurePods(
+  population: Population,
+  end: Extract<PodsEnd, { kind: 'labels' }>,
+  selectors: readonly Requirements[],
+): readonly Member[] {
+  const plain = newPod(population, end.namespace, end.labels)
+  const required = requirementsOfSelector(selectorOfLabels(end.labels))
+  const avoided = loosestOf(
+    selectors.filter((one) => matchesAllExpressions(one, traitsOf(plain.of))),
+    required,
+  )
+  if (avoided.length === 0) return [plain]
+  const place = { traits: traitsOfNamespace(end.namespace, plain.of.namespaceLabels) }
+  return podsAt(population, { namespace: end.namespace, place, required }, { required: [], avoided, optional: [] })
+}
+
+function futurePeers(population: Population, end: PatternEnd, selectors: readonly Requirements[]): readonly Member[] {
+  if (end.kind !== 'labels') return []
+  const namespace = isGlob(end.namespace) ? (strangerIn(population).of.namespace ?? '') : end.namespace
+  return futurePods(population, { ...end, namespace }, selectors)
 }
 
 function presentPods(population: Population, end: PodsEnd): readonly Pod[] {
   const { inventory, podsOf } = population
   const owners = ownersOfEnd(inventory, end)
-  if (end.kind === 'workload') return owners.flatMap((owner) => podsOf(owner).map((member) => ({ owner, member })))
+  if (end.kind === 'workload')
+    return owners
+      .flatMap((owner) => possiblePodsOf(population, owner).map((member) => ({ owner, member })))
+      .filter(({ member }) => !member.isOtherReplica || includesEndpoint(inventory, end, member.endpoint))
   return owners
     .filter(({ running }) => running.size > 0)
     .flatMap((owner) => podsOf(owner).map((member) => ({ owner, member })))
@@ -109,8 +153,5 @@ function peersOf(
     // A rule for the internet leaves out the cluster's own ranges, so one arbitrary address stands for it.
     return end.kind === 'internet' || end.kind === 'name' ? members.slice(0, 1) : members
   }
-  const present = isGlob(end.namespace) && !isAlone ? [] : presentPods(population, end).map(({ member }) => member)
-  if (end.kind === 'workload') return present
-  const namespace = isGlob(end.namespace) ? (strangerIn(population).of.namespace ?? '') : end.namespace
-  return [newPod(population, namespace, end.labels), ...present]
+  return isGlob(end.namespace) && !isAlone ? [] : presentPods(population, end).map(({ member }) => member)
 }

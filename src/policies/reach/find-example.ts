@@ -1,16 +1,18 @@
 /** Finds one allowed connection of a pattern. A reader understands one of present workloads best, so that comes first. */
 
 import { isPods, type Pattern, type PodsEnd } from '#policies/patterns/pattern'
-import { includesEndpoint, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { findPossible, judgePair, type Possibility, type Question } from './find-possible'
+import { findPossible, judgePair, type Possibility } from './find-possible'
 import { possiblePeersOf } from './neighbors'
-import { outsideMembers } from './outside-members'
+import { includesMember, membersUnderAnyName } from './other-names'
 import type { Member, Population } from './population'
+import type { Question } from './question'
 
 export function findExample(population: Population, question: Question): Possibility {
   const possible = findPossible(population, question)
-  if (possible.kind === 'none') return possible
+  // A change can give a workload the labels of a rule that was there before.
+  if (possible.kind === 'none' && question.earlier === undefined) return possible
   for (const [client, server] of presentPairs(population, question.pattern)) {
     const result = judgePair(population, question, client, server)
     if (result.kind === 'allowed') return result
@@ -23,7 +25,7 @@ function* presentPairs(population: Population, { client, server }: Pattern): Gen
   const ownersAt = (end: PodsEnd): readonly PodOwner[] =>
     ownersOfEnd(inventory, end).filter(({ running }) => running.size > 0)
   const podsAt = (end: PodsEnd, owners = ownersAt(end)): readonly Member[] =>
-    owners.flatMap(podsOf).filter(({ endpoint }) => includesEndpoint(inventory, end, endpoint))
+    owners.flatMap(podsOf).filter((pod) => includesMember(population, end, pod))
   if (isPods(client) && isPods(server)) {
     const clients = new Set(ownersAt(client))
     for (const target of ownersAt(server)) {
@@ -32,8 +34,8 @@ function* presentPairs(population: Population, { client, server }: Pattern): Gen
     }
   } else if (isPods(client) && !isPods(server))
     for (const from of podsAt(client))
-      for (const to of outsideMembers(population, server, { pod: from.of, direction: 'egress' })) yield [from, to]
+      for (const to of membersUnderAnyName(population, server, { pod: from.of, direction: 'egress' })) yield [from, to]
   else if (isPods(server) && !isPods(client))
     for (const to of podsAt(server))
-      for (const from of outsideMembers(population, client, { pod: to.of, direction: 'ingress' })) yield [from, to]
+      for (const from of membersUnderAnyName(population, client, { pod: to.of, direction: 'ingress' })) yield [from, to]
 }

@@ -13,7 +13,8 @@ import { evaluatePair } from './evaluate-pair'
 import type { Example } from './find-possible'
 import { addsPorts, nameRanges } from './name-ranges'
 import { possiblePeersOf } from './neighbors'
-import { outsideMembers, type PrivateEnd } from './outside-members'
+import { membersUnderAnyName, podsWithAddresses } from './other-names'
+import type { PrivateEnd } from './outside-members'
 import { type Member, type Population, presentOwnersOf } from './population'
 
 /** `ports` has something allowed or unknown. */
@@ -78,9 +79,9 @@ export function isCertain(path: Path): boolean {
   return path.every(({ ports }) => ports.allowed.size > 0)
 }
 
-function stopsOf({ inventory }: Population, end: PatternEnd): readonly Stop[] {
-  if (!isPods(end)) return [end]
-  return ownersOfEnd(inventory, end).filter(({ running }) => end.kind === 'workload' || running.size > 0)
+function stopsOf(population: Population, end: PatternEnd): readonly Stop[] {
+  if (!isPods(end)) return [end, ...new Set(podsWithAddresses(population, end).flatMap(({ owner }) => owner ?? []))]
+  return ownersOfEnd(population.inventory, end).filter(({ running }) => end.kind === 'workload' || running.size > 0)
 }
 
 type Walk = {
@@ -145,13 +146,15 @@ type Role = { readonly isFirst: boolean; readonly isLast: boolean }
 /** A step between workloads is one. An outside end has one for each part that has further ports. */
 function stepsOf({ population, pattern }: Walk, from: Stop, to: Stop, { isFirst, isLast }: Role): readonly Step[] {
   const podsOf = (stop: Stop, end: PatternEnd | undefined): readonly Member[] =>
-    (isWorkload(stop) ? population.podsOf(stop) : []).filter(
-      ({ endpoint }) => end?.kind !== 'labels' || includesEndpoint(population.inventory, end, endpoint),
-    )
+    end?.kind === 'range'
+      ? podsWithAddresses(population, end).filter(({ owner }) => owner === stop)
+      : (isWorkload(stop) ? population.podsOf(stop) : []).filter(
+          ({ endpoint }) => end?.kind !== 'labels' || includesEndpoint(population.inventory, end, endpoint),
+        )
   const clients = podsOf(from, isFirst ? pattern.client : undefined)
   const servers = podsOf(to, isLast ? pattern.server : undefined)
   const beside = (stop: Stop, direction: Direction, pod: Member, pods: readonly Member[]): readonly Member[] =>
-    isWorkload(stop) ? pods : outsideMembers(population, stop, { pod: pod.of, direction })
+    isWorkload(stop) ? pods : membersUnderAnyName(population, stop, { pod: pod.of, direction })
   const pairs = isWorkload(from)
     ? clients.flatMap((client) => beside(to, 'egress', client, servers).map((server) => [client, server] as const))
     : servers.flatMap((server) => beside(from, 'ingress', server, clients).map((client) => [client, server] as const))

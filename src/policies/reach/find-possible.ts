@@ -7,16 +7,29 @@ import { parseIp } from '#base/ip'
 import { containsIp } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { isPods, type OutsideEnd, type Pattern, type PodsEnd } from '#policies/patterns/pattern'
-import { includesEndpoint, selectorsOfEnd } from '#policies/patterns/pattern-scope'
+import type { PatternEnd } from '#policies/patterns/pattern'
+import { isPods, type OutsideEnd, type PodsEnd } from '#policies/patterns/pattern'
+import { includesEndpoint, ownersOfEnd, selectorsOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
-import { portsAtServer, withApiServerPorts } from '#policies/patterns/server-ports'
-import { atAddress, isClosed, mayMeet, podsAt, type Site, sitesOf, withPod } from './candidate-pods'
-import { evaluatePair } from './evaluate-pair'
+import { withApiServerPorts } from '#policies/patterns/server-ports'
+import { selectionOf } from '#policies/record/select-pods'
+import {
+  atAddress,
+  isClosed,
+  maxPods,
+  mayMeet,
+  podsAt,
+  type Site,
+  sitesOf,
+  sitesOfPods,
+  withPod,
+} from './candidate-pods'
+import { earlierHindrances, earlierRanges, withoutEarlierPorts } from './earlier-access'
 import { type Grant, type Hindrances, openGrant, requirementsIn, type Side, sideOf } from './grants'
-import { outsideMembers } from './outside-members'
+import { membersUnderAnyName, sitesWithAddresses, unresolvedMembers } from './other-names'
 import { type Requirements, requirementsOfSelector } from './pod-requirements'
 import type { Member, Population } from './population'
+import { portsOfQuestion, type Question } from './question'
 
 export type Example = { readonly client: Member; readonly server: Member; readonly ports: PortRanges }
 
@@ -27,6 +40,7 @@ export type Doubt =
   | 'too-many-labels'
   | 'no-addresses'
   | 'name-without-address'
+  | 'rule-for-unknown-name'
   | 'service-address'
 
 export type Possibility =
@@ -34,42 +48,32 @@ export type Possibility =
   | { readonly kind: 'unknown'; readonly doubt: Doubt; readonly example?: Example }
   | { readonly kind: 'none' }
 
-/** The connections of `exceptions` do not count. */
-export type Question = { readonly pattern: Pattern; readonly exceptions: readonly Pattern[] }
-
 type Search = Question & { readonly population: Population; readonly ports: PortRanges }
 
 export function findPossible(population: Population, question: Question): Possibility {
-  const { client, server } = question.pattern
+  const { server } = question.pattern
   const own = portsOfPattern(question.pattern)
   const ports = server.kind === 'api-server' ? withApiServerPorts(population.inventory, own) : own
   const search = { ...question, population, ports }
   let unknown: Possibility | undefined
-  const results = isPods(client)
-    ? isPods(server)
-      ? betweenPods(search, client, server)
-      : withOutside(search, 'egress', client, server)
-    : isPods(server)
-      ? withOutside(search, 'ingress', server, client)
-      : []
-  for (const result of results) {
+  for (const result of possibilitiesOf(search)) {
     if (result.kind === 'allowed') return result
     if (result.kind === 'unknown') unknown ??= result
   }
   return unknown ?? { kind: 'none' }
 }
 
+function* possibilitiesOf(search: Search): Generator<Possibility> {
+  const { client, server } = search.pattern
+  if (isPods(client) && !isPods(server)) yield* withOutside(search, 'egress', client, server)
+  if (isPods(server) && !isPods(client)) yield* withOutside(search, 'ingress', server, client)
+  yield* betweenPods(search, client, server)
+}
+
 /** The part of the pattern, without its exceptions, that the policies allow between two endpoints. */
 export function judgePair(population: Population, question: Question, client: Member, server: Member): Possibility {
-  const { inventory } = population
-  const wanted = portsAtServer(population, question.pattern, server.endpoint)
-  const { allowed, unknown } = evaluatePair(population, client, server, wanted)
-  if (allowed.size + unknown.size === 0) return { kind: 'none' }
-  const excepted = question.exceptions
-    .filter((one) => includesEndpoint(inventory, one.client, client.endpoint))
-    .filter((one) => includesEndpoint(inventory, one.server, server.endpoint))
-    .map((one) => portsAtServer(population, one, server.endpoint))
-  const [certain, possible] = [excepted.reduce(subtractPorts, allowed), excepted.reduce(subtractPorts, unknown)]
+  const ports = portsOfQuestion(population, question, client, server)
+  const { allowed: certain, unknown: possible } = withoutEarlierPorts(question, client, server, ports)
   if (certain.size > 0) return { kind: 'allowed', example: { client, server, ports: certain } }
   if (possible.size === 0) return { kind: 'none' }
   return { kind: 'unknown', doubt: 'undecided-rule', example: { client, server, ports: possible } }
@@ -77,6 +81,7 @@ export function judgePair(population: Population, question: Question, client: Me
 
 /** One end of the search: where its pods are, and the grants of their policies that can concern the pattern. */
 type Party = {
+  readonly direction: Direction
   readonly site: Site
   readonly side: Side
   readonly grants: readonly Grant[]
@@ -84,16 +89,19 @@ type Party = {
   readonly excepted: Requirements
 }
 
-function partiesOf({ population, ports, exceptions }: Search, direction: Direction, end: PodsEnd): readonly Party[] {
-  const excepted = exceptions
-    .map((one) => (direction === 'egress' ? one.client : one.server))
-    .filter(isPods)
+function partiesOf({ population, ports, exceptions }: Search, direction: Direction, end: PatternEnd): readonly Party[] {
+  const exceptedEnds = exceptions.map((one) => (direction === 'egress' ? one.client : one.server)).filter(isPods)
+  const excepted = exceptedEnds
     .flatMap((one) => selectorsOfEnd(population.inventory, one))
     .flatMap(({ selector }) => requirementsOfSelector(selector))
-  return sitesOf(population, end).map((site) => {
+  const sites = isPods(end)
+    ? [...sitesOf(population, end), ...sitesOfPods(population, podsWithSameLabels(population, end, exceptedEnds))]
+    : sitesWithAddresses(population, end)
+  return sites.map((site) => {
     const side = sideOf(population.policyIndex, direction, site.namespace)
     const grants = side.grants.filter((one) => intersectPorts(one.ports, ports).size > 0 && mayMeet(site, one.subject))
     return {
+      direction,
       site,
       side,
       excepted,
@@ -102,10 +110,20 @@ function partiesOf({ population, ports, exceptions }: Search, direction: Directi
   })
 }
 
-/** The most pods that one pair of grants may ask for. */
-const maxPods = 256
+/** Returns the pods of an end that belong to another workload than an exception, and that no label tells from it. */
+function podsWithSameLabels(
+  { inventory, podsOf }: Population,
+  end: PodsEnd,
+  excepted: readonly PodsEnd[],
+): readonly Member[] {
+  return excepted
+    .flatMap((one) => (one.kind === 'workload' && end.kind === 'labels' ? ownersOfEnd(inventory, one) : []))
+    .flatMap((owner) => selectionOf(inventory, owner)?.others ?? [])
+    .flatMap((other) => (other.running.size > 0 && !other.isHostNetwork ? podsOf(other) : []))
+    .filter(({ endpoint }) => includesEndpoint(inventory, end, endpoint))
+}
 
-function* betweenPods(search: Search, client: PodsEnd, server: PodsEnd): Generator<Possibility> {
+function* betweenPods(search: Search, client: PatternEnd, server: PatternEnd): Generator<Possibility> {
   const servers = partiesOf(search, 'ingress', server)
   for (const from of partiesOf(search, 'egress', client))
     for (const to of servers) {
@@ -158,30 +176,38 @@ type Candidates = { readonly pods: readonly Member[]; readonly doubt: Doubt | un
 const noHindrances: Hindrances = { avoided: [], optional: [] }
 
 /** The pods that meet the subject of their own grant, and the peer of the other end's. */
-function podsFor({ population }: Search, [party, own]: Granting, other?: Granting): Candidates {
+function podsFor(search: Search, [party, own]: Granting, other?: Granting): Candidates {
+  const { population } = search
   const { site, side, excepted } = party
   const [otherParty, admitting = openGrant] = other ?? []
   // A further policy that selects the pod only adds access, unless the pod depends on having none.
   const ofSubject = side.isAdditive && own !== openGrant ? { ...side.ofSubject, avoided: [] } : side.ofSubject
   const ofPeer = otherParty?.side.ofPeer ?? noHindrances
-  const found: Member[] = []
-  for (const pod of podsAt(population, site, {
-    required: requirementsIn([own.subject, admitting.peer]),
-    avoided: [...excepted, ...ofSubject.avoided, ...ofPeer.avoided],
-    optional: [...ofSubject.optional, ...ofPeer.optional],
-  }))
-    if (found.push(pod) > maxPods) break
+  const required = requirementsIn([own.subject, admitting.peer])
+  const earlier = earlierHindrances(search, otherParty ? [party, otherParty] : [party], [...site.required, ...required])
+  const found = podsAt(population, site, {
+    required,
+    avoided: [...excepted, ...ofSubject.avoided, ...ofPeer.avoided, ...earlier.avoided],
+    optional: [...ofSubject.optional, ...ofPeer.optional, ...earlier.optional],
+  })
   const isOpaque =
     [own.subject, admitting.peer].includes('opaque') ||
     (side.hasOpaqueHindrance && !(side.isAdditive && own !== openGrant)) ||
     (otherParty?.side.hasOpaqueHindrance === true && !otherParty.side.isAdditive)
   const isByAddress = admitting.match?.kind === 'addresses' || otherParty?.side.isAdditive === false
-  const addresses = isByAddress ? population.podAddresses.filter((ip) => admitsAddress(admitting, ip)) : []
+  const addresses =
+    isByAddress && !site.keepsAddresses ? population.podAddresses.filter((ip) => admitsAddress(admitting, ip)) : []
   return {
     pods:
       addresses.length === 0 ? found : found.flatMap((pod) => addresses.map((ip) => atAddress(population, pod, ip))),
     doubt:
-      found.length > maxPods ? 'too-many-labels' : isOpaque && site.pods === undefined ? 'opaque-selector' : undefined,
+      site.pods !== undefined
+        ? undefined
+        : found.length > maxPods
+          ? 'too-many-labels'
+          : isOpaque
+            ? 'opaque-selector'
+            : undefined,
   }
 }
 
@@ -221,27 +247,28 @@ function* withOutside(search: Search, direction: Direction, end: PodsEnd, outsid
   const others = exceptions.map((one) => (direction === 'egress' ? one.server : one.client))
   // A namespace that does not exist yet has no policy, so only its own item can close it.
   for (const party of partiesOf(search, direction, end).filter(({ site }) => site.namespace !== undefined)) {
-    const seen = new Set<number>()
+    const seen = new Set<string>()
     for (const grant of party.grants) {
       const { pods, doubt } = podsFor(search, [party, grant])
       const names = direction === 'ingress' && party.site.pods === undefined ? grant.portNames : []
       const ports = intersectPorts(grant.ports, search.ports)
       for (const pod of pods.flatMap((one) => withPortNames(search, one, names, ports))) {
-        if (seen.has(pod.of.id)) continue
-        seen.add(pod.of.id)
+        const key = `${pod.of.id} ${pod.owner?.key}`
+        if (seen.has(key)) continue
+        seen.add(key)
         const judge = (peer: Member): Possibility =>
           direction === 'egress' ? judgePair(population, search, pod, peer) : judgePair(population, search, peer, pod)
-        const viewpoint = { pod: pod.of, direction, others }
-        const members = outsideMembers(population, outside, viewpoint)
-        if (members.length === 0) yield { kind: 'unknown', doubt: 'no-addresses' }
+        const viewpoint = {
+          pod: pod.of,
+          direction,
+          others: [...others, ...earlierRanges(search, direction, party.site)],
+        }
+        const members = membersUnderAnyName(population, outside, viewpoint)
+        if (members.length === 0 && outside.kind !== 'range') yield { kind: 'unknown', doubt: 'no-addresses' }
         yield* members.map(judge)
-        if (outside.kind !== 'name') continue
-        const addresses = outsideMembers(population, { kind: 'internet' }, viewpoint)
-        const byAddress = addresses
-          .filter(({ title, range }) => range !== undefined || parseIp(title) !== undefined)
-          .map(judge)
-        for (const result of byAddress)
-          if (result.kind === 'allowed') yield { ...result, kind: 'unknown', doubt: 'name-without-address' }
+        const unresolved = outside.kind === 'name' ? 'name-without-address' : 'rule-for-unknown-name'
+        for (const result of unresolvedMembers(population, outside, viewpoint).map(judge))
+          if (result.kind === 'allowed') yield { ...result, kind: 'unknown', doubt: unresolved }
       }
       if (doubt !== undefined) yield { kind: 'unknown', doubt }
     }

@@ -88,6 +88,14 @@ function rulesOf({ rules, borrowedRules = [] }: CompiledPolicy): readonly Policy
   return [...rules, ...borrowedRules]
 }
 
+/** Returns every selector of the policies that has a form as requirements. */
+export const demandsOfPolicies = memoize((policies: readonly CompiledPolicy[]): readonly Requirements[] =>
+  policies
+    .flatMap((policy) => [policy.subject, ...rulesOf(policy).flatMap(({ peers }) => (peers === 'any' ? [] : peers))])
+    .map(demandOf)
+    .filter((demand) => typeof demand !== 'string'),
+)
+
 export function requirementsIn(demands: readonly PodDemand[]): Requirements {
   return demands.flatMap((demand) => (typeof demand === 'string' ? [] : demand))
 }

@@ -13,13 +13,17 @@ import type { OutsideEnd, PatternEnd } from '#policies/patterns/pattern'
 import { type Member, memberOf, type Population } from './population'
 
 /** The pod, and the direction in which it meets the end. `others` are further ends that the members must tell apart. */
-type Viewpoint = { readonly pod: EndpointClass; readonly direction: Direction; readonly others?: readonly PatternEnd[] }
+export type Viewpoint = {
+  readonly pod: EndpointClass
+  readonly direction: Direction
+  readonly others?: readonly PatternEnd[]
+}
 
 /** The addresses that are not the internet. No pattern has this end, but `policy reach` lists it beside the pods. */
 export type PrivateEnd = { readonly kind: 'private' }
 
 /** A name that no rule has. Without a name, a rule for names may or may not match an address. */
-const unknownName = 'any.invalid'
+export const unknownName = 'any.invalid'
 
 /** An address of the internet that no cluster has. It is only evaluated. */
 const publicAddress = '192.88.99.1'
@@ -105,7 +109,7 @@ function sampleAddresses(prefixes: readonly Prefix[]): readonly Ip[] {
   )
 }
 
-function namesIn(policies: readonly CompiledPolicy[]): readonly string[] {
+export function namesIn(policies: readonly CompiledPolicy[]): readonly string[] {
   const namesOf = (peer: PeerMatch): readonly string[] => {
     if (peer.kind === 'names') return peer.names
     const own = peer.kind === 'own' && peer.detail !== undefined ? ciliumPeerOf(peer) : undefined

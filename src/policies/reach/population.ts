@@ -6,16 +6,17 @@ import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { addressBitsOf, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import type { KnownPod } from '#flows/directory'
-import { resolvedPod } from '#network/policy/audit/flow-endpoints'
+import { type AuditEndpoint, podAuditEndpoint, resolvedPod, withoutStable } from '#network/policy/audit/flow-endpoints'
 import { findAddressSegment } from '#network/policy/evaluate/address-segments'
 import type { Endpoint, EndpointClass } from '#network/policy/evaluate/endpoint'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
 import type { Cluster } from '#objects/model/cluster'
-import type { Labels } from '#objects/model/meta'
+import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { labelSetsOf } from '#policies/patterns/pattern-scope'
-import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
-import { endpointOfOwner } from '#policies/record/revisions'
+import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
+import { controllerLabels, createRevisions, endpointOfOwner, type Revisions } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
+import type { Ledger } from '#policies/standing/ledger'
 
 /** One endpoint, which stands for all that the policies treat alike. */
 export type Member = {
@@ -24,6 +25,10 @@ export type Member = {
   readonly endpoint: Endpoint
   /** For an address: the narrowest range of the rules, or of the pattern, that contains it. */
   readonly range?: Prefix
+  /** For a present or next pod of a workload. */
+  readonly owner?: PodOwner | undefined
+  /** Set for a pod that its workload can get without a change of its template. */
+  readonly isOtherReplica?: boolean
 }
 
 export type Population = {
@@ -35,12 +40,19 @@ export type Population = {
   readonly podAddresses: readonly Ip[]
   /** The pods of a workload, also as the repository will deploy them. */
   readonly podsOf: (owner: PodOwner) => readonly Member[]
+  /** Its running pods that have addresses, each with all of them. */
+  readonly runningPodsOf: (owner: PodOwner) => readonly Member[]
+  readonly revisions: Revisions
+  /** The ledger's connections, whose ends have the addresses of names. Undefined without a record. */
+  readonly clusterNeeds: ClusterNeeds | undefined
 }
 
-export type PopulationSources = Pick<Population, 'policyIndex' | 'inventory'> & {
-  /** The objects after the deployment. */
-  readonly later?: readonly Cluster[] | undefined
-}
+export type PopulationSources = Pick<Population, 'policyIndex' | 'inventory'> &
+  Partial<Pick<Ledger, 'replacementsOf'>> & {
+    readonly clusterNeeds?: ClusterNeeds
+    /** The objects after the deployment. */
+    readonly later?: readonly Cluster[] | undefined
+  }
 
 const known = memoize((_policies: PolicyIndex) => new WeakMap<PodInventory, Population>())
 
@@ -48,35 +60,46 @@ export function populationOf(sources: PopulationSources): Population {
   return getOrAdd(known(sources.policyIndex), sources.inventory, () => createPopulation(sources))
 }
 
-function createPopulation({ policyIndex, inventory, later = [] }: PopulationSources): Population {
+function createPopulation(sources: PopulationSources): Population {
+  const { policyIndex, inventory, later = [], clusterNeeds, replacementsOf = () => [] } = sources
   const podAddresses = samplePodAddresses(policyIndex, inventory)
+  const memberAt = (owner: PodOwner, { endpoint }: AuditEndpoint, addresses: readonly string[]): Member => {
+    const podIPs = addresses.length > 0 ? addresses : podAddresses.slice(0, 1).map(printIp)
+    const placed = endpoint.kind === 'pod' ? { ...endpoint, pod: { ...endpoint.pod, podIPs } } : endpoint
+    return { ...memberOf(policyIndex, `${owner.namespace}/${owner.name}`, placed), owner }
+  }
+  const runningOf = memoize((owner: PodOwner) =>
+    (podsByOwner(inventory).get(owner) ?? []).map((pod) => {
+      const { namespace, name, workload, labels, addresses } = pod
+      const identity = { kind: 'pod', address: addresses[0] ?? '', namespace, name, workload, labels, pod } as const
+      return { end: resolvedPod(policyIndex, inventory.index, identity), addresses }
+    }),
+  )
+  const runningPodsOf = memoize((owner: PodOwner) =>
+    runningOf(owner)
+      .filter(({ addresses }) => addresses.length > 0)
+      .map(({ end, addresses }) => memberAt(owner, end, addresses)),
+  )
   const podsOf = memoize((owner: PodOwner): readonly Member[] => {
-    const { namespace, kind, name } = owner
-    const workload = kind === 'Pod' ? null : { kind, name }
-    const title = `${namespace}/${name}`
-    const podWith = (labels: Labels, pod: KnownPod | undefined): Member => {
-      const address = pod?.addresses[0] ?? (podAddresses[0] ? printIp(podAddresses[0]) : '')
-      const identity = { kind: 'pod', address, namespace, name, workload, labels, pod } as const
-      const { endpoint, of } = resolvedPod(policyIndex, inventory.index, identity)
-      return { title, endpoint, of }
-    }
-    const running = runningPodsOf(inventory).get(owner) ?? []
-    const deployed = later.flatMap(({ workloads }) => workloads.get(printOwner(owner)) ?? [])
+    const [first = { end: endpointOfOwner(inventory, policyIndex, owner), addresses: [] }] = runningOf(owner)
+    const ofOnePod = { ...controllerLabels(owner), ...withoutStable(first.end.of.labels) }
+    const present = labelSetsOf(owner).map((labels) =>
+      podAuditEndpoint(policyIndex, first.end, { ...ofOnePod, ...labels }),
+    )
+    const next = present.flatMap(replacementsOf).filter(({ isOnHost }) => !isOnHost)
     const members = [
-      ...running.map((pod) => podWith(pod.labels, pod)),
-      ...(running.length > 0 ? [] : [podWith(endpointOfOwner(inventory, policyIndex, owner).of.labels, undefined)]),
-      ...[...labelSetsOf(owner), ...deployed.map(({ template }) => template.labels)].map((labels) =>
-        podWith(labels, running[0]),
-      ),
+      ...runningOf(owner).map(({ end, addresses }) => memberAt(owner, end, addresses)),
+      ...[...present, ...next].map((end) => memberAt(owner, end, first.addresses)),
     ]
-    return [...groupBy(members, ({ of }) => of).values()].map(([first]) => first)
+    return [...groupBy(members, ({ of }) => of).values()].map(([one]) => one)
   })
   const namespaces = new Set([
     ...[policyIndex.cluster, ...later].flatMap((cluster) => [...cluster.namespaces.keys()]),
     ...policyIndex.policies.flatMap(({ source }) => source.object.namespace || []),
     ...presentOwnersOf(inventory).map(({ namespace }) => namespace),
   ])
-  return { policyIndex, inventory, namespaces, podAddresses, podsOf }
+  const revisions = createRevisions(inventory, policyIndex)
+  return { policyIndex, inventory, namespaces, podAddresses, podsOf, runningPodsOf, revisions, clusterNeeds }
 }
 
 /** Policies see a pod on the host network as its node, so those are left out. */
@@ -84,7 +107,7 @@ export const presentOwnersOf = memoize(({ byKey }: PodInventory): readonly PodOw
   [...byKey.values()].filter(({ running, isHostNetwork }) => running.size > 0 && !isHostNetwork),
 )
 
-const runningPodsOf = memoize((inventory: PodInventory) =>
+const podsByOwner = memoize((inventory: PodInventory) =>
   groupBy(inventory.index.pods.filter(isRunningOnPodNetwork), (pod) => ownerOfPod(inventory, pod)),
 )
 
@@ -118,7 +141,7 @@ function samplePodAddresses({ atoms, semantics }: PolicyIndex, inventory: PodInv
   return [...byAtom.values()].map(([first]) => first)
 }
 
-function isSingleAddress({ ip, length }: Prefix): boolean {
+export function isSingleAddress({ ip, length }: Prefix): boolean {
   return length === addressBitsOf(ip.family)
 }
 

@@ -25,7 +25,7 @@ export type TraitSearch = {
 export function* possibleTraits(place: Place, { required, avoided, optional }: TraitSearch): Generator<Labels> {
   const isFixed = ({ key }: SelectorExpression): boolean => place.traits !== undefined && isOfNamespace(key)
   if (!matchesAllExpressions(required.filter(isFixed), place.traits ?? {})) return
-  const negations = avoided.filter(({ operator }) => operator === 'NotIn' || operator === 'DoesNotExist')
+  const negations = avoided.filter(isNegation)
   const name = { key: nameTrait, operator: 'Exists', values: [] } as const
   const varying = [...required, name, ...negations, ...optional].filter((one) => !isFixed(one))
   const choices = [...groupBy(varying, ({ key }) => key)].map(([key, same]) => {
@@ -42,6 +42,21 @@ export function* possibleTraits(place: Place, { required, avoided, optional }: T
   if (choices.every(({ length }) => length > 0)) yield* combine(place.traits ?? {}, choices)
 }
 
+/** Returns the requirements of the selectors that a pod with only the `required` traits can meet, and a further label can fail. */
+export function loosestOf(demands: readonly Requirements[], required: Requirements): Requirements {
+  const isGiven = ({ key, operator, values }: SelectorExpression): boolean =>
+    required.some(
+      (one) => one.key === key && (operator === 'Exists' || one.values.some((value) => values.includes(value))),
+    )
+  return demands
+    .filter((demand) => demand.every((one) => isNegation(one) || isOfNamespace(one.key) || isGiven(one)))
+    .flatMap((demand) => demand.filter(isNegation))
+}
+
+function isNegation({ operator }: SelectorExpression): boolean {
+  return operator === 'NotIn' || operator === 'DoesNotExist'
+}
+
 export function isOfNamespace(trait: string): boolean {
   return trait.startsWith(namespaceTrait)
 }
@@ -52,7 +67,8 @@ function freshValue(taken: readonly string[]): string {
   return value
 }
 
-function* combine(chosen: Labels, [first, ...rest]: readonly (readonly Labels[])[]): Generator<Labels> {
+/** Yields `chosen` with one entry of each list, in every combination. */
+export function* combine(chosen: Labels, [first, ...rest]: readonly (readonly Labels[])[]): Generator<Labels> {
   if (first === undefined) yield chosen
   else for (const labels of first) yield* combine({ ...chosen, ...labels }, rest)
 }

@@ -129,7 +129,7 @@ export function endpointOfOwner({ index }: PodOwners, policyIndex: PolicyIndex, 
 }
 
 /** A mesh adds these to a pod, so no template has them. */
-const injectedLabel = /^(?:[a-z.]*istio\.io|linkerd\.io)\//
+export const injectedLabel = /^(?:[a-z.]*istio\.io|linkerd\.io)\//
 
 /** Drops the labels that the template has lost. A pod or an operator can set those of a StatefulSet, or of a Service's leader. */
 function keptLabels({ index }: PodOwners, owner: PodOwner | undefined, labels: Labels): Labels {

@@ -145,14 +145,14 @@ function renderPeers(
   switch (first?.kind) {
     case 'pods': {
       if (first.namespace === anyNamespace) {
-        const matchExpressions = [{ key: 'k8s:io.kubernetes.pod.namespace', operator: 'Exists' }]
+        const inAnyNamespace = { key: 'io.kubernetes.pod.namespace', operator: 'Exists', values: [] } as const
+        const matchExpressions = [inAnyNamespace, ...first.expressions]
         const ofNamespace = Object.entries(first.namespaceLabels ?? {}).map(([key, value]) => [
           `io.cilium.k8s.namespace.labels.${key}`,
           value,
         ])
-        const all = { ...first.labels, ...Object.fromEntries(ofNamespace) }
-        const labels = Object.keys(all).length > 0 && { matchLabels: ofKubernetes(all) }
-        return { [`${side}Endpoints`]: [{ ...labels, matchExpressions }] }
+        const matchLabels = { ...first.labels, ...Object.fromEntries(ofNamespace) }
+        return { [`${side}Endpoints`]: [renderSelector({ matchLabels, matchExpressions })] }
       }
       const place = first.namespace === namespace ? {} : { 'io.kubernetes.pod.namespace': first.namespace }
       const selector = { matchLabels: { ...first.labels, ...place }, matchExpressions: first.expressions }

@@ -31,6 +31,10 @@ export type Ledger = Judging & {
   readonly isAdmittedLater: (need: Need) => boolean
   /** The pods that the deployed workload will have, if a policy can tell them from the present ones. */
   readonly laterPodsOf: (owner: PodOwner) => readonly AuditEndpoint[]
+  /** The same for one present pod. */
+  readonly replacementsOf: (present: AuditEndpoint) => readonly AuditEndpoint[]
+  /** The Namespaces as the repository has them. */
+  readonly laterNamespaces: Deployed['namespaces'] | undefined
 }
 
 /** A need is evaluated when its verdict is first read. */
@@ -83,6 +87,8 @@ export function createLedger(
     laterUsesOf: (need) => main.afterDeployment(need).flatMap(({ uses }) => uses),
     laterObstaclesOf: (need) => main.afterDeployment(need).flatMap(({ obstacles }) => obstacles),
     isAdmittedLater: (need) => main.afterDeployment(need).some(({ isPartlyAllowed }) => isPartlyAllowed),
+    replacementsOf: main.nextPodsOf,
+    laterNamespaces: deployed?.namespaces,
     laterPodsOf: (owner) => (versions.length === 0 ? [] : main.nextPodsOf(main.judging.endpointOf(owner))),
   }
 }

@@ -23,8 +23,12 @@ export const doubtWords: Readonly<Record<Doubt | 'unread-input', DoubtWords>> = 
     fix: 'add the cluster with --context or --from, or write their subnet in the pattern',
   },
   'name-without-address': {
-    why: 'a rule allows a public address, which the name can have',
+    why: 'a rule allows an address, which the name can have',
     fix: 'write the addresses of that name in the pattern, or internet',
+  },
+  'rule-for-unknown-name': {
+    why: 'a rule allows a name, and the input does not show whether its address is in the range',
+    fix: 'review with -A and a record that has this name, or pass its connection to --except',
   },
   'service-address': {
     why: "a rule allows the address of a Service in the server's namespace, and this plugin evaluates egress at that address",

@@ -27,7 +27,7 @@ function wordPlaces(places: readonly string[], reason: string | null = null): Fa
   return line('Stated', withReason(joinWithLimit(places, 3), reason))
 }
 
-const exceptionFix = 'to make an exception, pass a narrower pattern to --allow'
+const exceptionFix = 'to make an exception, repeat its --deny with --except PATTERN'
 
 const violations = {
   files: {
@@ -63,6 +63,9 @@ export function wordViolation(violation: GuaranteeViolated): Words {
       ),
       ...appliedRules.slice(0, 3).map(({ policy, path }) => line('Rule', `${path} of the applied ${policy}`)),
       wordPlaces(places, reason),
+      ...violation.sameLabels.map((workloads) =>
+        line('Fix', `no label tells ${workloads.join(' from ')}, so give one of them a label of its own`),
+      ),
       ...fixes.map((fix) => line('Fix', fix)),
     ],
   }
@@ -92,7 +95,17 @@ export function wordDeniedPattern({ example, direction, places, reason }: Patter
   }
 }
 
-export function wordUnmatchedPattern({ verb, end, isMissing, isRemoved, similar, places }: PatternUnmatched): Words {
+export function wordUnmatchedPattern({
+  verb,
+  end,
+  isMissing,
+  isRemoved,
+  similar,
+  places,
+  problem,
+}: PatternUnmatched): Words {
+  if (problem !== undefined)
+    return { facts: [line('Why', problem), wordPlaces(places), line('Fix', 'correct the line, or delete it')] }
   if (isRemoved)
     return { facts: [line('Why', `the change removes ${end}, and this pattern still names it`), wordPlaces(places)] }
   return {

@@ -181,7 +181,7 @@ function podEndpoint(policyIndex: PolicyIndex, index: DirectoryIndex, facts: Pod
   return { kind: 'pod', pod, ...(namespaceLabels !== undefined && { namespaceLabels }) }
 }
 
-function withoutStable(labels: Labels): Labels {
+export function withoutStable(labels: Labels): Labels {
   const stable = stableLabels(labels)
   return Object.fromEntries(Object.entries(labels).filter(([key]) => !(key in stable)))
 }

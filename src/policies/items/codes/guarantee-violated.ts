@@ -5,9 +5,11 @@ import { printConnections } from '#network/policy/connection-text'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { GuaranteeVerdict, PolicyState } from '#policies/assessment/judge-guarantees'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import type { Example } from '#policies/reach/find-possible'
+import { selectionOf } from '#policies/record/select-pods'
 import { directions } from '#policies/standing/judge-need'
 import type { Item } from '../item'
 import { distinct, peerParts } from '../rule-parts'
@@ -27,6 +29,8 @@ export type GuaranteeViolated = {
   readonly unisolated: readonly Direction[]
   /** The namespaces of those ends that `--start` can close. */
   readonly openNamespaces: readonly string[]
+  /** For each end of the example that no label tells from another workload: the two workloads. */
+  readonly sameLabels: readonly (readonly string[])[]
   /** The rules of the applied policies that admit the example, if the files are not at fault. */
   readonly appliedRules: readonly { readonly policy: string; readonly path: string }[]
 }
@@ -34,8 +38,13 @@ export type GuaranteeViolated = {
 export function violatedItem(
   { id, text, reason, places }: StatedPattern,
   { state, policyIndex, example }: Extract<GuaranteeVerdict, { kind: 'violated' }>,
-  canStart: (namespace: string) => boolean,
+  { inventory, judged }: Pick<ClusterAssessment, 'inventory' | 'judged'>,
 ): Item<GuaranteeViolated> {
+  const canStart = (name: string): boolean => inventory.byLabel.has(name) && !judged.has(name)
+  const sameLabels = [example.client, example.server].flatMap(({ owner }) => {
+    const other = owner && selectionOf(inventory, owner)?.others.find(({ running }) => running.size > 0)
+    return owner && other ? [[owner, other].map(({ namespace, name }) => `${namespace}/${name}`)] : []
+  })
   const [[protocol, [{ from: port } = { from: 0 }]] = ['TCP', []] as const] = example.ports
   const ends = directions.flatMap((direction) => {
     const [subject, peer] = direction === 'egress' ? [example.client, example.server] : [example.server, example.client]
@@ -65,6 +74,7 @@ export function violatedItem(
       example: describeExample(example),
       unisolated: unisolated.map(({ direction }) => direction),
       openNamespaces: [...new Set(unisolated.flatMap(({ namespace }) => namespace ?? []))].filter(canStart),
+      sameLabels,
       appliedRules: state === 'applied' ? appliedRules : [],
     },
     facts: [],

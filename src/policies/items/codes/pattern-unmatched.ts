@@ -5,7 +5,8 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isMissing, matchesNoPod } from '#policies/assessment/judge-guarantees'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { type PodsEnd, podEndsOf, printEnd } from '#policies/patterns/pattern'
-import { presentOwnersOf } from '#policies/reach/population'
+import { problemOfGuarantee, problemOfServer } from '#policies/reach/check-names'
+import { populationOf, presentOwnersOf } from '#policies/reach/population'
 import { choice } from '../choices'
 import type { Item } from '../item'
 
@@ -19,6 +20,8 @@ export type PatternUnmatched = {
   readonly isMissing: boolean
   /** Set if the reviewed change removes that workload. */
   readonly isRemoved?: true
+  /** Why the flag would refuse the pattern. */
+  readonly problem?: string
   /** The ends with a similar name. */
   readonly similar: readonly string[]
 }
@@ -47,7 +50,7 @@ export function removedEndItem({ id, verb, text, places }: StatedPattern, end: P
   }
 }
 
-/** A guarantee for a missing workload cannot be tested, so only that blocks READY. */
+/** A guarantee for a missing workload cannot be tested, so it blocks READY. So does a line with a mistake. */
 export function unmatchedItems(
   assessment: Pick<ClusterAssessment, 'inventory' | 'later' | 'policyIndex' | 'unlisted'>,
   stated: StatedPattern,
@@ -55,18 +58,23 @@ export function unmatchedItems(
   const { id, verb, text, pattern, places } = stated
   const ends = podEndsOf(pattern)
   const missing = ends.find((one) => isMissing(assessment, one))
-  const end = missing ?? ends.find((one) => matchesNoPod(assessment, one))
+  const problem =
+    verb === 'deny'
+      ? problemOfGuarantee(populationOf(assessment), pattern)
+      : problemOfServer(assessment.inventory, pattern)
+  const isMistake = missing === undefined && problem !== undefined
+  const end = missing ?? ends.find((one) => matchesNoPod(assessment, one)) ?? (isMistake ? pattern.server : undefined)
   if (end === undefined) return []
   const known = presentOwnersOf(assessment.inventory).flatMap(({ namespace, name }) => [
     `${namespace}/${name}`,
     `${namespace}/*`,
   ])
-  const isUntested = verb === 'deny' && missing !== undefined
+  const isUntested = isMistake || (verb === 'deny' && missing !== undefined)
   return [
     {
       id,
       kind: isUntested ? 'unseen' : 'fragile',
-      section: isUntested ? 'guarantee' : 'unmatched',
+      section: isUntested && verb === 'deny' ? 'guarantee' : 'unmatched',
       title: verb === 'deny' ? `never ${text}` : text,
       situation: {
         kind: 'pattern-unmatched',
@@ -75,6 +83,7 @@ export function unmatchedItems(
         places,
         end: printEnd(end),
         isMissing: missing !== undefined,
+        ...(isMistake && { problem }),
         similar: closestNames(printEnd(end), known),
       },
       facts: [],
