@@ -8,7 +8,7 @@ import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { type NamespaceInput, parseInput, rootOf } from './workspace'
 
-type InputOf = (namespace: string, rendering: NamespaceInput['rendering']) => NamespaceInput
+type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | 'hasOthers'>) => NamespaceInput
 
 /** Returns the input of each namespace, for a directory that is in memory. The keys of `texts` are paths in it. */
 export function inputsInMemory(texts: PolicyFiles, directory: string | undefined): InputOf {
@@ -20,8 +20,8 @@ export function inputsInMemory(texts: PolicyFiles, directory: string | undefined
     getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key) }))
   const allDecisions = [...texts.keys()].filter(isDecisionsFile).map((key) => ({ file: open(key), isForeign: false }))
   const misnamedDecisions = misnamed.map((key) => root + key)
-  return (namespace, rendering) => {
-    const input = { files, directory, rendering }
+  return (namespace, reading) => {
+    const input = { files, directory, ...reading }
     const { home, fallbacks } = placesOfDecisions(namespace, input)
     const candidates = [...withParents(home), ...fallbacks].map((folder) => folder + decisionsFile)
     const decisions = open(candidates.find((key) => texts.has(key)) ?? home + decisionsFile)

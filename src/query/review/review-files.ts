@@ -36,7 +36,12 @@ export function queryFilesReview(
 ): FlowQuery<FilesReview> {
   const inputWith = inputsInMemory(request.files, request.directory)
   const inputOf = (namespace: string): NamespaceInput =>
-    inputWith(namespace, namespace === request.namespace ? request.rendering : { doubts: [], isOnly: false })
+    inputWith(
+      namespace,
+      namespace === request.namespace
+        ? { rendering: request.rendering, hasOthers: true }
+        : { rendering: { doubts: [], isOnly: false } },
+    )
   const pathOf = (namespace: string, key: string): string =>
     key === decisionsFile ? inputOf(namespace).decisions.path.slice(rootOf(request).length) : key
   const query = queryReviewer(context, { ...request, inputOf }, directory)

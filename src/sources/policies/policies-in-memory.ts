@@ -13,7 +13,7 @@ export function policiesInMemory(directory: string, texts: PolicyFiles): Pick<Po
   const rendering = { doubts: [], isOnly: false }
   const views = new Map<string, NamespaceFiles>()
   const readView = (namespace: string): NamespaceFiles => {
-    const input = inputOf(namespace, rendering)
+    const input = inputOf(namespace, { rendering })
     return {
       ...input,
       scope: { namespace, isOnly: false, candidate: 0 },
