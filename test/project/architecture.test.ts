@@ -87,6 +87,18 @@ test('ARCHITECTURE.md lists every directory of src/policies, and they import in 
   expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
 })
 
+test('the final check is small, and imports only the engines, the flows, the grammar and the types of decisions', () => {
+  const own = files.filter(({ path }) => path.startsWith('src/policies/final/'))
+  const permitted =
+    /^src\/(?:base\/|objects\/model\/|flows\/|network\/|policies\/(?:final\/|patterns\/pattern\.ts|decisions\/decisions\.ts))/
+  const wrong = own.flatMap(importsOf).filter(({ to }) => !permitted.test(to))
+  expect(wrong.map(({ from, name }) => `${from.path} imports ${name}`)).toEqual([])
+  expect(own.filter(({ text }) => /^import (?!type )[^']*'#policies\/decisions/m.test(text))).toEqual([])
+  const lines = own.flatMap(({ text }) => text.split('\n'))
+  expect(lines.length).toBeGreaterThan(0)
+  expect(lines.length).toBeLessThanOrEqual(600)
+})
+
 test('only words and the front ends put a review into sentences', () => {
   const isOfWords = (path: string): boolean => path.startsWith('src/policies/words/')
   const wrong = imports.filter(

@@ -21,8 +21,10 @@ import { looksLikePattern } from '#policies/patterns/parse-pattern'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { type Edited, editDecisions } from '#policies/plans/edit-workspace'
 import type { FlowQuery } from '#policies/record/flow-query'
+import { type DenialResult, resultOfDecision } from '#policies/review/checked-denials'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
+import { withCounterexamples } from '#policies/review/final-items'
 import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
 import { printSubject } from '#policies/trial/trial-marks'
 import { assessChange, type Change } from './assess-change'
@@ -40,6 +42,7 @@ import { compareSides, type Difference } from './compare-sides'
 import { cutItems, isCut } from './cut-items'
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
+import { newlyRefutedItems } from './refuted-change'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
 
 /** Every code of an item: those of any review, and those that only a change has. */
@@ -81,6 +84,8 @@ export type ChangedDecision = Pick<Decision, 'verb' | 'id'> & {
   readonly client: string | null
   /** It declines a baseline, and so blocks no connection. */
   readonly isOffer: boolean
+  /** For an added decision that blocks a connection: what the policies do to it after the change. */
+  readonly result?: DenialResult
 }
 
 export const noChange: ChangeReview = {
@@ -163,8 +168,12 @@ function judge(
   )
   const distinct = [...groupBy(ofNamespaces, ({ id }) => id).values()].map(([item]) => item)
   const items = [
-    ...changedPatternItems(change, only),
+    ...withCounterexamples(change.after.lasting, changedPatternItems(change, only), {
+      namespace: only,
+      base: change.before.lasting,
+    }),
     ...cutItems(change),
+    ...newlyRefutedItems(change),
     ...newOpenNamespaceItems(change),
     ...newTrialItems(change),
     ...lostDenialItems(change),
@@ -190,7 +199,7 @@ function judge(
     access,
     policies: [...change.policies.keys()],
     decisions: [
-      ...change.addedDecisions.map((decision) => describeChanged('added', decision)),
+      ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
       ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),
     ],
     findings: notesOf(change),
@@ -198,6 +207,12 @@ function judge(
     summary: summarizeChange(change),
   }
   return { result, items }
+}
+
+function describeAdded({ after, lingering = after }: Change, decision: Decision): ChangedDecision {
+  const described = describeChanged('added', decision)
+  const blocks = (decision.verb === 'deny' || decision.verb === 'retire') && !described.isOffer
+  return blocks ? { ...described, result: resultOfDecision(lingering.lasting, decision) } : described
 }
 
 function describeChanged(change: ChangedDecision['change'], decision: Decision): ChangedDecision {

@@ -9,6 +9,7 @@ import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemKinds } from '#policies/decisions/ids'
 import { type AppliedPolicyOpen, appliedOpenItems } from './codes/applied-policy-open'
 import { type BaselineOffered, baselineItems } from './codes/baseline-offered'
+import type { ClaimRefuted } from './codes/claim-refuted'
 import { admittedItems, type ConnectionAdmitted } from './codes/connection-admitted'
 import type { ConnectionDenied } from './codes/connection-denied'
 import { type ConnectionUndecided, undecidedItems } from './codes/connection-undecided'
@@ -43,6 +44,7 @@ import { wideRulesOf } from './wide-rules'
 export type Situation =
   | AppliedPolicyOpen
   | BaselineOffered
+  | ClaimRefuted
   | ConnectionAdmitted
   | ConnectionDenied
   | ConnectionUndecided

@@ -30,6 +30,7 @@ import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
 import { type Offer, writeOffers } from '#policies/plans/write-baselines'
 import { writeDefaultDeny } from '#policies/plans/write-rules'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
+import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
 
 export type ReviewOptions = {
   readonly direction?: Direction | undefined
@@ -75,11 +76,13 @@ export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<st
   const ofPatterns = patternsInScope(assessment, setting.namespace).flatMap((one) =>
     patternItems(assessment, one, statesOfReview(assessment)),
   )
+  const paths = joinPaths(stated?.paths ?? new Map(), edited.paths)
+  if (paths.size > 0) rejectNewCounterexamples(given, assessment)
   return {
     ...outcome,
-    items: [...items, ...ofPatterns],
+    items: [...items, ...withCounterexamples(assessment, ofPatterns, { namespace: setting.namespace })],
     allowedNow: stated?.allowed ?? [],
-    edited: { ...edited, paths: joinPaths(stated?.paths ?? new Map(), edited.paths) },
+    edited: { ...edited, paths },
     // A withdrawn pattern gives connections their rules back, which is no news for another cluster.
     repeatable: stated?.ids.allow?.some((id) => !setting.allow?.includes(id)) ? [] : repeatable,
   }
@@ -263,7 +266,7 @@ export function previewNamespaces(
         ? present
         : { ...verdict, obstacles: [...own, ...present.obstacles.filter((one) => !isOwn(one))] }
     })
-    return undecided(
+    return proposed(
       withStandings({ ...all, verdictOf, judged: new Set([namespace]) }),
       { ...closing, closed: only(closing.closed, namespace) },
       main.workspace,
@@ -289,8 +292,18 @@ function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], w
   return { ...edited, closed, assumed }
 }
 
-/** `workspace` has the files without what is only assumed. */
+/** The outcome without any decision, with the items of the final check. */
 function undecided(
+  assessment: ClusterAssessment,
+  closing: Pick<Closing, 'closed' | 'assumed'>,
+  workspace: Workspace,
+): Outcome {
+  const outcome = proposed(assessment, closing, workspace)
+  return { ...outcome, items: [...outcome.items, ...refutedItems(assessment)] }
+}
+
+/** The outcome before the final check. `workspace` has the files without what is only assumed. */
+function proposed(
   assessment: ClusterAssessment,
   { closed, assumed }: Pick<Closing, 'closed' | 'assumed'>,
   workspace: Workspace,

@@ -7,6 +7,7 @@ import { itemId } from '#policies/decisions/ids'
 import { countUse } from '#policies/needs/count-use'
 import { homeOf, type Need, nameOfNeed } from '#policies/needs/need'
 import { notesOf } from '#policies/plans/rule-comments'
+import { checkedVerdictOf } from './checked-verdict'
 
 /** A need that the files allow. `lastUsed` is absent if it was not recorded, and `note` comes from the comment of its rule. */
 export type Access = {
@@ -18,11 +19,9 @@ export type Access = {
   readonly lastUsed?: string
 }
 
-export function describeAccess({
-  needs,
-  verdictOf,
-  files,
-}: Pick<Assessed, 'needs' | 'verdictOf' | 'files'>): readonly Access[] {
+/** A namespace that is not started has only a preview, which the final check does not test. */
+export function describeAccess({ needs, assessment, files }: Assessed, isStarted: boolean): readonly Access[] {
+  const verdictOf = isStarted ? (need: Need) => checkedVerdictOf(assessment, need) : assessment.verdictOf
   const allowed = needs.filter((need) => verdictOf(need).kind === 'allowed' && !need.group?.isStandard)
   const keyOf = (need: Need): string =>
     need.group?.widening ? `${need.group.key} ${need.source.owner?.key}` : need.key

@@ -6,7 +6,6 @@ import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import type { Period } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { isBaselineConnection } from '#policies/assessment/baselines'
 import { enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { type NamespaceInput, parseDecisionsOf, parseInput, type Workspace } from '#policies/assessment/workspace'
@@ -14,7 +13,6 @@ import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
-import { dnsProxyId } from '#policies/items/codes/dns-proxy-offered'
 import { isViolatedBesideFiles } from '#policies/items/codes/guarantee-violated'
 import { trialsOf } from '#policies/items/codes/trial-forgotten'
 import { type Item, type ListedItem, namespacesOfItem } from '#policies/items/item'
@@ -23,6 +21,7 @@ import { awaitedWorkload, needsWith, trialOf } from '#policies/items/listing'
 import type { Need } from '#policies/needs/need'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
+import { isAboutOffer } from './checked-denials'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { type Access, describeAccess } from './describe-access'
 import { describeItem, type ReviewItem } from './describe-item'
@@ -131,7 +130,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     sharedItems: items.flatMap((item) => (item.namespace !== namespace && isBlocking(item) ? item.id : [])),
     findings: [...blind, ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting)],
     written: [...(outcome.edited.paths.get(namespace) ?? [])].sort().map((path) => view.root + path),
-    access: setting.listsAccess ? describeAccess(view) : [],
+    access: setting.listsAccess ? describeAccess(view, setting.isStarted) : [],
     decisions: setting.listsAccess ? parseDecisionsOf(input.decisions).decisions.map(describeDecision) : [],
   }
 }
@@ -156,9 +155,12 @@ function statusIfUnapplied(ofFiles: ReviewStatus, unapplied: readonly string[] |
 }
 
 export function describeDecision(decision: Decision): StatedDecision {
-  const { verb, id, subject, reason = null } = decision
-  const isOffer = id === dnsProxyId || (typeof subject !== 'string' && isBaselineConnection(subject))
-  return { verb: verb === 'deny' && isOffer ? 'decline' : verb, title: titleOfDecision(decision), reason }
+  const { verb, reason = null } = decision
+  return {
+    verb: verb === 'deny' && isAboutOffer(decision) ? 'decline' : verb,
+    title: titleOfDecision(decision),
+    reason,
+  }
 }
 
 const itemsByNamespace = memoize(({ items }: Outcome) => {
@@ -191,8 +193,8 @@ function statusOf(
   // A workload that has not run yet loses nothing that works today.
   const isCutOff = (need: Need): boolean =>
     assessed.standingOf(need) === 'denied' && awaitedWorkload(assessed, need) === undefined
-  const cutsPattern = items.some(({ situation }) => situation.kind === 'pattern-denied')
-  if (unsettled.some(isCutOff) || cutsPattern || has('open') || (failOn?.includes('unused') && has('unused')))
+  const hasOtherCut = items.some(({ situation }) => ['pattern-denied', 'claim-refuted'].includes(situation.kind))
+  if (unsettled.some(isCutOff) || hasOtherCut || has('open') || (failOn?.includes('unused') && has('unused')))
     return 'not-ready'
   return unsettled.length > 0 || has('unseen') || isBlind ? 'unknown' : 'ready'
 }

@@ -5,6 +5,8 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf, denialsOf, isDecided, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { recordedTrafficOf } from '#policies/items/facts'
 import { hasWorked, type Need, portTitle } from '#policies/needs/need'
+import type { NeedVerdict } from '#policies/standing/judge-need'
+import { checkedVerdictOf } from './checked-verdict'
 
 /** `server` includes the port. `reason` is what the user gave with `--reason`. */
 export type RecordedConnection = {
@@ -14,7 +16,7 @@ export type RecordedConnection = {
   /** The number of days on which it was recorded. */
   readonly days: number
   readonly reason: string | null
-  /** Set if the verdict of the policies is unknown, so that it may go on working. */
+  /** Set if the verdict of the policies is unknown, or differs between its pods or addresses, so that it may go on working. */
   readonly isUncertain?: true
 }
 
@@ -29,15 +31,24 @@ export type StoppingTraffic = {
 
 /** `stops` says whether the new policies take a need away. */
 export function findStoppingTraffic(assessment: ClusterAssessment, stops: (need: Need) => boolean): StoppingTraffic {
-  const { clusterNeeds, verdictOf, standingOf } = assessment
+  const { clusterNeeds, standingOf } = assessment
+  const verdictOf = (need: Need): NeedVerdict => checkedVerdictOf(assessment, need)
   // Any other unknown connection is an item, or an accepted risk.
-  const isUncertain = (need: Need): boolean => verdictOf(need).kind === 'unknown' && isDecided(assessment, need)
+  const isUncertain = (need: Need): boolean =>
+    (verdictOf(need).kind === 'unknown' || (verdictOf(need).kind === 'denied' && verdictOf(need).isPartlyAllowed)) &&
+    isDecided(assessment, need)
+  const applied = { ...assessment, ...assessment.today }
+  const worksToday = (need: Need): boolean => checkedVerdictOf(applied, need).kind !== 'denied'
+  const isRefuted = (need: Need): boolean => verdictOf(need) !== assessment.verdictOf(need)
+  const stopsNow = (need: Need): boolean => stops(need) || (isRefuted(need) && worksToday(need))
   const stopping = [...clusterNeeds.all.values()].filter(
-    (need) => hasWorked(need) && (verdictOf(need).kind === 'denied' || isUncertain(need)) && stops(need),
+    (need) => hasWorked(need) && (verdictOf(need).kind === 'denied' || isUncertain(need)) && stopsNow(need),
   )
   // The removal of a rule blocks nothing if its connection had ended before.
-  const causeOf = (need: Need): ReturnType<typeof standingOf> =>
-    need.obsolete !== undefined && !isDeniedByUser(assessment, need) ? 'obsolete' : standingOf(need)
+  const causeOf = (need: Need): ReturnType<typeof standingOf> => {
+    if (isRefuted(need)) return 'denied'
+    return need.obsolete !== undefined && !isDeniedByUser(assessment, need) ? 'obsolete' : standingOf(need)
+  }
   const withStanding = (standing: ReturnType<typeof standingOf>): readonly RecordedConnection[] =>
     stopping.flatMap((need) =>
       causeOf(need) === standing

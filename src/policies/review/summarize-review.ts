@@ -2,12 +2,14 @@
 
 import { takenBaselines } from '#policies/assessment/baselines'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { parseDecisionsOf } from '#policies/assessment/workspace'
+import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
+import type { Decision } from '#policies/decisions/decisions'
 import { selectsPods } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
 import { isWorseVerdict } from '#policies/standing/judge-need'
 import { type AcceptedRisk, describeAcceptances } from './accepted-risks'
+import { type CheckedDenial, checkDenials } from './checked-denials'
 import { type Exposure, measureExposure } from './exposure'
 import { type PatternSummary, summarizePatterns } from './pattern-summary'
 import type { NamespaceReport, ReviewStatus } from './report-namespace'
@@ -31,6 +33,8 @@ export type Summary = {
   readonly stopping: StoppingTraffic
   /** The connections that the files allow, and that the cluster blocks until they are applied. */
   readonly stillBlocked: readonly string[]
+  /** Each denial of the user, with what the files do to its connection. */
+  readonly denials: readonly CheckedDenial[]
   readonly wide: readonly WideAccess[]
   readonly baselines: readonly string[]
   readonly patterns: PatternSummary
@@ -60,6 +64,10 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
       stillBlocked: [...clusterNeeds.all.values()]
         .filter((need) => standingOf(need) === 'allowed' && blockedOf(today, need) !== undefined)
         .map(needTitle),
+      denials: checkDenials(
+        assessment,
+        assessment.decisions.all.filter((one) => isInScope(one, scope, decisions)),
+      ),
       wide: views.flatMap((view) => describeWideAccess(view, ({ policy }) => selectsPods(view, policy))),
       baselines: takenBaselines(assessment).map(titleOfBaseline),
       patterns: summarizePatterns(outcome, isCluster ? undefined : reports[0]?.namespace),
@@ -69,6 +77,18 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
       ),
     },
   }
+}
+
+/** Whether a decision names a pod of the reviewed namespaces, or names no connection and is in one of their files. */
+function isInScope(
+  { id, subject }: Decision,
+  scope: ReadonlySet<string> | undefined,
+  files: readonly NamespaceInput['decisions'][],
+): boolean {
+  if (scope === undefined) return true
+  if (typeof subject === 'string')
+    return files.some((file) => parseDecisionsOf(file).decisions.some((one) => one.id === id))
+  return [subject.source, subject.target].some((end) => scope.has(end.split('/')[0] ?? ''))
 }
 
 const worstFirst = ['not-ready', 'unknown', 'ready'] as const

@@ -46,6 +46,25 @@ const wordings: Wordings = {
   'family-possible': ({ families, newcomers }) => ({
     facts: [...[...new Set(families.map(wordFamily))].map(why), ...wordNewcomers(newcomers)],
   }),
+  'claim-refuted': ({ result, client, server, policies }) => ({
+    facts: [
+      why(
+        result === 'fails'
+          ? 'the review found no rule missing, but the policies deny this connection as it was recorded'
+          : 'you blocked this connection, but the policies allow it as it was recorded',
+      ),
+      { label: 'Example', text: `${client} → ${server}` },
+      fix(
+        result === 'fails'
+          ? `add a rule for these two ends by hand${policies.length === 0 ? '' : `, in or beside ${joinWithLimit(policies, 3)}`}`
+          : 'narrow the rule that portolan policy eval names for these two ends',
+      ),
+    ],
+    accepting:
+      result === 'fails'
+        ? 'Go on without a rule for it. It fails once the policies are enforced.'
+        : 'Keep the rule. What you blocked goes on working.',
+  }),
   'connection-admitted': ({ count, pattern }) => ({
     facts: [
       why(

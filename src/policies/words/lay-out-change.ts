@@ -6,6 +6,8 @@ import { joinWithLimit } from '#base/text'
 import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
+import type { DenialResult } from '#policies/review/checked-denials'
+import { wordUnprovenDenials } from './denial-words'
 import { wordPlaces } from './item-words'
 import { layOutItem } from './lay-out-items'
 import { type Block, field, gap } from './layout'
@@ -107,6 +109,10 @@ function layOutSummary(
   // A recorded connection that only the next pods lose is an item, and is not among those that stop.
   const losesOnlyUnused =
     access.some(({ change }) => change !== 'added') && access.every(({ lastUsed }) => lastUsed === undefined)
+  const unproven = (result: DenialResult): readonly string[] =>
+    wordUnprovenDenials(
+      decisions.flatMap((one) => (one.verb === 'deny' && one.result === result ? { ...one, result } : [])),
+    )
   return [
     ...layOutChangedPatterns(summary.patterns),
     ...field(
@@ -133,6 +139,8 @@ function layOutSummary(
           `${subject ?? id} is open ${until === null ? 'without a date' : `until ${dayOf(until)}`}`,
       ),
     ),
+    ...field('Still open', unproven('passes')),
+    ...field('Denied', [...unproven('unknown'), ...unproven('untested')]),
     ...field('Blocked', wordDenials(decisions, summary)),
     ...field('Accepted', wordAccepted(summary.accepted, all)),
     ...field(
@@ -189,9 +197,7 @@ function wordLifted({ verb, id, title, isOffer }: ChangedDecision, all: readonly
 /** The new denials that stop no recorded traffic, because those connections fail already or have not happened. */
 function wordDenials(decisions: readonly ChangedDecision[], { stopping }: ChangeSummary): readonly string[] {
   const stopped = new Set(stopping.decided.map(({ client, server }) => `${client} → ${server}`))
-  const denials = decisions.filter(
-    ({ change, verb, isOffer, title }) => change === 'added' && verb !== 'accept' && !isOffer && !stopped.has(title),
-  )
+  const denials = decisions.filter(({ result, title }) => result === 'fails' && !stopped.has(title))
   return [...groupBy(denials, (one) => `${one.client ?? one.title} ${one.reason}`).values()].flatMap((same) => {
     const titles = [...new Set(same.map(({ title }) => title))]
     const [{ client, reason }] = same

@@ -11,6 +11,7 @@ import type { StoppingTraffic } from '#policies/review/stopping-traffic'
 import type { Review } from '#policies/review/summarize-review'
 import { isBlocking } from '#wire/review-sections'
 import { layOutApplyPlan } from './apply-words'
+import { denialResults, layOutDenials } from './denial-words'
 import { isOnTrial, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
 import { type Block, countLines, field, gap } from './layout'
@@ -72,7 +73,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
     ...layOutTrialWarning(review.summary.patterns, layout.apply?.watch ?? []),
     ...layOutTrials([...trials.values()]),
-    ...layOutAudit(shownReports(review)),
+    ...layOutAudit(review),
   ]
 }
 
@@ -151,6 +152,7 @@ export function layOutSummaryFields(
       firstLines(summary.stillBlocked, maxLines).map((title) => `${title}, until the files are applied`),
     ),
     ...field('Will stop', compares ? wordStopping(summary.stopping, maxLines) : []),
+    ...layOutDenials(summary.denials, maxLines),
     ...field('Still wide', [
       ...firstLines(wide, maxLines + 2),
       ...(open.length === 0
@@ -216,7 +218,8 @@ function cellsOf(report: NamespaceReport): readonly string[] {
 }
 
 /** The reports have these only if the review was asked to list them. */
-function layOutAudit(reports: readonly NamespaceReport[]): readonly Block[] {
+function layOutAudit(review: Review): readonly Block[] {
+  const reports = shownReports(review)
   const table = (text: string, columns: readonly string[], all: readonly (readonly string[])[]): readonly Block[] => {
     const rows = [...new Map(all.map((row) => [row.join('\n'), row])).values()]
     return rows.length === 0
@@ -230,6 +233,11 @@ function layOutAudit(reports: readonly NamespaceReport[]): readonly Block[] {
     reports.flatMap(({ decisions }) =>
       decisions.flatMap((one) => (one.verb === verb ? [[withReason(one.title, one.reason)]] : [])),
     )
+  const isAudit = reports.some(({ decisions, access }) => decisions.length + access.length > 0)
+  const denied = (isBlocked: boolean): readonly (readonly string[])[] =>
+    review.summary.denials
+      .filter(({ result }) => isAudit && (result === 'fails') === isBlocked)
+      .map(({ title, reason, result }) => [withReason(title, reason), denialResults[result]])
   const access = reports
     .flatMap((report) => report.access)
     .map(({ client, server, count, declarations, note = '', lastUsed = 'never' }) => [
@@ -241,7 +249,8 @@ function layOutAudit(reports: readonly NamespaceReport[]): readonly Block[] {
       lastUsed,
     ])
   return [
-    ...table('Blocked on purpose', ['Connection'], decided('deny')),
+    ...table('Denied, but not shown to fail', ['Connection', 'With these policies'], denied(false)),
+    ...table('Blocked on purpose', ['Connection', 'With these policies'], denied(true)),
     ...table('Accepted risks', ['Item'], decided('accept')),
     ...table(
       'Who may reach whom, besides cluster DNS',

@@ -7,6 +7,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { countUse } from '#policies/needs/count-use'
 import { hasWorked, type Need, portTitle, subjectOf } from '#policies/needs/need'
+import { checkedVerdictOf } from '#policies/review/checked-verdict'
 import type { NeedVerdict } from '#policies/standing/judge-need'
 import { counted, printCount } from '#policies/words/phrases'
 
@@ -32,7 +33,8 @@ export type ReplayOutcome = { readonly verdict: 'passes' | 'fails' | 'unknown'; 
 const maxServers = 3
 
 export function replayBlocked(assessment: ClusterAssessment): Replay {
-  const { clusterNeeds, standingOf, verdictOf, today } = assessment
+  const { clusterNeeds, standingOf, today } = assessment
+  const verdictOf = (need: Need): NeedVerdict => checkedVerdictOf(assessment, need)
   const recorded = [...clusterNeeds.all.values()].filter(({ facts }) => facts.length > 0)
   // A wider rule can let a blocked connection through, and its row then shows that.
   const isBlocked = (need: Need): boolean => standingOf(need) === 'decided' || isDeniedByUser(assessment, need)
@@ -61,7 +63,9 @@ export function replayBlocked(assessment: ClusterAssessment): Replay {
     return byDay.flatMap((ofDay) => (ofDay.length > maxServers ? rowOf(ofDay) : ofDay.map((need) => rowOf([need]))))
   })
   const worked = recorded.filter((need) => hasWorked(need) && !isBlocked(need))
-  const passing = worked.filter((need) => ['allowed', 'exempt'].includes(standingOf(need))).length
+  const passing = worked.filter(
+    (need) => ['allowed', 'exempt'].includes(standingOf(need)) && verdictOf(need).kind !== 'denied',
+  ).length
   const undecided = worked.filter((need) => ['denied', 'unknown'].includes(standingOf(need))).length
   const open =
     undecided === 0 ? '' : ` ${printCount(undecided)} more ${undecided === 1 ? 'is' : 'are'} not decided yet.`

@@ -1,0 +1,109 @@
+/** What the policies do to each connection that the user has denied, and whether its client keeps trying. */
+
+import { addToGroup } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import { printInstant } from '#flows/instant'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isBaselineConnection } from '#policies/assessment/baselines'
+import { decisionsOf, denialsOf } from '#policies/decisions/decided-needs'
+import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
+import { itemId } from '#policies/decisions/ids'
+import { evaluateUnrecorded, indexDenials } from '#policies/final/match-denial'
+import type { Result } from '#policies/final/replay-record'
+import { dnsProxyId } from '#policies/items/codes/dns-proxy-offered'
+import { countUse } from '#policies/needs/count-use'
+import { homeOf, isGuessed, type Need } from '#policies/needs/need'
+import { dayMicros } from '#policies/record/traffic'
+import { blockedOf } from '#policies/standing/blocked'
+import { checkedVerdictOf } from './checked-verdict'
+import { claimsOf } from './state-claims'
+
+/** A connection `passes` if any of its pods or addresses does. It is `untested` if neither the record nor the objects have its ends. */
+export type DenialResult = Result | 'untested'
+
+export type CheckedDenial = {
+  readonly id: string
+  readonly title: string
+  readonly reason: string | null
+  readonly result: DenialResult
+  /** Set if its client has tried in vain during the last days. `attempts` counts all failures in the record. */
+  readonly stillTrying?: { readonly attempts: number; readonly lastAttempt: string }
+}
+
+/** Whether a decision is about an offer, such as a baseline. Its denial denies no connection. */
+export function isAboutOffer({ id, subject }: Decision): boolean {
+  return id === dnsProxyId || (typeof subject !== 'string' && isBaselineConnection(subject))
+}
+
+export function checkDenials(assessment: ClusterAssessment, decisions: readonly Decision[]): readonly CheckedDenial[] {
+  const denials = decisions.filter((decision) => decision.verb === 'deny' && !isAboutOffer(decision))
+  return [...new Map(denials.map((denial) => [denial.id, denial])).values()].map((denial) => {
+    const { id, reason = null } = denial
+    const trying = countUse(failuresOf(assessment, needsByDecision(assessment).get(id) ?? []))
+    return {
+      id,
+      title: titleOfDecision(denial),
+      reason,
+      result: resultOfDecision(assessment, denial),
+      ...(trying && { stillTrying: { attempts: trying.count, lastAttempt: printInstant(trying.lastSeen) } }),
+    }
+  })
+}
+
+const widestFirst = ['passes', 'unknown', 'fails'] as const
+
+/** The result for the recorded pods and for the next ones. It `fails` only if both do. */
+export function resultOfDecision(assessment: ClusterAssessment, { id, subject }: Decision): DenialResult {
+  const needs = needsByDecision(assessment).get(id) ?? []
+  const known = [
+    ...needs.map((need) => resultOfNeed(assessment, need)),
+    ...(passingDenials(assessment).has(id) ? ['passes'] : []),
+  ]
+  const results =
+    known.length > 0 || typeof subject === 'string' ? known : evaluateUnrecorded(assessment.evaluator, subject)
+  return widestFirst.find((result) => results.includes(result)) ?? 'untested'
+}
+
+function resultOfNeed(assessment: ClusterAssessment, need: Need): Result {
+  const { kind, isPartlyAllowed } = checkedVerdictOf(assessment, need)
+  if (isPartlyAllowed && kind !== 'allowed' && isGuessed(need)) return 'unknown'
+  if (kind === 'unknown') return 'unknown'
+  return isPartlyAllowed || assessment.isAdmittedLater(need) ? 'passes' : 'fails'
+}
+
+/** The ids of the denials that name a recorded connection which the policies allow. */
+const passingDenials = memoize((assessment: ClusterAssessment): ReadonlySet<string> => {
+  const { replayed, claimOf } = claimsOf(assessment)
+  const matching = indexDenials(assessment.evaluator.index, assessment.decisions.denials)
+  const passing = replayed.filter((one) => one.result === 'passes' && claimOf(one) !== 'ended')
+  return new Set(passing.flatMap(({ pair }) => matching(pair)).map(({ id }) => id))
+})
+
+const needsByDecision = memoize((assessment: ClusterAssessment): ReadonlyMap<string, readonly Need[]> => {
+  const found = new Map<string, Need[]>()
+  // An id takes a hash, which only the decisions that are not denials of a connection need.
+  const needsIds = assessment.decisions.all.some(
+    ({ verb, subject }) => verb === 'retire' || (verb === 'deny' && typeof subject === 'string'),
+  )
+  for (const need of assessment.clusterNeeds.all.values()) {
+    const ids = [...denialsOf(assessment, need), ...(needsIds ? decisionsOf(assessment, need) : [])].map(({ id }) => id)
+    if (needsIds && need.group?.widening) ids.push(itemId('denied', homeOf(need), need.group.key))
+    for (const id of new Set(ids)) addToGroup(found, id, need)
+  }
+  return found
+})
+
+/** A review on Monday still shows an attempt of Friday night. */
+const recentMicros = 3 * dayMicros
+
+/** The failed attempts of the needs that have failed recently: under the applied policies, or on several days since their last success. */
+function failuresOf({ today, now }: ClusterAssessment, needs: readonly Need[]): readonly Pick<Need, 'facts'>[] {
+  return needs.flatMap((need) => {
+    const failed = { facts: need.facts.filter(({ isAllowed }) => !isAllowed) }
+    const use = countUse([failed])
+    // Scanners on the internet never stop.
+    if (use === undefined || use.lastSeen < now - recentMicros || need.source.kind === 'public') return []
+    const isRepeated = use.days.size > 1 && use.lastSeen >= need.lastSeen
+    return isRepeated || blockedOf(today, need) !== undefined ? failed : []
+  })
+}
