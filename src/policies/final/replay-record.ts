@@ -12,7 +12,7 @@ import {
   type FlowConnection,
   type FlowEvaluator,
 } from '#network/policy/audit/evaluate-flow'
-import { type AuditEndpoint, nameOfWorkload } from '#network/policy/audit/flow-endpoints'
+import { type AuditEndpoint, nameOfWorkload, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { localityOf } from '#network/policy/evaluate/endpoint-facts'
 import type { Labels } from '#objects/model/meta'
 
@@ -35,7 +35,9 @@ export function replayRecord(
   record: readonly Recorded[],
   relabel: (end: AuditEndpoint) => AuditEndpoint,
 ): readonly Replayed[] {
-  const present = memoize((end: AuditEndpoint) => (stillRuns(evaluator.index, end) ? end : relabel(end)))
+  const present = memoize((end: AuditEndpoint) =>
+    withJobName(evaluator, stillRuns(evaluator.index, end) ? end : relabel(end)),
+  )
   return record.flatMap((recorded) => {
     const connection = recorded.isFormerPort ? { ...recorded, backendPort: recorded.port } : recorded
     return endpointPairsOfConnection(evaluator, connection).map((original) => {
@@ -43,6 +45,15 @@ export function replayRecord(
       return { recorded, pair, result: resultOf(evaluator, pair) }
     })
   })
+}
+
+/** Adds the labels that Kubernetes gives every pod of a Job, and that neither a flow nor a template has. */
+function withJobName({ policyIndex }: FlowEvaluator, end: AuditEndpoint): AuditEndpoint {
+  const { endpoint, workload } = end
+  if (endpoint.kind !== 'pod' || (workload?.kind !== 'Job' && workload?.kind !== 'CronJob')) return end
+  const { labels } = endpoint.pod.meta
+  const name = labels['job-name'] ?? (workload.kind === 'Job' ? workload.name : `${workload.name}-run`)
+  return podAuditEndpoint(policyIndex, end, { 'job-name': name, 'batch.kubernetes.io/job-name': name, ...labels })
 }
 
 export function resultOf(evaluator: FlowEvaluator, pair: EndpointPair): Result {
