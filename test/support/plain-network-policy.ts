@@ -14,13 +14,13 @@ export type End = Pod | string
 
 const numberOf = (address: string): number => address.split('.').reduce((sum, part) => sum * 256 + Number(part), 0)
 
-function isInside(address: string, cidr: string): boolean {
+export function isInside(address: string, cidr: string): boolean {
   const [first, length] = cidr.split('/')
   const size = 2 ** (32 - Number(length))
   return !cidr.includes(':') && Math.floor(numberOf(address) / size) === Math.floor(numberOf(first) / size)
 }
 
-function selects({ matchLabels = {}, matchExpressions = [] }, labels: Record<string, string>): boolean {
+export function selects({ matchLabels = {}, matchExpressions = [] }, labels: Record<string, string>): boolean {
   const holds = ({ key, operator, values = [] }): boolean =>
     ({
       In: values.includes(labels[key]),

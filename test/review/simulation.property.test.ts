@@ -1,0 +1,12 @@
+/** The short run of the simulation in test/simulation. `npm run fuzz:review` is the long one. */
+import { expect, test } from 'vitest'
+import { scenarioOf } from '../simulation/scenario'
+import { printFailure, shrink, simulate } from '../simulation/simulate'
+
+const first = Number(process.env.PORTOLAN_SEED ?? 1)
+const seeds = Array.from({ length: 40 }, (_, at) => first + at)
+
+test.each(seeds)('every claim of the review is true of its files (npm run fuzz:review -- %i)', async (seed) => {
+  const failure = await simulate(scenarioOf(seed))
+  expect(failure && printFailure(await shrink(failure))).toBeUndefined()
+})

@@ -1,0 +1,153 @@
+/** The first invariant: a choice does what its typed effect says, and nothing else. */
+import type { Allows } from './evaluator'
+import { isLookup, isPublic, matcherOf } from './patterns'
+import { type Choice, hasEnds, type Item, isNamedBy, namesEnd } from './review-output'
+import { refute, type Session } from './session'
+import { type Connection, type End, existsOn } from './world'
+
+export type Decision = { readonly item: Item; readonly choice: Choice }
+
+const allowing = [
+  'allow-connections',
+  'allow-addresses',
+  'allow-internet',
+  'allow-range',
+  'allow-name',
+  'allow-family',
+  'ask-owner',
+]
+const blocking = ['block-connections', 'block-by-removing-rule', 'enforce-denial']
+const removing = ['remove-rule', 'block-by-removing-rule', 'enforce-denial', 'remove-pattern']
+
+/**
+ * Makes the decisions in one command, and checks their effects. Returns the error message if the command is refused.
+ * `seenUntil` is the last day of the record in which the choices were listed.
+ */
+export async function makeDecisions(
+  session: Session,
+  decisions: readonly Decision[],
+  { args = decisions.flatMap(({ choice }) => choice.args), seenUntil = session.day } = {},
+): Promise<string | undefined> {
+  const before = session.closedAccess()
+  for (const { item, choice } of decisions)
+    session.log.push(
+      `# ${choice.args.join(' ')}: ${choice.effect.kind} [${choice.risks.map(({ kind }) => kind)}] for ${item.code} ${item.title}`,
+    )
+  const refusal = await session.decide(...args)
+  if (refusal !== undefined) return refusal
+  const after = session.closedAccess()
+  const { opened, closed } = differenceOf(session, before, after)
+  const isStated = statedMatcherOf(session)
+  const claim = args.join(' ')
+  const kind = seenUntil < session.day ? 'old-id-opens-more' : 'choice-opens-more'
+  refute(
+    kind,
+    claim,
+    opened.find((probe) => !isStated(probe) && !decisions.some((decision) => mayOpen(decision, probe))),
+  )
+  refute(
+    'choice-closes-more',
+    claim,
+    closed.find((probe) => !decisions.some((decision) => mayClose(decision, probe))),
+  )
+  for (const decision of decisions) remember(session, decision)
+  if (seenUntil === session.day) for (const decision of decisions) checkPromise(session, decision, decisions)
+  return undefined
+}
+
+/** The probes whose verdict changes. The default deny brings the rule for cluster DNS, so that gain does not count. */
+export function differenceOf(
+  { probes }: Session,
+  before: Allows,
+  after: Allows,
+): Record<'opened' | 'closed', Connection[]> {
+  const changed = probes.filter((probe) => before(probe) !== after(probe))
+  return { opened: changed.filter((probe) => after(probe) && !isLookup(probe)), closed: changed.filter(before) }
+}
+
+/** Tests for the connections of the stored patterns. Any decision can write their rules, when it starts a namespace. */
+export function statedMatcherOf({ review, world }: Session): Allows {
+  const matchers = review.summary.patterns.allowed.map(({ pattern }) => matcherOf(pattern, world.platform))
+  return (connection) => matchers.some((matches) => matches(connection))
+}
+
+function checkPromise(session: Session, { item, choice }: Decision, all: readonly Decision[]): void {
+  const allows = session.access()
+  const isCurrent = ({ workload }: End): boolean => workload === undefined || existsOn(workload, session.day)
+  const subjects = [
+    ...session.attempts.filter(
+      ({ client, server, day }) => day > session.day - 7 && isCurrent(client) && isCurrent(server),
+    ),
+    ...session.probes.filter(({ client, server }) => client.workload && server.workload),
+  ].filter((connection) =>
+    item.connections.some((listed) => listed.sourceKind !== 'group' && isNamedBy(listed, connection)),
+  )
+  const claim = `${choice.args.join(' ')} (${choice.effect.kind})`
+  const others = all.filter((other) => other.item !== item)
+  if (allowing.includes(choice.effect.kind))
+    refute(
+      'allowed-choice-fails',
+      claim,
+      subjects.find((one) => !allows(one) && !others.some((other) => mayClose(other, one))),
+    )
+  if (blocking.includes(choice.effect.kind))
+    refute(
+      'blocked-choice-works',
+      claim,
+      subjects.find((one) => allows(one) && !others.some((other) => mayOpen(other, one))),
+    )
+}
+
+function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
+  const { verb, effect, risks } = choice
+  if (verb === 'deny' || verb === 'remove' || effect.kind === 'accept') return false
+  const hasRisk = (...kinds: string[]): boolean => risks.some(({ kind }) => kinds.includes(kind))
+  const { client, server, port } = probe
+  return item.connections.some((listed) => {
+    const [hasClient, hasServer] = [namesEnd(listed.source, client), namesEnd(listed.destination, server)]
+    if (effect.kind === 'allow-range' && hasEnds(listed, probe) && isInPortRange(effect.admits, port)) return true
+    if (listed.port !== port) return false
+    if (hasClient && hasServer) return true
+    if (effect.kind === 'allow-family') return isInFamily(effect.client, client) && isInFamily(effect.server, server)
+    if (!hasClient && !hasServer) return false
+    const other = hasClient ? server : client
+    if (hasRisk('admits-everyone-for-nodes', hasClient ? 'admits-every-address' : 'admits-every-client')) return true
+    if (effect.kind === 'share-rule') return other.kind === 'pod'
+    if (effect.kind === 'allow-internet') return isPublic(other)
+    const ranges = [effect.admits, ...risks.map((risk) => risk.peers)].filter(Boolean)
+    return ranges.some((range) => isInAddressRange(range, other))
+  })
+}
+
+function isInPortRange(admits: string, port: number): boolean {
+  const [, from, to] = /(\d+)(?:-| to )(\d+)/.exec(admits) ?? []
+  return Number(from) <= port && port <= Number(to)
+}
+
+function isInAddressRange(admits: string, end: End): boolean {
+  return (admits.match(/[\d.]+\/\d+|internet/g) ?? []).some((range) => namesEnd(range, end))
+}
+
+function isInFamily({ kind, names, namespaces, labels }, end: End): boolean {
+  if (kind === 'internet') return isPublic(end)
+  if (kind === 'named') return names.some((name) => namesEnd(name, end))
+  const selector = Object.entries(labels).map((label) => label.join('='))
+  return namespaces.some((namespace) => namesEnd(`${namespace}/${selector}`, end))
+}
+
+function mayClose({ item, choice }: Decision, probe: Connection): boolean {
+  if (removing.includes(choice.effect.kind)) return !isLookup(probe)
+  return choice.verb === 'deny' && item.connections.some((listed) => isNamedBy(listed, probe))
+}
+
+/** Notes what the user now expects to fail, and what READY no longer promises. */
+function remember(session: Session, { item, choice }: Decision): void {
+  const { verb, effect } = choice
+  const isListed: Allows = (connection) => item.connections.some((listed) => isNamedBy(listed, connection))
+  if (item.code === 'baseline-offered' && verb === 'deny') return
+  if (verb === 'deny' || (effect.kind === 'accept' && item.code === 'connection-unknown'))
+    session.givenUp.push(isListed)
+  if (verb === 'deny' && effect.kind !== 'block-declared') session.denied = [...session.denied, ...item.connections]
+  if (verb === 'allow')
+    session.denied = session.denied.filter(({ id }) => !item.connections.some((listed) => listed.id === id))
+}

@@ -1,0 +1,96 @@
+/** The second invariant: READY cuts nothing, each "blocked" fails, and each "holds" has no counterexample. */
+import { statedMatcherOf } from './check-choices'
+import { matcherOf } from './patterns'
+import { nextPodOf } from './probes'
+import { type Guarantee, isNamedBy } from './review-output'
+import { inputs, refute, type Session } from './session'
+import { type Connection, connectionOf, type End, existsOn, podOf } from './world'
+
+export function checkClaims(session: Session): void {
+  const { review, probes } = session
+  const allows = session.access()
+  for (const guarantee of review.summary.patterns.guarantees)
+    if (guarantee.status === 'holds') {
+      const forbidden = forbiddenBy(session, guarantee)
+      refute('guarantee-has-counterexample', guarantee.pattern, forbidden.find(session.closedAccess()))
+      refute('guarantee-assumes-default-deny', guarantee.pattern, forbidden.find(allows))
+    }
+  for (const { client, server, isUncertain } of review.summary.stopping.decided)
+    if (!isUncertain) checkBlocked(session, 'stopped-connection-works', `${client} -> ${server}`)
+  if (review.status !== 'ready') return
+  const isCut = (connection: Connection): boolean => !allows(connection) && !isGivenUp(session, connection)
+  refute('ready-cuts-recorded', 'READY', recordedConnections(session).find(isCut))
+  refute('ready-cuts-declared', 'READY', declaredConnections(session).find(isCut))
+  refute('ready-cuts-stated', 'READY', probes.filter(statedMatcherOf(session)).find(isCut))
+  refute('ready-admits-denied', 'READY', deniedConnections(session).find(allows))
+}
+
+/** Checks the table of the Markdown report that approvers read. */
+export async function checkReport(session: Session): Promise<void> {
+  const { out } = await session.run('policy', 'review', './policies', '-A', ...inputs, '-o', 'markdown')
+  const [table = ''] = /Blocked on purpose[^|]*(?:\|.*\n)+/.exec(out) ?? []
+  for (const row of table.replaceAll(/[`\\]/g, '').split('\n')) {
+    const [connection] = /\S+ → \S+:\d+/.exec(row) ?? []
+    if (connection && !/gets through|unknown/i.test(row)) checkBlocked(session, 'reported-block-works', connection)
+  }
+}
+
+/** A name can have several addresses, so a claim is refuted only if every recorded attempt is allowed. */
+function checkBlocked(session: Session, kind: string, pattern: string): void {
+  const recorded = session.attempts.filter(matcherOf(pattern, session.world.platform))
+  if (recorded.every(session.access())) refute(kind, pattern, recorded[0])
+}
+
+export function isGivenUp({ givenUp }: Session, connection: Connection): boolean {
+  return givenUp.some((has) => has(connection))
+}
+
+export function forbiddenBy({ probes, world }: Session, { pattern, exceptions }: Guarantee): Connection[] {
+  const [isForbidden, ...excepted] = [pattern, ...exceptions].map((text) => matcherOf(text, world.platform))
+  return probes.filter((probe) => isForbidden(probe) && !excepted.some((has) => has(probe)))
+}
+
+/** The connections that worked in the last two weeks, for the present and the next pods of their ends. */
+export function recordedConnections(session: Session): Connection[] {
+  return forComingPods(
+    session,
+    session.attempts.filter(({ day, failure }) => failure === undefined && day > session.day - 13),
+  )
+}
+
+/** The recorded connections that the user has blocked. */
+export function deniedConnections(session: Session): Connection[] {
+  const denials = session.denied.filter(({ source }) => source !== 'any client')
+  return forComingPods(
+    session,
+    session.attempts.filter((attempt) => denials.some((listed) => isNamedBy(listed, attempt))),
+  )
+}
+
+/** A setting does not give the address of a name, so an outside server counts only where rules can have names. */
+function declaredConnections(session: Session): Connection[] {
+  const { world, day } = session
+  const hasNameRules = !['calico', 'eks'].includes(world.platform)
+  const declared = world.calls.flatMap((call) => (call.setting && connectionOf(world, call, day)) || [])
+  return forComingPods(
+    session,
+    declared.filter(
+      ({ server }) =>
+        server.kind === 'pod' || (hasNameRules && !session.attempts.some((attempt) => attempt.server.id === server.id)),
+    ),
+  )
+}
+
+function forComingPods({ world, day }: Session, connections: readonly Connection[]): Connection[] {
+  const keyOf = ({ workload, id, address }: End): string => (workload ? id : address)
+  const distinct = new Map(connections.map((one) => [`${keyOf(one.client)} ${keyOf(one.server)} ${one.port}`, one]))
+  const comingOf = (end: End): End[] => {
+    if (end.workload === undefined) return [end]
+    return existsOn(end.workload, day) ? [podOf(world, end.workload, day), nextPodOf(world, end.workload, day)] : []
+  }
+  return [...distinct.values()].flatMap((connection) =>
+    comingOf(connection.client).flatMap((client) =>
+      comingOf(connection.server).map((server) => ({ ...connection, client, server })),
+    ),
+  )
+}

@@ -1,0 +1,79 @@
+/** The third invariant: `-A`, `-n`, the library, `eval`, `reach` and `explain` agree, under each name of both ends. */
+import { analyze } from '#query/library'
+import type { Random } from '../random/random'
+import { deniedConnections } from './check-claims'
+import { inputs, type Session, Violation } from './session'
+import { type Connection, type End, podOf } from './world'
+import { objectsOf, printObjects } from './world-objects'
+
+export async function compareReviews(session: Session, random: Random): Promise<void> {
+  const { status, namespaces } = session.review
+  const statuses = new Map<string, string>()
+  for (const { namespace } of namespaces) {
+    const { out, err } = await session.run('policy', 'review', './policies', '-n', namespace, ...inputs, '-o', 'json')
+    if (out === '') throw new Violation('namespace-refused', err)
+    statuses.set(namespace, JSON.parse(out).status)
+  }
+  if (statuses.size === 0) return
+  const areReady = [...statuses.values()].every((one) => one === 'ready')
+  if (areReady !== (status === 'ready'))
+    throw new Violation('namespace-disagrees', `-A is ${status}, and -n gives ${[...statuses].join(' ')}`)
+  const [namespace, expected] = random.pickFrom([...statuses])
+  const [manifests, flows] = ['objects.json', 'flows.jsonl'].map((name) => [{ name, text: session.read(name) }])
+  const actual = analyze({ manifests }).review({ files: session.files(), namespace, flows }).status
+  if (actual !== expected)
+    throw new Violation('library-disagrees', `${namespace} is ${expected}, and ${actual} in the library`)
+}
+
+const sources = ['--from', './unprotected.json', '--from', './policies']
+
+/** Asks each command about one connection, and compares its exit status with the evaluator's verdict. */
+export async function compareVerdicts(session: Session, random: Random): Promise<void> {
+  const { world, day } = session
+  if (session.policies().length === 0) return
+  session.write('unprotected.json', printObjects(objectsOf(world, day)))
+  const allows = session.access()
+  const isRunning = ({ workload, address }: End): boolean =>
+    workload !== undefined && workload.kind !== 'CronJob' && podOf(world, workload, day).address === address
+  const isAskable = ({ client, server, port }: Connection): boolean =>
+    port !== 53 &&
+    client.id !== server.id &&
+    isRunning(client) &&
+    (isRunning(server) || (server.kind !== 'pod' && !server.name))
+  const askable = session.probes.filter(isAskable)
+  const denied = deniedConnections(session).filter(isAskable)
+  const chosen = random.pickFrom(random.pick([askable, askable.filter(allows), denied])) ?? random.pickFrom(askable)
+  if (chosen === undefined) return
+  const { client, server, port } = chosen
+  const expectStatus = async (command: string, isThroughService: boolean, ...words: string[]): Promise<string> => {
+    const { code, out, err } = await session.run(...words, ...sources)
+    const isAllowed = allows({ ...chosen, isThroughService })
+    // A rule for a name can cover any outside address, and these commands have no record of the lookups.
+    const mayBeUnknown = server.kind !== 'pod' && !isAllowed && !['calico', 'eks'].includes(world.platform)
+    if (code !== (isAllowed ? 0 : 1) && !(code === 3 && mayBeUnknown))
+      throw new Violation(`${command}-disagrees`, `the files ${isAllowed ? 'allow' : 'deny'} it\n${out}${err}`)
+    return out
+  }
+  const nameOf = (end: End): string => random.pickFrom(namesOf(end))
+  await expectStatus('eval', false, 'policy', 'eval', nameOf(client), `${nameOf(server)}:${port}`)
+  const target = server.workload ? random.pick([server.id, server.address]) : server.address
+  await expectStatus('reach', false, 'policy', 'reach', `${client.id} -> ${target}:${port}`)
+  if (server.workload?.port !== port) return
+  const { namespace, name, servicePort = port } = server.workload
+  const out = await expectStatus(
+    'explain',
+    true,
+    'explain',
+    nameOf(client),
+    `${namespace}/svc/${name}:${servicePort}`,
+    '-o',
+    'json',
+  )
+  if (denied.includes(chosen) && JSON.parse(out).findings.some(({ policy }) => policy))
+    throw new Violation('explain-reopens-denial', 'explain prints a rule for a connection that the user has blocked')
+}
+
+function namesOf({ workload, namespace, name, address }: End): string[] {
+  if (workload === undefined) return [address]
+  return [address, `${namespace}/${name}`, `${namespace}/${workload.kind.toLowerCase()}/${workload.name}`]
+}

@@ -1,0 +1,175 @@
+/**
+ * Evaluates NetworkPolicy, and the forms of Cilium's, GKE's and EKS's policies that the review writes.
+ * It imports nothing from the product, and throws on a field that it does not know.
+ */
+import { isInside, selects } from '../support/plain-network-policy'
+import { type Connection, type End, type Labels, type Platform, serviceAddressOf } from './world'
+
+export type Policy = {
+  readonly apiVersion: string
+  readonly kind: string
+  readonly metadata: { readonly namespace: string; readonly name: string }
+  readonly spec: Record<string, unknown>
+}
+export type Allows = (connection: Connection) => boolean
+
+type Direction = 'ingress' | 'egress'
+type Port = { readonly port?: number | string; readonly endPort?: number; readonly protocol?: string }
+/** A rule without ports has every port. */
+type Rule = { readonly hasPeer: (peer: End) => boolean; readonly ports: readonly Port[]; readonly isDenial?: boolean }
+/** One direction of one policy. */
+type Filter = {
+  readonly hasSubject: (pod: End) => boolean
+  readonly isolates: boolean
+  readonly rules: readonly Rule[]
+}
+
+export function evaluatorOf(platform: Platform, policies: readonly Policy[]): Allows {
+  const [leaves, enters] = (['egress', 'ingress'] as const).map((direction) =>
+    directionOf(
+      policies.map((policy) =>
+        policy.kind === 'CiliumNetworkPolicy'
+          ? ciliumFilter(policy, direction)
+          : kubernetesFilter(policy, direction, platform),
+      ),
+    ),
+  )
+  return (connection) => {
+    const { client, server, isThroughService } = connection
+    const seen = isThroughService && platform.startsWith('eks') ? beforeDnat(server) : server
+    return leaves(client, seen, connection) && enters(server, client, connection)
+  }
+}
+
+/** The Service in place of its pod. AWS matches a ClusterIP by the Service's selector. */
+function beforeDnat(server: End): End {
+  return { ...server, address: serviceAddressOf(server.workload), labels: server.workload.selector }
+}
+
+function directionOf(filters: readonly Filter[]): (subject: End, peer: End, connection: Connection) => boolean {
+  const stateOf = cached((subject) => {
+    const selecting = filters.filter(({ hasSubject }) => subject.kind === 'pod' && hasSubject(subject))
+    const rules = selecting.flatMap((filter) => filter.rules)
+    return {
+      isIsolated: selecting.some(({ isolates }) => isolates),
+      rulesFor: cached((peer) => rules.filter(({ hasPeer }) => hasPeer(peer))),
+    }
+  })
+  return (subject, peer, connection) => {
+    const { isIsolated, rulesFor } = stateOf(subject)
+    const matching = rulesFor(peer).filter(
+      ({ ports }) => ports.length === 0 || ports.some((port) => hasPort(port, connection)),
+    )
+    return matching.length === 0 ? !isIsolated : !matching.some(({ isDenial }) => isDenial)
+  }
+}
+
+function cached<Value>(compute: (end: End) => Value): (end: End) => Value {
+  const known = new Map<End, Value>()
+  return (end) => known.get(end) ?? known.set(end, compute(end)).get(end)
+}
+
+function hasPort({ port, endPort, protocol = 'TCP' }: Port, connection: Connection): boolean {
+  if (protocol !== 'ANY' && protocol !== connection.protocol) return false
+  if (port === undefined || port === '0') return true
+  if (port === 'main') return connection.server.workload?.port === connection.port
+  return Number(port) <= connection.port && connection.port <= (endPort ?? Number(port))
+}
+
+function rejectUnknown(fields: object): void {
+  if (Object.keys(fields).length > 0) throw new Error(`the evaluator does not know ${JSON.stringify(fields)}`)
+}
+
+function isInBlock({ cidr, except = [] }, { address }: End): boolean {
+  return isInside(address, cidr) && !except.some((excepted) => isInside(address, excepted))
+}
+
+/** Whether a name, whose first label can be `*`, is that of an outside server. */
+export function hasName(pattern: string, { kind, name }: End, platform: Platform): boolean {
+  if (kind !== 'outside' || name === undefined) return false
+  if (!pattern.startsWith('*.')) return pattern === name
+  return platform === 'eks-auto' ? name.endsWith(pattern.slice(1)) : name.replace(/^[^.]+/, '*') === pattern
+}
+
+/** Under Cilium, an address range matches neither pods nor nodes. */
+const isOutsideCluster = ({ kind }: End): boolean => kind === 'outside' || kind === 'api-server'
+
+function kubernetesFilter({ kind, metadata, spec }, direction: Direction, platform: Platform): Filter {
+  const defaultTypes = kind === 'FQDNNetworkPolicy' ? ['Egress'] : ['Ingress', spec.egress?.length && 'Egress']
+  const isolates = (spec.policyTypes ?? defaultTypes).includes(direction === 'ingress' ? 'Ingress' : 'Egress')
+  const isCilium = platform === 'cilium' || platform === 'gke'
+  const matcherOf = ({ ipBlock, namespaceSelector, podSelector = {}, domainNames, name, pattern, ...unknown }) => {
+    rejectUnknown(unknown)
+    return (end: End): boolean => {
+      if (ipBlock) return (!isCilium || isOutsideCluster(end)) && isInBlock(ipBlock, end)
+      if (domainNames || name || pattern)
+        return (domainNames ?? [name ?? pattern]).some((one) => hasName(one, end, platform))
+      if (end.kind !== 'pod' || !selects(podSelector, end.labels)) return false
+      return namespaceSelector ? selects(namespaceSelector, end.namespaceLabels) : end.namespace === metadata.namespace
+    }
+  }
+  const ruleOf = ({ from, to, matches, ports = [], ...unknown }): Rule => {
+    rejectUnknown(unknown)
+    const peers = (from ?? to ?? matches ?? []).map(matcherOf)
+    return { ports, hasPeer: (end) => peers.length === 0 || peers.some((has) => has(end)) }
+  }
+  return {
+    hasSubject: (pod) => pod.namespace === metadata.namespace && selects(spec.podSelector, pod.labels),
+    isolates,
+    rules: isolates ? (spec[direction] ?? []).map(ruleOf) : [],
+  }
+}
+
+const namespaceKey = 'io.kubernetes.pod.namespace'
+const namespacePrefix = 'io.cilium.k8s.namespace.labels.'
+const entities: Record<string, readonly End['kind'][]> = {
+  all: ['pod', 'node', 'api-server', 'outside'],
+  cluster: ['pod', 'node', 'api-server'],
+  world: ['outside', 'api-server'],
+  host: [],
+  'remote-node': ['node'],
+  'kube-apiserver': ['api-server'],
+}
+
+function ciliumFilter({ metadata, spec }, direction: Direction): Filter {
+  const rules = [
+    ...(spec[direction] ?? []).map((rule) => ciliumRule(rule, metadata.namespace)),
+    ...(spec[`${direction}Deny`] ?? []).map((rule) => ({ ...ciliumRule(rule, metadata.namespace), isDenial: true })),
+  ]
+  return {
+    hasSubject: ciliumSelector(spec.endpointSelector, metadata.namespace),
+    isolates: rules.length > 0 && spec.enableDefaultDeny?.[direction] !== false,
+    rules,
+  }
+}
+
+function ciliumRule({ toPorts = [], ...fields }, namespace: string): Rule {
+  const matchers: Record<string, (value) => Rule['hasPeer']> = {
+    Endpoints: (selector) => ciliumSelector(selector, namespace),
+    Entities: (entity) => (end) => entities[entity].includes(end.kind),
+    CIDR: (cidr) => matchers.CIDRSet({ cidr }),
+    CIDRSet: (block) => (end) => isOutsideCluster(end) && isInBlock(block, end),
+    FQDNs: (name) => (end) => hasName(name.matchName ?? name.matchPattern, end, 'cilium'),
+  }
+  const peers = Object.entries(fields).flatMap(([field, values]) =>
+    values.map(matchers[field.replace(/^(?:from|to)/, '')] ?? rejectUnknown({ [field]: values })),
+  )
+  const ports = toPorts.flatMap((entry) => entry.ports.map((port) => ({ protocol: 'ANY', ...port })))
+  const hasOnlyPorts = Object.keys(fields).length === 0 && ports.length > 0
+  return { ports, hasPeer: (end) => hasOnlyPorts || peers.some((has) => has(end)) }
+}
+
+/** A selector is limited to the policy's namespace, unless it has a requirement for namespaces. */
+function ciliumSelector(prefixed: object, namespace: string): (end: End) => boolean {
+  const text = JSON.stringify(prefixed).replaceAll(/"(?:k8s|any):/g, '"')
+  const selector = JSON.parse(text)
+  const namesNamespace = text.includes(namespaceKey) || text.includes(namespacePrefix)
+  return (end) =>
+    end.kind === 'pod' && (namesNamespace || end.namespace === namespace) && selects(selector, identityOf(end))
+}
+
+function identityOf({ labels, namespace, namespaceLabels }: End): Labels {
+  const identity = { ...labels, [namespaceKey]: namespace }
+  for (const [key, value] of Object.entries(namespaceLabels)) identity[namespacePrefix + key] = value
+  return identity
+}

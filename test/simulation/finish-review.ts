@@ -1,0 +1,43 @@
+/** The fourth invariant: following the suggested choices ends in READY, and every other status has a way forward. */
+import { makeDecisions } from './check-choices'
+import { checkClaims } from './check-claims'
+import { isBlocking, proposalOf } from './review-output'
+import { type Session, Violation } from './session'
+
+const maxRounds = 12
+
+export async function finishReview(session: Session): Promise<void> {
+  for (let round = 0; session.review.status !== 'ready'; round++) {
+    const blocking = session.review.items.filter(isBlocking)
+    const left = blocking.map(({ code, title }) => `${code} ${title}`).join('\n')
+    if (round === maxRounds) throw new Violation('suggestions-never-end', left)
+    const decisions = blocking.flatMap((item) => (item.choices.length > 0 ? { item, choice: proposalOf(item) } : []))
+    if (liftGuarantees(session)) await session.refresh()
+    else if (decisions.length > 0) {
+      const refusal = await makeDecisions(session, decisions)
+      if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
+    } else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)
+    checkClaims(session)
+  }
+}
+
+/** Deletes the lines of the guarantees that do not hold, as the manual advises. Returns whether there were any. */
+function liftGuarantees(session: Session): boolean {
+  const broken = session.review.summary.patterns.guarantees.filter(({ status }) => status !== 'holds')
+  const normalize = (text: string): string =>
+    text
+      .replace(/\s*(?:→|->)\s*/, ' -> ')
+      .replace(/\s*[|#].*/, '')
+      .trim()
+      .replace(/:\*$/, '')
+  for (const { pattern } of broken) {
+    session.log.push(`# The user deletes the guarantee ${pattern}`)
+    session.editDecisions((text) =>
+      text
+        .split('\n')
+        .filter((line) => normalize(line) !== normalize(`deny ${pattern}`))
+        .join('\n'),
+    )
+  }
+  return broken.length > 0
+}

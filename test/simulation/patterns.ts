@@ -1,0 +1,53 @@
+/** What a pattern means according to the manual, without the product's parser. */
+import { isInside } from '../support/plain-network-policy'
+import { hasName } from './evaluator'
+import { type Connection, clusterDns, type End, idOf, type Platform } from './world'
+
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16']
+
+export function isPublic({ kind, address }: End): boolean {
+  return kind === 'outside' && !privateRanges.some((range) => isInside(address, range))
+}
+
+export const isLookup = ({ server, port }: Connection): boolean => port === 53 && server.id === idOf(clusterDns)
+
+/** Returns a test of whether a connection is part of the pattern. */
+export function matcherOf(pattern: string, platform: Platform): (connection: Connection) => boolean {
+  const [client, target] = pattern.split(/ (?:->|→) /)
+  const [server, ports = '*'] = target.split(':')
+  const [hasClient, hasServer] = [client, server].map((text) => endMatcherOf(text, platform))
+  const hasPort = portMatcherOf(ports)
+  const namesDns = server === idOf(clusterDns) || /^53\b/.test(ports)
+  return (connection) =>
+    hasPort(connection) &&
+    hasClient(connection.client) &&
+    hasServer(connection.server) &&
+    (namesDns || !isLookup(connection))
+}
+
+function portMatcherOf(text: string): (connection: Connection) => boolean {
+  if (text === '*') return () => true
+  const [list, wanted = 'TCP'] = text.split('/')
+  const ranges = list.split(',').map((range) => range.split('-').map(Number))
+  return ({ port, protocol }) => protocol === wanted && ranges.some(([from, to = from]) => from <= port && port <= to)
+}
+
+export function endMatcherOf(text: string, platform: Platform): (end: End) => boolean {
+  if (text === '*') return ({ kind }) => kind === 'pod'
+  if (text === 'internet') return isPublic
+  if (text === 'nodes' || text === 'api-server') return ({ id }) => id === text
+  if (/^[\d./]+$/.test(text)) return ({ address }) => isInside(address, text.includes('/') ? text : `${text}/32`)
+  if (!text.includes('/'))
+    return (end) => hasName(text, end, platform) || text === `${end.workload?.name}.${end.namespace}`
+  const [namespace, ...rest] = text.split('/')
+  const hasPod = podMatcherOf(rest.join('/'))
+  return (end) => end.kind === 'pod' && (namespace === '*' || namespace === end.namespace) && hasPod(end)
+}
+
+function podMatcherOf(text: string): (pod: End) => boolean {
+  if (text === '*') return () => true
+  const name = text.split('/').at(-1)
+  if (!text.includes('=')) return ({ workload }) => workload?.name === name
+  const required = text.split(',').map((label) => label.split('='))
+  return ({ labels }) => required.every(([key, value]) => (value === '*' ? key in labels : labels[key] === value))
+}

@@ -1,0 +1,171 @@
+/** What the simulated user does in each kind of step. */
+import { appendFileSync } from 'node:fs'
+import { type Random, randomOf } from '../random/random'
+import { type Decision, differenceOf, makeDecisions, statedMatcherOf } from './check-choices'
+import { checkReport, recordedConnections } from './check-claims'
+import { compareReviews, compareVerdicts } from './check-commands'
+import { finishReview } from './finish-review'
+import { isLookup, matcherOf } from './patterns'
+import { openPullRequest } from './pull-request'
+import { proposalOf } from './review-output'
+import type { Step } from './scenario'
+import { refute, type Session, Violation } from './session'
+
+export async function takeStep(session: Session, step: Step): Promise<void> {
+  const random = randomOf(step.pick)
+  switch (step.kind) {
+    case 'choose':
+      return decideListed(session, pickDecision(session, random))
+    case 'choose-late':
+      return chooseLate(session, pickDecision(session, random), step.days)
+    case 'allow-usual': {
+      const usual = session.review.items.filter(({ isUsual }) => isUsual)
+      return decideListed(
+        session,
+        usual.map((item) => ({ item, choice: item.choices[0] })),
+        ['--allow', 'usual'],
+      )
+    }
+    case 'answer':
+      return answerQuestion(session, random)
+    case 'state':
+      return statePattern(session, step.pattern)
+    case 'guarantee':
+      return stateGuarantee(session, step)
+    case 'remove':
+      return removePattern(session, random)
+    case 'retype':
+      return retypeDecisions(session, random)
+    case 'apply':
+      session.applied = session.policies()
+      session.pass(random.between(1, 4))
+      return session.refresh()
+    case 'wait':
+      session.pass(step.days)
+      return session.refresh()
+    case 'compare':
+      await compareVerdicts(session, random)
+      return compareReviews(session, random)
+    case 'pull-request':
+      return openPullRequest(session, step.change, random)
+    case 'finish':
+      await finishReview(session)
+      if (session.givenUp.length > 0) await checkReport(session)
+  }
+}
+
+/** Picks one choice, if any is listed. Each is ranked by its own flags, so the pick outlasts the removal of other items in shrinking. */
+function pickDecision({ review }: Session, random: Random): Decision[] {
+  const salt = random.below(2 ** 30)
+  const rankOf = ({ choice: { args } }: Decision): number =>
+    randomOf(salt + args[0].length + Number.parseInt(args[1], 16)).below(2 ** 30)
+  const listed = review.items.flatMap((item) => item.choices.map((choice) => ({ item, choice })))
+  return listed.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, 1)
+}
+
+async function decideListed(session: Session, decisions: readonly Decision[], args?: readonly string[]): Promise<void> {
+  if (decisions.length === 0) return
+  const refusal = await makeDecisions(session, decisions, { args })
+  if (refusal !== undefined) throw new Violation('listed-choice-refused', refusal)
+}
+
+/** Passes an id after the record has grown. The review may refuse it, but must not write more than it had offered. */
+async function chooseLate(session: Session, decisions: readonly Decision[], days: number): Promise<void> {
+  const seenUntil = session.day
+  session.pass(days)
+  if ((await makeDecisions(session, decisions, { seenUntil })) !== undefined) await session.refresh()
+}
+
+async function answerQuestion(session: Session, random: Random): Promise<void> {
+  const { questions, items } = session.review
+  const question = random.pickFrom(questions.filter(({ choices }) => choices.length > 0))
+  if (question === undefined) return
+  const { args } = random.pick([proposalOf(question), random.pickFrom(question.choices)])
+  const decisions = items.flatMap((item) =>
+    item.choices.flatMap((choice) => (args.join(' ').includes(choice.args.join(' ')) ? { item, choice } : [])),
+  )
+  await decideListed(session, decisions, args)
+}
+
+/** A random pattern can be invalid or contradict a guarantee, so a refusal is no violation. */
+async function statePattern(session: Session, pattern: string): Promise<void> {
+  const before = session.closedAccess()
+  if ((await session.decide('--allow', pattern)) !== undefined) return
+  const { opened, closed } = differenceOf(session, before, session.closedAccess())
+  const [matches, isStated] = [matcherOf(pattern, session.world.platform), statedMatcherOf(session)]
+  refute(
+    'pattern-opens-more',
+    pattern,
+    opened.find((probe) => !matches(probe) && !isStated(probe)),
+  )
+  refute('pattern-closes', pattern, closed[0])
+}
+
+async function stateGuarantee(
+  session: Session,
+  { pattern, exception, isTyped }: Step & { kind: 'guarantee' },
+): Promise<void> {
+  const before = session.closedAccess()
+  if (isTyped) {
+    const line = `deny ${pattern}\n`
+    session.log.push(`echo '${line.trim()}' >> policies/portolan-decisions.txt`)
+    appendFileSync(session.path('policies/portolan-decisions.txt'), line)
+    if ((await session.decide()) !== undefined) session.editDecisions((text) => text.replace(line, ''))
+  } else await session.decide('--deny', pattern, ...(exception ? ['--except', exception] : []))
+  const { opened, closed } = differenceOf(session, before, session.closedAccess())
+  const isStated = statedMatcherOf(session)
+  refute('guarantee-changes-access', pattern, closed[0] ?? opened.find((probe) => !isStated(probe)))
+}
+
+/** Takes away a stored pattern, or a recorded connection between two workloads. */
+async function removePattern(session: Session, random: Random): Promise<void> {
+  const before = session.closedAccess()
+  const stored = session.review.summary.patterns.allowed.map(({ pattern }) => pattern)
+  const recorded = random.pickFrom(
+    recordedConnections(session).filter(
+      (one) => one.client.workload && one.server.workload && !isLookup(one) && before(one),
+    ),
+  )
+  const pattern = random.pickFrom([
+    ...stored,
+    ...(recorded ? [`${recorded.client.id} -> ${recorded.server.id}:${recorded.port}`] : []),
+  ])
+  if (pattern === undefined || (await session.decide('--remove', pattern)) !== undefined) return
+  const after = session.closedAccess()
+  const { opened, closed } = differenceOf(session, before, after)
+  const matches = matcherOf(pattern, session.world.platform)
+  const isStated = statedMatcherOf(session)
+  refute(
+    'removal-opens',
+    pattern,
+    opened.find((probe) => !isStated(probe)),
+  )
+  refute(
+    'removal-closes-more',
+    pattern,
+    closed.find((probe) => !matches(probe)),
+  )
+  if (stored.includes(pattern)) return
+  refute('removed-connection-works', pattern, [recorded].find(after))
+  session.givenUp.push(matches)
+}
+
+const retypings: readonly ((text: string) => string)[] = [
+  (text) => text.replaceAll('→', '->'),
+  (text) => text.replaceAll('->', '→'),
+  (text) => text.replaceAll(' → ', '→'),
+  (text) => text.replaceAll(/\r?\n/g, '\r\n'),
+  (text) => `${text.trimEnd().split('\n').reverse().join('\n')}\n`,
+]
+
+/** Edits the decisions without changing their meaning. */
+async function retypeDecisions(session: Session, random: Random): Promise<void> {
+  const outcome = (): string =>
+    `${session.review.status} ${session.review.items.map(({ id, code }) => `${code} ${id}`).sort()}`
+  const before = outcome()
+  const retype = random.pickFrom(retypings)
+  session.log.push(`# The user edits the decisions: ${retype}`)
+  session.editDecisions(retype)
+  await session.refresh()
+  if (outcome() !== before) throw new Violation('retyping-changes-review', `${before} became ${outcome()}`)
+}
