@@ -11,6 +11,7 @@ import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
 import { benchBlocks, benchChange } from './bench-change'
 import { benchAbsentNames, benchCheck } from './bench-check'
+import { benchCompany } from './bench-company'
 import { benchDailyJob } from './bench-daily'
 import { benchDatapath } from './bench-datapath'
 import { benchDependencies } from './bench-dependencies'
@@ -256,6 +257,7 @@ const benches = {
   hubble: () => benchHubble(isQuick ? 100_000 : 1_000_000, directory),
   stream: () => benchHubbleStream(isQuick ? 100_000 : 1_000_000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
+  company: () => benchCompany(isQuick ? [1] : [1, 2, 3], directory),
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
   daily: () => benchDailyJob(isQuick ? [1] : [1, 2, 3], isQuick ? 7 : 30, say),
   months: () => benchMonths(isQuick ? [1] : [1, 2, 3], 30, say),
