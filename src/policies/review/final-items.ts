@@ -104,18 +104,17 @@ function violationOf(
   guarantee: StatedPattern,
   connection: Replayed,
 ): ListedItem<GuaranteeViolated> {
-  const { policyIndex, inventory, judged, workspace } = assessment
+  const { policyIndex, judged, workspace } = assessment
   const { source, target, protocol, port } = connection.pair
   const example = {
     client: { title: nameOfEnd(source), of: source.of, endpoint: source.endpoint },
     server: { title: nameOfEnd(target), of: target.of, endpoint: target.endpoint },
     ports: singlePort(protocol, port),
   }
-  const canStart = (name: string): boolean => inventory.byLabel.has(name) && !judged.has(name)
   const need = claimsOf(assessment).needOf(connection)
   const homes = [...namespacesOf(connection).filter((name) => judged.has(name)), ...judged, ...workspace.keys()]
   return {
-    ...violatedItem(guarantee, { kind: 'violated', state: 'files', policyIndex, example }, canStart),
+    ...violatedItem(guarantee, { kind: 'violated', state: 'files', policyIndex, example }, assessment),
     namespace: homes[0] ?? '',
     facts: [...(need ? evidenceFacts([need]) : []), ...[source, target].flatMap((end) => twinFacts(assessment, end))],
   }
