@@ -82,7 +82,7 @@ test('a trial in several namespaces says where it can be committed', async () =>
 
 test('the internet excludes the global IPv6 ranges of the cluster', async () => {
   const { review, run } = copyOfCase('dual-stack')
-  await review('./policies -n cloud --flows ./flows.jsonl --from ./cluster.yaml --allow a5a8f363')
+  await review('./policies -n cloud --flows ./flows.jsonl --from ./cluster.yaml --allow ba85dad4')
   const codes: number[] = []
   for (const address of ['2001:db8:44:2::99', '2001:db8:44:9::1', '2001:db8:10::12', '2600::1'])
     codes.push(

@@ -38,7 +38,7 @@ describe('the evaluator', () => {
 })
 
 describe('a review', () => {
-  const allow = '--allow usual --allow 762875a2 --allow 91dc2e6b --allow 6b680e7f --allow 20fc6367'
+  const allow = '--allow usual --allow 4c6526ec --allow 91dc2e6b --allow 6b680e7f --allow 20fc6367'
 
   test('writes the internet without except, and keeps DNS and the database', async () => {
     const copy = copyOfCase('eks')

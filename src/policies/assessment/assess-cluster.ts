@@ -6,6 +6,7 @@ import { createContext, withPolicyEngineOf } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
+import { hasDeclinedRange } from '#policies/decisions/decided-needs'
 import type { Decisions } from '#policies/decisions/decisions'
 import { type DeployedState, deployedState } from '#policies/files/deployed-state'
 import { rejectErrors } from '#policies/files/parse-policies'
@@ -13,6 +14,7 @@ import { buildNeeds, type ClusterNeeds } from '#policies/needs/build-needs'
 import { joinDeployed } from '#policies/needs/deployed-objects'
 import type { HasWrittenRule, Need } from '#policies/needs/need'
 import { withCilium } from '#policies/record/flow-engine'
+import { allowed } from '#policies/standing/judge-need'
 import { createLedger, type Ledger } from '#policies/standing/ledger'
 import { type Standing, standingOf } from '#policies/standing/standing'
 import { listTrials, type Trial, withoutTrials } from '#policies/trial/list-trials'
@@ -52,7 +54,17 @@ export function createAssessor(evidence: Evidence): Assessor {
     if (last === undefined || !hasSamePolicies(last, workspace, judged))
       last = compile(evidence, workspace, judged, last)
     last = { ...last, workspace, judged }
-    return withStandings({ ...last, decisions: decisionsOfWorkspace(workspace) })
+    const decisions = decisionsOfWorkspace(workspace)
+    return withStandings({ ...last, decisions, verdictOf: withoutDeclinedRanges(last, decisions) })
+  }
+}
+
+/** Returns verdicts in which a predicted address does not count if the user has chosen only the recorded ones. */
+function withoutDeclinedRanges({ verdictOf }: Ledger, decisions: Decisions): Ledger['verdictOf'] {
+  return (need) => {
+    const verdict = verdictOf(need)
+    const deniesOnlyPredictions = verdict.kind === 'denied' && verdict.obstacles.every(({ use }) => use.isPredicted)
+    return deniesOnlyPredictions && hasDeclinedRange(decisions, need) ? allowed : verdict
   }
 }
 

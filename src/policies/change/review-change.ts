@@ -271,7 +271,7 @@ function accept({ head }: Difference, items: readonly ListedItem[], choices: Cho
   const reasons = reasonsOf(choices)
   const lines = (choices.allow ?? []).flatMap((id) => {
     if (looksLikePattern(id)) throw badRequest(`--allow '${id}': a pattern edits the policies; state it without --base`)
-    const item = items.find((one) => one.id === id)
+    const item = items.find((one) => one.id === id || one.offerId === id)
     if (item?.section === 'guarantee') throw badRequest(`--allow ${id}: no decision accepts the item of a guarantee`)
     if (item === undefined && head.decisions.acceptances.has(id)) return []
     if (item === undefined) throw badRequest(`--allow ${id}: the change has no item with this id`)

@@ -10,6 +10,7 @@ import {
   failedPublicClients,
   hasPassed,
   homeOf,
+  isPrediction,
   type Need,
   publicClients,
 } from '#policies/needs/need'
@@ -25,6 +26,7 @@ export function isDecided(deciding: Deciding, need: Need): boolean {
   if (isOutsideStatedPorts(deciding, need)) return true
   if (deciding.decisions.byId.size === 0) return false
   if (isDeniedByUser(deciding, need) || isInDeniedRange(deciding, need)) return true
+  if (isPrediction(need) && hasDeclinedRange(deciding.decisions, need)) return true
   const stillHolds = ({ verb, time = 0, isUndeclared }: Decision): boolean =>
     verb !== 'retire' || (need.lastSeen <= time && !(isUndeclared && need.reasons.size > 0))
   if (decisionsOf(deciding, need).some(stillHolds)) return true
@@ -36,18 +38,28 @@ export function isDecided(deciding: Deciding, need: Need): boolean {
   )
 }
 
-/** A need for the next port of a range is a guess. A pattern with a range for the same ends says what the ports really are. */
+/** A need for the next port of a range is a guess. A pattern for the same ends says what the ports really are. */
 function isOutsideStatedPorts({ decisions, inventory }: Deciding, { follows, group, facts, uses }: Need): boolean {
   const pair = uses[0]?.pair
   if (follows === undefined || pair === undefined || facts.length > 0 || !group?.widening?.portSource) return false
   return decisions.patterns.some(({ verb, pattern: { client, server, ports } }) => {
     if (verb !== 'allow' || ports?.protocol !== pair.protocol || ports.ranges === 'any') return false
     return (
-      ports.ranges.some((range) => range.from < range.to && hasPort(range, follows.port)) &&
+      ports.ranges.some((range) => hasPort(range, follows.port)) &&
       includesEndpoint(inventory, client, pair.source.endpoint) &&
       includesEndpoint(inventory, server, pair.target.endpoint)
     )
   })
+}
+
+/** The id under which the choice of only the recorded addresses or ports of a need's group is stored. */
+export function idOfDeclinedRange(need: Need): string {
+  return itemId('fragile', homeOf(need), `only the recorded ${need.group?.key}`)
+}
+
+/** True if the user prefers the recorded addresses or ports of a need to the range that has the next ones too. */
+export function hasDeclinedRange({ acceptances }: Decisions, need: Need): boolean {
+  return acceptances.size > 0 && acceptances.has(idOfDeclinedRange(need))
 }
 
 /** The denial of the public clients of a range of ports is stored once, with the id of their item. */

@@ -14,10 +14,11 @@ export type Choice = {
 export type Effect =
   /** With `isBlocked`, the connections fail today. */
   | { readonly kind: 'allow-connections' | 'block-connections'; readonly count: number; readonly isBlocked: boolean }
-  | { readonly kind: 'allow-addresses'; readonly count: number }
+  | { readonly kind: 'allow-addresses'; readonly count: number; readonly addresses: readonly string[] }
+  | { readonly kind: 'allow-ports'; readonly ports: readonly number[] }
   | { readonly kind: 'allow-internet'; readonly port: number }
   /** `admits` names the range of peers or ports that the rule has in place of the recorded ones. */
-  | { readonly kind: 'allow-range'; readonly admits: string }
+  | { readonly kind: 'allow-range'; readonly admits: string; readonly exceptPorts?: readonly number[] }
   | { readonly kind: 'allow-name' }
   /** One end of the rule, or both, has the labels that the next member of a family has too. */
   | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd; readonly ports: string }
@@ -59,6 +60,8 @@ export type Risk =
   | {
       readonly kind:
         | 'address-can-change'
+        | 'port-can-change'
+        | 'moved-to-internet'
         | 'next-member-fails'
         | 'may-be-rarely-needed'
         | 'data-can-leave'
@@ -68,6 +71,10 @@ export type Risk =
   | { readonly kind: 'admits-every-client' | 'admits-everyone-for-nodes' | 'admits-every-address' }
   | { readonly kind: 'admits-peers'; readonly peers: string; readonly includesPods: boolean }
   | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
+  /** The user has blocked these, and the rule cannot leave them out. */
+  | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
+  /** The plugin cannot filter by name, so a rule for one of these servers of the same client can undo a denial. */
+  | { readonly kind: 'undone-by-wide-rule' | 'undone-by-shared-address'; readonly servers: readonly string[] }
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }
   /** `others` have the labels of a family, and not its connection. */
   | { readonly kind: 'admits-other-members'; readonly others: readonly string[] }

@@ -49,7 +49,7 @@ export type Fact =
   | { readonly kind: 'only-through-trial' }
   /** `exception` is the narrower pattern that would allow the connection. */
   | { readonly kind: 'against-guarantee'; readonly guarantee: string; readonly exception: string | null }
-  | { readonly kind: 'trial-against-guarantee'; readonly guarantee: string }
+  | { readonly kind: 'trial-against-guarantee' | 'offer-against-guarantee'; readonly guarantee: string }
   /** The wider rule that a choice writes, in the form that the user can edit. */
   | { readonly kind: 'offered-pattern'; readonly pattern: string }
   | { readonly kind: 'command'; readonly purpose: 'start-trial' | 'delete-policy'; readonly command: string }

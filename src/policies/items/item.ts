@@ -14,6 +14,10 @@ export type AnySituation = { readonly kind: string }
 
 export type Item<Situation extends AnySituation = AnySituation> = DecisionScope & {
   readonly id: string
+  /** The id that its choices print, if `id` would stay the same although its rules admit something else. */
+  readonly offerId?: string | undefined
+  /** Set if its rule is wider than its one connection. This id allows only what was recorded. */
+  readonly connectionId?: string | undefined
   /** The ids that earlier releases gave it. */
   readonly formerIds?: readonly string[]
   /** Decides whether it blocks READY. */
@@ -30,8 +34,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly namespaces?: readonly string[]
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
-  /** Further choices, each with its own id, which store or withdraw patterns. */
-  readonly patternOffers?: readonly Item[]
+  /** Further choices, each with its own id: a narrower rule, or patterns to store or withdraw. */
+  readonly furtherOffers?: readonly Item[]
 }
 
 /** What a decision about an item edits and stores. */
@@ -73,6 +77,20 @@ export type Acceptance = Pick<Decision, 'id' | 'subject' | 'period' | 'digest'> 
 
 /** An item is listed under one namespace, also if it concerns several. */
 export type ListedItem<Situation extends AnySituation = AnySituation> = Item<Situation> & { readonly namespace: string }
+
+/** The ids of a further choice, which must have none of those of its item. */
+export function withOnlyId(id: string): Required<Pick<Item, 'id' | 'formerIds' | 'offerId' | 'connectionId'>> {
+  return { id, formerIds: [], offerId: undefined, connectionId: undefined }
+}
+
+/** The item itself, and each of its choices that has another id. */
+export function offersOf(item: Item): readonly Item[] {
+  return [item, ...(item.alternative === undefined ? [] : [item.alternative]), ...(item.furtherOffers ?? [])]
+}
+
+export function hasId(item: Item, id: string): boolean {
+  return item.id === id || item.offerId === id
+}
 
 export function verbsOf({ choices }: Pick<Item, 'choices'>): readonly ChoiceVerb[] {
   return choices.map(({ verb }) => verb)

@@ -5,8 +5,9 @@ import { compareText, joinWithLimit } from '#base/text'
 import { itemId } from '#policies/decisions/ids'
 import type { Need, Side } from '#policies/needs/need'
 import { reviewSections } from '#wire/review-sections'
+import { blocking, type Choice } from './choices'
 import { type BlockedFact, distinctValues, evidenceFacts, type Fact } from './facts'
-import type { AnySituation, ListedItem } from './item'
+import type { AnySituation, Item, ListedItem } from './item'
 
 export type Members<Situation extends AnySituation = AnySituation> = readonly [
   ListedItem<Situation>,
@@ -32,6 +33,7 @@ export function joinedFields(members: Members): Omit<ListedItem, 'situation' | '
   const bulkWords = new Set(members.map(({ takenBy }) => takenBy))
   return {
     id: members.length === 1 ? members[0].id : itemId(kind, '', ids.join()),
+    offerId: offerIdOf(members),
     formerIds: members.length === 1 ? (members[0].formerIds ?? []) : [],
     kind,
     section,
@@ -42,6 +44,23 @@ export function joinedFields(members: Members): Omit<ListedItem, 'situation' | '
     parts: members.flatMap(({ parts }) => parts),
     members,
   }
+}
+
+function offerIdOf(members: Members): string | undefined {
+  if (members.length === 1 || members.every(({ offerId }) => offerId === undefined)) return members[0].offerId
+  return idOfAllOffers(members)
+}
+
+/** The id of a choice that takes the offer of each of these items. */
+export function idOfAllOffers(items: readonly Item[]): string {
+  return itemId(
+    'denied',
+    '',
+    `offers ${items
+      .map(({ id, offerId = id }) => offerId)
+      .sort()
+      .join()}`,
+  )
 }
 
 const summedFacts: ReadonlySet<Fact['kind']> = new Set(['traffic', 'not-recorded', 'declared', 'blocked'])
@@ -70,6 +89,12 @@ function addBlocked(a: BlockedFact, b: BlockedFact): BlockedFact {
     workedDays: Math.max(a.workedDays, b.workedDays),
     policies: [...new Set([...a.policies, ...b.policies])],
   }
+}
+
+/** The choice that blocks every member, with their risks. */
+export function joinedDenial(members: Members, count: number, isBlocked: boolean): Choice {
+  const risks = members.flatMap(({ choices }) => choices.flatMap((own) => (own.verb === 'deny' ? own.risks : [])))
+  return { ...blocking(count, isBlocked), risks: distinctValues(risks) }
 }
 
 /** Names the ends at one side of these needs. */

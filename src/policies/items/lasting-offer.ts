@@ -1,15 +1,13 @@
 /** The second id of an item about single addresses, which writes a rule that holds when those addresses change. */
 
 import { canAllowNames, policySupportOf } from '#diagnosis/context/platform/plugin-view'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type ItemKind, itemId } from '#policies/decisions/ids'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
 import { type Need, portTitle, type Widening } from '#policies/needs/need'
 import { choice } from './choices'
-import type { ListedItem } from './item'
+import { type ListedItem, withOnlyId } from './item'
 import type { Members } from './join-items'
-
-export type Offering = Pick<ClusterAssessment, 'context' | 'inventory'>
+import type { Offering } from './offer'
 
 /** Without `widening`, the rule has the name of the server. Needs with the same `key` share the offer. */
 export type LastingRule = { readonly key: string; readonly widening?: Widening }
@@ -42,8 +40,7 @@ export function lastingOffer(joined: ListedItem, members: Members, rule: Lasting
   const choices = [choice('allow', effect)]
   const offerOf = ({ alternative: _, ...member }: ListedItem): ListedItem => ({
     ...member,
-    id,
-    formerIds: [],
+    ...withOnlyId(id),
     widening,
     choices,
     adds: member.kind === 'fragile' ? 'lasting' : 'current',

@@ -7,6 +7,7 @@ import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rul
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemKinds } from '#policies/decisions/ids'
+import { withCheckedOffers } from './check-offers'
 import { type AppliedPolicyOpen, appliedOpenItems } from './codes/applied-policy-open'
 import { type BaselineOffered, baselineItems } from './codes/baseline-offered'
 import type { ClaimRefuted } from './codes/claim-refuted'
@@ -88,7 +89,7 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
   // Items with one cause become one, also across namespaces.
   const ofNeeds = joinSharedServers(assessment, joinPossibleFamilies(assessment, joinMovedServers(assessment, own)))
   return [
-    ...joinUnusedEnds(joinFragilePeers(assessment, ofNeeds)),
+    ...joinUnusedEnds(joinFragilePeers(assessment, ofNeeds)).map((item) => withCheckedOffers(assessment, item)),
     ...baselineItems(assessment, withFiles),
     ...dnsProxyItems(withFiles),
     ...forgottenTrialItems(views),

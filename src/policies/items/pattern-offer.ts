@@ -16,15 +16,15 @@ import { parsePattern } from '#policies/patterns/parse-pattern'
 import { type Pattern, type PatternEnd, printEnd, printPorts } from '#policies/patterns/pattern'
 import { type Choice, choice, type FamilyEnd, type Risk } from './choices'
 import { distinctValues } from './facts'
-import type { Item } from './item'
-import type { Offering } from './lasting-offer'
+import { type Item, withOnlyId } from './item'
+import type { Offering } from './offer'
 
 /** With the id of its only pattern, the decision is repeated and undone as that of any pattern. */
 export function patternOffer(item: Item, patterns: readonly Pattern[], allowing: Choice): Item {
   const stated = patterns.map((pattern) => statePattern({ verb: 'allow', pattern }))
   const ids = stated.map(({ id }) => id).join()
   const id = stated.length === 1 ? ids : itemId(item.kind, '', `patterns ${ids}`)
-  return { ...item, id, formerIds: [], patterns: stated.map(({ text }) => text), choices: [allowing] }
+  return { ...item, ...withOnlyId(id), patterns: stated.map(({ text }) => text), choices: [allowing] }
 }
 
 /** `patterns` differ only in a namespace or an address. Without any, there is no offer. */

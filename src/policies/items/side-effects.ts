@@ -87,7 +87,7 @@ export function unusualAdmitted(
   return others.length === 0 ? [] : [{ kind: 'admits-unusual', connections: others.map(needTitle) }]
 }
 
-function isInWidening({ peer }: Widening, need: Need, side: Side): boolean {
+export function isInWidening({ peer }: Widening, need: Need, side: Side): boolean {
   if (peer?.kind !== 'ranges') return peer?.kind === 'world' && need[side].kind === 'public'
   return need.uses.some(({ pair }) => {
     const { endpoint } = pair[side]

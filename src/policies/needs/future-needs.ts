@@ -180,7 +180,10 @@ function addAddressesOfName(
     }
     const own = new Set(need.uses.map(recordedAddressOf))
     const others = [...addresses.keys(), ...(range && !need.group ? [range.next] : [])].filter((one) => !own.has(one))
-    const uses = others.flatMap((address) => usesAt(sources, need, { kind: 'address', address, dnsName }))
+    const uses = others.flatMap((address) => {
+      const atAddress = usesAt(sources, need, { kind: 'address', address, dnsName })
+      return addresses.has(address) ? atAddress : atAddress.map((use) => ({ ...use, isPredicted: true }))
+    })
     // A declaration has only a placeholder for the address.
     need.uses.splice(0, need.facts.length === 0 ? need.uses.length : 0, ...uses)
     if (range === undefined) continue

@@ -60,6 +60,8 @@ export type Use = {
   readonly isProbe?: boolean
   /** The address of a name is unknown, and could be this one. */
   readonly isGuess?: boolean
+  /** No flow has this address. It stands for the next one of a peer whose addresses keep changing. */
+  readonly isPredicted?: boolean
 }
 
 /** A use that cannot happen again, while its need goes on with other uses. */
@@ -235,6 +237,14 @@ export function addressesOf({ uses }: Need): readonly string[] {
   return [...new Set(ips.map(printIp))].sort()
 }
 
+/** The addresses that the record has for the server, also from its other clients. A rule for addresses lists these. */
+export function knownAddressesOf({ uses }: Need): readonly string[] {
+  const ips = uses.flatMap(({ pair: { target }, isPredicted, isGuess }) =>
+    !isPredicted && !isGuess && target.endpoint.kind === 'address' ? target.endpoint.ip : [],
+  )
+  return [...new Set(ips.map(printIp))].filter((address) => address !== anyAddress).sort()
+}
+
 export function portTitle({ port, protocol }: Pick<Need, 'port' | 'protocol'>): string {
   if (port === 0) return protocol === 'TCP' ? '' : ` (${protocol})`
   return `:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`
@@ -247,6 +257,11 @@ export function needTitle(need: NeedEnds): string {
 export const isPing = ({ protocol }: Pick<Need, 'protocol'>): boolean => protocol.startsWith('ICMP')
 
 export const isGuessed = ({ uses }: Need): boolean => uses.some(({ isGuess }) => isGuess)
+
+/** True if the need only stands for the next address or port of a group whose recorded ones keep changing. */
+export function isPrediction({ facts, reasons, group }: Need): boolean {
+  return facts.length === 0 && reasons.size === 0 && group?.widening !== undefined
+}
 
 export function hasPassed({ facts }: Need): boolean {
   return facts.length === 0 || facts.some(({ isAllowed }) => isAllowed)

@@ -199,7 +199,8 @@ function isCovered(plan: Plan, chosen: ChosenRules, change: AccessChange): boole
 
 /** Classes cannot tell two names with one address apart, nor a used rule from an idle one. */
 function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly Excess[] {
-  const items = new Map(rules.flatMap(({ item }) => item.connections.map((need) => [need.key, item] as const)))
+  const allowing = [...new Set(rules.map(({ item }) => item))]
+  const items = new Map(allowing.flatMap((item) => item.connections.map((need) => [need.key, item] as const)))
   const closed = new Set(removed.flatMap(({ connections }) => connections.map(({ key }) => key)))
   // The needs that depended on a rule for everyone become items of their own.
   const closesAll = removed.some(
@@ -216,8 +217,15 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
           ownersOf(own).some((owner) => ownersOf(need).includes(owner)),
       ),
     )
+  // A rule for the recorded addresses is not meant to admit the predicted ones.
+  const isExact = ({ key }: Need): boolean => items.has(key) && items.get(key)?.widening === undefined
   const obstacleOf = (assessed: Pick<Assessed, 'namespace' | 'verdictOf'>, need: Need): Obstacle | undefined =>
-    assessed.verdictOf(need).obstacles.find(({ direction }) => ownDirections(assessed, need).includes(direction))
+    assessed
+      .verdictOf(need)
+      .obstacles.find(
+        ({ direction, use }) =>
+          ownDirections(assessed, need).includes(direction) && !(use.isPredicted && isExact(need)),
+      )
   return before.needs.flatMap((need): readonly Excess[] => {
     const { key } = need
     const [was, is] = [obstacleOf(before, need) !== undefined, obstacleOf(after, need) !== undefined]

@@ -19,7 +19,7 @@ import type { RuleDraftAddition, RulePeer } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import type { ChosenRules } from './check-plan'
-import { exceptDenied, type RunDecisions } from './except-denied'
+import { exceptDenied, type RunDecisions, withoutDeniedPorts } from './except-denied'
 import { describeUse } from './rule-comments'
 import { rulesOfUses } from './rules-of-uses'
 import { selectTarget } from './write-rules'
@@ -33,7 +33,8 @@ export function chooseRules(
 ): readonly ChosenRules[] {
   const { hasCiliumPolicies, hasNameRules, namePolicyKind } = policySupportOf(assessed.context)
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
-  const ofItem = item.widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.id}]`
+  const ofItem =
+    item.widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.connectionId ?? item.id}]`
   return item.connections.flatMap((need) => {
     const obstacles = obstaclesOf(assessed, item, need)
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
@@ -54,7 +55,7 @@ export function chooseRules(
         ...{ need, direction, uses, named, hasNameRules },
         namePolicyKind: isPing(need) ? undefined : namePolicyKind,
         widePeer: widening && exceptDenied(widening, need, direction === 'ingress' ? 'source' : 'target', run),
-        widePorts: item.widening?.ports,
+        widePorts: item.widening?.ports && withoutDeniedPorts(item.widening.ports, need, run),
         isPortOnly: isUnnamable(assessed, need),
       }
       const rules = (kind: PolicyKind): readonly RuleDraftAddition[] =>
@@ -70,9 +71,10 @@ export function chooseRules(
 }
 
 /** Nothing denies a need that only gets a rule that lasts, so the ends of its present rules stand in. */
-function obstaclesOf(assessed: Judging & EditScope, { adds, parts }: Item, need: Need): readonly Obstacle[] {
+function obstaclesOf(assessed: Judging & EditScope, { adds, parts, widening }: Item, need: Need): readonly Obstacle[] {
   if (adds === 'next') return obstaclesOfNextRelease(assessed, need)
-  if (adds !== 'lasting') return removableObstacles(assessed, need)
+  if (adds !== 'lasting')
+    return removableObstacles(assessed, need).filter(({ use }) => widening !== undefined || !use.isPredicted)
   const uses = assessed.usesOf(need).filter(({ isProbe }) => !isProbe)
   return [...new Set(parts.map(({ policy }) => policy.direction))].flatMap((direction) =>
     uses.map((use) => ({ direction, policies: [], isByRule: false, use })),

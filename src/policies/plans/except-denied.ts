@@ -1,8 +1,10 @@
-/** Leaves the addresses that the user has denied out of a new rule for a range or the internet. */
+/** Leaves the addresses and ports that the user has denied out of a new rule for a range or the internet. */
 
 import { parseIp, printIp } from '#base/ip'
+import type { PortRange } from '#base/port-range'
 import { containsIp, hostPrefix } from '#base/prefix'
 import type { DecidedConnection } from '#policies/decisions/decisions'
+import { deniedPortsIn } from '#policies/items/check-offers'
 import type { Need, Side, Widening } from '#policies/needs/need'
 import type { RulePeer } from '#policies/rules/rule-draft'
 
@@ -41,6 +43,14 @@ export function exceptDenied(
     return { ...block, except: [...block.except, ...inside.map(hostPrefix)] }
   })
   return { ...peer, blocks }
+}
+
+/** Returns the parts of a range that remain without the ports that the user has denied between the ends of a need. */
+export function withoutDeniedPorts(range: PortRange, need: Need, { denied }: RunDecisions): readonly PortRange[] {
+  const holes = deniedPortsIn(range, need, denied)
+  return [range.from - 1, ...holes]
+    .map((before, at) => ({ from: before + 1, to: (holes[at] ?? range.to + 1) - 1 }))
+    .filter(({ from, to }) => from <= to)
 }
 
 function hasAddress({ uses }: Need, side: Side, address: string): boolean {

@@ -21,11 +21,12 @@ import {
 import { unknownItem } from '#policies/items/codes/connection-unknown'
 import { familyConnectionOf } from '#policies/items/family-connections'
 import { alone } from '#policies/items/group-needs'
-import type { Item, ListedItem, RulePart } from '#policies/items/item'
+import { hasId, type Item, type ListedItem, offersOf, type RulePart } from '#policies/items/item'
 import { joinedFields } from '#policies/items/join-items'
 import { idOfLastingRule, type LastingRule, lastingRuleOf } from '#policies/items/lasting-offer'
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
+import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf, prefixOf } from '#policies/items/rule-parts'
 import { theInternet } from '#policies/needs/address-ranges'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
@@ -68,21 +69,14 @@ export function only(closed: ClosedDirections, namespace: string): ClosedDirecti
 }
 
 function withId<Found extends Item>(items: readonly Found[], id: string): Found | undefined {
-  return items.find((item) => item.id === id) ?? items.find(({ formerIds }) => formerIds?.includes(id))
+  return items.find((item) => hasId(item, id)) ?? items.find(({ formerIds }) => formerIds?.includes(id))
 }
 
 export function findOpenItem(listing: Listing, id: string): ListedItem | undefined {
   const isCluster = listing.assessment.judged.size > 1
   return (
     withId(listing.items, id) ??
-    withId(
-      listing.items.flatMap(({ alternative = [], patternOffers = [], members = [], namespace }) =>
-        [alternative, patternOffers, members, members.flatMap((member) => member.alternative ?? [])]
-          .flat()
-          .map((one) => ({ namespace, ...one })),
-      ),
-      id,
-    ) ??
+    withId(furtherOffersOf(listing), id) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??
     withId(everyBaseline(listing), id) ??
     (isCluster
@@ -91,6 +85,21 @@ export function findOpenItem(listing: Listing, id: string): ListedItem | undefin
     findFormerGroup(listing, id)
   )
 }
+
+/** The choices of the listed items that have another id, and the members with their own. */
+const furtherOffersOf = memoize(({ items }: Listing): readonly ListedItem[] =>
+  items.flatMap((item) => {
+    const ofMembers = (item.members ?? []).flatMap((member) =>
+      offersOf(member).map((offer) => ({ namespace: member.namespace ?? item.namespace, ...offer })),
+    )
+    return [
+      ...offersOf(item)
+        .slice(1)
+        .map((offer) => ({ namespace: item.namespace, ...offer })),
+      ...ofMembers,
+    ]
+  }),
+)
 
 function findFormerGroup(listing: Listing, id: string): ListedItem | undefined {
   if (needOfId(listing.assessment, id) !== undefined) return undefined
@@ -141,8 +150,16 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
       const { kind, isPartlyAllowed } = view.verdictOf(one)
       return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
     })
-    const groups = isAlone ? [] : itemsWithoutFamilies(view, allowed).flatMap((one) => [one, internetChoiceOf(one)])
-    const item = withId(groups, id) ?? (need && allowed.includes(need) ? deniedItem(view, alone(need)) : undefined)
+    const possibleOffersOf = (one: Item): readonly Item[] => [
+      one,
+      internetChoiceOf(one),
+      ...recordedOffers(view, one, []),
+    ]
+    const groups = isAlone ? [] : itemsWithoutFamilies(view, allowed).flatMap(possibleOffersOf)
+    const item =
+      withId(groups, id) ??
+      groups.find(({ connectionId }) => connectionId === id) ??
+      (need && allowed.includes(need) ? deniedItem(view, alone(need)) : undefined)
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
+import type { PortRange } from '#base/port-range'
 import { hostPrefix } from '#base/prefix'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { NamePolicyKind } from '#objects/model/policy-kinds'
@@ -21,7 +22,7 @@ export type WantedRules = {
   readonly named: RulePeer | undefined
   /** A wider peer, which replaces the other end. */
   readonly widePeer?: Widening['peer']
-  readonly widePorts?: Widening['ports']
+  readonly widePorts?: readonly PortRange[] | undefined
   /** Set if no rule can name the other end. */
   readonly isPortOnly?: boolean
   readonly hasNameRules: boolean
@@ -53,7 +54,8 @@ const everyone: RulePeer = { kind: 'anywhere', entities: ['all'] }
 
 function portsOf({ need, widePorts }: WantedRules, rule: Partial<Pick<PeerRule, 'ports'>>): readonly PolicyPort[] {
   const { protocol, port } = need
-  if (widePorts !== undefined) return [{ protocol, port: widePorts.from, endPort: widePorts.to }]
+  if (widePorts !== undefined)
+    return widePorts.map(({ from, to }) => ({ protocol, port: from, ...(to > from && { endPort: to }) }))
   // The rule of a recorded query has its protocol, and DNS needs the other one too.
   const isOwn = !isPing(need) && !need.group?.isStandard && need.facts.length + need.reasons.size > 0
   return (isOwn ? rule.ports : undefined) ?? [{ protocol, port }]

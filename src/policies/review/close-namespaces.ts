@@ -15,7 +15,7 @@ import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { choiceVerbs } from '#policies/items/choices'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
-import type { Item, ListedItem } from '#policies/items/item'
+import { hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { type ClosedDirections, listItems, type Situation } from '#policies/items/list-items'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { type Need, ownersOf, subjectOf } from '#policies/needs/need'
@@ -116,8 +116,8 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
   let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
   const families = before.items
-    .flatMap((item) => [item, item.alternative ?? [], item.patternOffers ?? []].flat())
-    .filter(({ id, patterns }) => patterns !== undefined && setting.allow?.includes(id))
+    .flatMap(offersOf)
+    .filter((offer) => offer.patterns !== undefined && setting.allow?.some((id) => hasId(offer, id)))
   if (families.length > 0) return decideFamilies(given, judged, setting, families)
   if (isRepair(before, setting)) return repair(given, closing, judged, setting)
   const shown = before
@@ -189,7 +189,7 @@ function decideFamilies(
       ),
     )
     .map(({ id }) => id)
-  const others = allow.filter((word) => !families.some(({ id }) => id === word))
+  const others = allow.filter((word) => !families.some((family) => hasId(family, word)))
   const ids = [...new Set([...others, ...[...asked, ...members].filter((id) => !deny.includes(id))])]
   const outcome = decide(next, judged, { ...setting, allow: ids })
   return {

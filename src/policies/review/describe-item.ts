@@ -8,11 +8,14 @@ import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import type { Choice } from '#policies/items/choices'
 import { type Fact, type RecordedTraffic, recordedTrafficOf } from '#policies/items/facts'
 import type { AnySituation, Item, RulePart } from '#policies/items/item'
+import { admittedBy } from '#policies/items/offer'
 import type { End, Need } from '#policies/needs/need'
 import type { ReviewSection } from '#wire/review-sections'
 
 export type ReviewItem<Situation extends AnySituation> = {
   readonly id: string
+  /** The id in its own choices, if that is not `id`. It hashes what they admit. */
+  readonly offerId?: string
   readonly code: Situation['kind']
   readonly kind: ItemKind
   readonly section: ReviewSection
@@ -29,7 +32,12 @@ export type ReviewItem<Situation extends AnySituation> = {
 }
 
 /** `args` are the words of `policy review` that make this choice. */
-export type ReviewChoice = Required<Choice> & { readonly id: string; readonly args: readonly string[] }
+export type ReviewChoice = Required<Choice> & {
+  readonly id: string
+  readonly args: readonly string[]
+  /** What its new rules admit, each as a pattern where the grammar has words for it. */
+  readonly admits?: readonly string[]
+}
 
 /** `source` and `destination` are `NAMESPACE/KIND/NAME` for a workload or a pod. */
 export type ReviewConnection = {
@@ -60,13 +68,14 @@ export function describeItem<Situation extends AnySituation>(
   view: Assessed,
   item: Item<Situation>,
 ): ReviewItem<Situation> {
-  const { id, kind, section, title, situation, alternative, patternOffers = [] } = item
-  const allowing = alternative === undefined ? [] : choicesOf(alternative).filter(({ verb }) => verb === 'allow')
-  const wider = [...allowing, ...patternOffers.flatMap(choicesOf)]
-  const own = choicesOf(item)
+  const { id, kind, section, title, situation, alternative, furtherOffers = [] } = item
+  const allowing = alternative === undefined ? [] : choicesOf(view, alternative).filter(({ verb }) => verb === 'allow')
+  const wider = [...allowing, ...furtherOffers.flatMap((offer) => choicesOf(view, offer))]
+  const own = choicesOf(view, item)
   const recorded = recordedTrafficOf(item.connections)
   return {
     id,
+    ...(item.offerId !== undefined && { offerId: item.offerId }),
     code: situation.kind,
     kind,
     section,
@@ -80,7 +89,11 @@ export function describeItem<Situation extends AnySituation>(
   }
 }
 
-function choicesOf({ id, choices }: Item): readonly ReviewChoice[] {
+function choicesOf(view: Assessed, offer: Item): readonly ReviewChoice[] {
+  const { choices, kind, patterns } = offer
+  const id = offer.offerId ?? offer.id
+  const writesRules =
+    offer.offer === undefined && (kind === 'denied' || patterns !== undefined || offer.adds === 'lasting')
   return choices.map(({ verb, effect, risks, isSuggested = false }) => ({
     verb,
     id,
@@ -88,6 +101,12 @@ function choicesOf({ id, choices }: Item): readonly ReviewChoice[] {
     effect,
     risks,
     isSuggested,
+    ...(verb === 'allow' &&
+      writesRules && {
+        admits: admittedBy(view, offer)
+          .slice(0, maxConnections)
+          .map(({ text }) => text),
+      }),
   }))
 }
 

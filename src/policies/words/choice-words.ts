@@ -16,14 +16,18 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
         return `Allow ${these(effect.count)}. ${effect.count === 1 ? 'It works' : 'They work'} once you apply the files.`
       return `Allow ${these(effect.count)}. The policies then let ${effect.count === 1 ? 'it' : 'them'} through.`
     case 'block-connections':
+      if (risks.some(({ kind }) => kind === 'undone-by-wide-rule' || kind === 'undone-by-shared-address'))
+        return `Block ${these(effect.count)}, unless the rule for another server lets ${effect.count === 1 ? 'it' : 'them'} through.`
       if (effect.isBlocked) return `Keep ${these(effect.count)} blocked.`
       return `Block ${these(effect.count)}. ${effect.count === 1 ? 'It fails' : 'They fail'} once the policies are enforced.`
     case 'allow-addresses':
-      return `Allow only its ${effect.count === 1 ? 'recorded address' : `${effect.count} recorded addresses`}.`
+      return `Allow only its ${effect.count === 1 ? 'recorded address' : `${effect.count} recorded addresses`}, ${joinWithLimit(effect.addresses, 3)}.`
+    case 'allow-ports':
+      return `Allow only ${effect.ports.length === 1 ? 'port' : 'the ports'} ${joinWithLimit(effect.ports.map(String), 8)}.`
     case 'allow-internet':
       return `Allow every server on the internet, on port ${effect.port}.`
     case 'allow-range':
-      return `Allow ${effect.admits}, which is more than the record shows.`
+      return `Allow ${effect.admits}, which is more than the record shows.${wordExceptedPorts(effect.exceptPorts)}`
     case 'allow-name':
       return 'Add a rule for the name, which holds when its address changes.'
     case 'allow-family':
@@ -73,6 +77,10 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
   }
 }
 
+function wordExceptedPorts(ports: readonly number[] = []): string {
+  return ports.length === 0 ? '' : ` The rule leaves out ${joinWithLimit(ports.map(String), 5)}, which you blocked.`
+}
+
 function these(count: number): string {
   return count === 1 ? 'it' : 'all of them'
 }
@@ -106,6 +114,16 @@ export function wordRisk(risk: Risk): string {
   switch (risk.kind) {
     case 'address-can-change':
       return 'The call fails when the server gets another address.'
+    case 'port-can-change':
+      return 'The call fails when the server gets another port.'
+    case 'moved-to-internet':
+      return 'The name had a private address, and now leads to the internet. A forged DNS record looks the same.'
+    case 'admits-denied':
+      return `It also lets ${joinWithLimit(risk.connections, 5)} through, which you blocked.`
+    case 'undone-by-wide-rule':
+      return `The network plugin cannot filter by name. To keep it blocked, allow ${joinWithLimit(risk.servers, 3)} only by address.`
+    case 'undone-by-shared-address':
+      return `It shares an address with ${joinWithLimit(risk.servers, 3)}. The network plugin cannot filter by name, so it allows both or neither.`
     case 'next-member-fails':
       return 'The call fails for any later one that has other labels.'
     case 'may-be-rarely-needed':

@@ -73,6 +73,8 @@ export function wordFact(fact: Fact): readonly FactLine[] {
       ]
     case 'trial-against-guarantee':
       return [note(`its trial would break the guarantee: never ${fact.guarantee}`)]
+    case 'offer-against-guarantee':
+      return [note(`a wider rule is not offered, because of the guarantee: never ${fact.guarantee}`)]
     case 'offered-pattern':
       return [patternLine('to allow more or less than the offer, edit its pattern:', fact.pattern)]
     case 'command':

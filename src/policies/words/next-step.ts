@@ -64,7 +64,7 @@ function takes({ choices }: AnyItem, verb: string): boolean {
 }
 
 function allowFlags(items: readonly AnyItem[]): string {
-  return items.map(({ id }) => `--allow ${id}`).join(' ')
+  return items.map(({ id, offerId = id }) => `--allow ${offerId}`).join(' ')
 }
 
 /** A server that no request has reached has not made its own calls yet, and these would be blocked next. */

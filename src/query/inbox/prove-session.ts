@@ -113,7 +113,13 @@ export function digestsOf({
   // The items of a namespace that stays open are only a preview, which no question shows.
   const items = reports.flatMap((report) => (report.affectsStatus || !isCluster ? report.items : []))
   const digestOfAll = (some: typeof items): string =>
-    digestOf(some.flatMap(({ id, connections }) => [id, ...connections.map((one) => one.id)]))
+    digestOf(
+      some.flatMap(({ id, connections, choices }) => [
+        id,
+        ...connections.map((one) => one.id),
+        ...choices.flatMap(({ admits = [] }) => admits),
+      ]),
+    )
   return new Map([
     ...[...groupBy(items, ({ id }) => id)].map(([id, same]) => [id, digestOfAll(same)] as const),
     [usualId, digestOfAll(items.filter(({ takenBy }) => takenBy === 'usual'))],

@@ -107,13 +107,13 @@ export function resultOfChange(change: ChangeReview): ChangeResult {
 }
 
 function resultOfItem(item: AnyItem): ItemResult {
-  const { id, code, kind, section, title, facts, takenBy, connections, rules } = item
+  const { id, offerId = id, code, kind, section, title, facts, takenBy, connections, rules } = item
   const [, ...shared] = facts
   const choices = orderedChoices(item).map((choice): ChoiceResult => {
     const { text, risks } = wordChoice(item, choice)
     return { ...choice, text, warnings: risks }
   })
-  const internetId = item.choices.find((choice) => choice.id !== id && choice.effect.kind === 'allow-internet')?.id
+  const internetId = item.choices.find((choice) => choice.id !== offerId && choice.effect.kind === 'allow-internet')?.id
   const command = shared.find((fact) => fact.kind === 'command')?.command
   const { recorded } = item
   return {
@@ -125,7 +125,7 @@ function resultOfItem(item: AnyItem): ItemResult {
     facts,
     choices,
     evidence: wordItem({ ...item, rules: [], choices: [] }, null).facts.map((line) => wordEvidence(line, command)),
-    decisions: item.choices.flatMap((choice) => (choice.id === id ? choice.verb : [])),
+    decisions: item.choices.flatMap((choice) => (choice.id === offerId ? choice.verb : [])),
     isRoutine: takenBy !== null,
     isUsual: takenBy === 'usual',
     isBlocked: section === 'blocked',

@@ -66,7 +66,8 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
         acceptance,
         {
           ...choice('remove', { kind: 'enforce-denial', count: (isWide ? wide : parts).length, isUsed: isWide }),
-          isSuggested: true,
+          // Deleting a wide rule also cuts the wanted servers behind it.
+          isSuggested: !isWide,
         },
       ],
       connections,
@@ -88,7 +89,7 @@ function withWithdrawal(item: Item<ConnectionAdmitted>, { id, text }: StatedPatt
     ...item,
     situation: { ...item.situation, pattern: text },
     choices: [acceptance],
-    patternOffers: [{ ...item, id, choices: [withdrawal] }],
+    furtherOffers: [{ ...item, id, choices: [withdrawal] }],
   }
 }
 

@@ -10,7 +10,16 @@ import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse, mostlyFails } from '#policies/needs/count-use'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
-import { addressesOf, hasPassed, isPing, type Need, namespacesOf, needTitle, ownersOf } from '#policies/needs/need'
+import {
+  addressesOf,
+  hasPassed,
+  isPing,
+  type Need,
+  namespacesOf,
+  needTitle,
+  ownersOf,
+  theNodes,
+} from '#policies/needs/need'
 import type { Irregularity } from '#policies/needs/routine'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import type { ReviewSection } from '#wire/review-sections'
@@ -20,9 +29,12 @@ import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact }
 import { familyConnectionOf } from '../family-connections'
 import { type Grouped, groupNeeds } from '../group-needs'
 import { irregularityOf, isSuspicious } from '../irregularity'
-import type { Item } from '../item'
+import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
+import { risksOfDenial } from '../neighbor-servers'
+import { idOfOffer } from '../offer'
 import { guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
+import { allowingAddresses, recordedOffers } from '../recorded-offer'
 import { nextRunRisks, selectorFacts } from '../selector-risks'
 import { sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effects'
 
@@ -54,18 +66,17 @@ function groupedItems(
 }
 
 export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
-  const { key, title, needs, widening, crowd } = group
+  const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
   const takenBy = bulkWordOf(group, traits)
   const item: Item<ConnectionDenied> = {
-    id: itemId('denied', group.home ?? assessed.namespace, key),
-    formerIds: namespacesOf(needs[0]).map((namespace) => itemId('denied', namespace, key)),
+    ...idsOf(assessed, group, takenBy),
     kind: 'denied',
     section: sectionOf(traits, takenBy),
     title,
     situation: { kind: 'connection-denied' },
     facts: factsOf(assessed, group, traits),
-    choices: [...allowChoices(assessed, group, traits), ...denyChoices(group, traits)],
+    choices: [...allowChoices(assessed, group, traits), ...denyChoices(assessed, group, traits)],
     takenBy,
     connections: needs,
     parts: [],
@@ -74,9 +85,29 @@ export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionD
     ...(crowd && { crowd }),
     isDecidedByNeed: true,
   }
+  if (traits.canAllow && traits.isWide)
+    return { ...item, furtherOffers: recordedOffers(assessed, item, risksOfEveryRule(traits)) }
   if (!traits.isPinned) return item
   const risks = [...risksOfEveryRule(traits), ...unusualAdmitted(assessed, needs, theInternet)]
   return { ...item, alternative: internetChoiceOf(item, risks) }
+}
+
+/** The key of a group stays the same while its members or its range change, so its choices get the id of their offer. */
+function idsOf(
+  assessed: Assessed,
+  { key, home, needs, widening, crowd, isStandard }: Grouped,
+  takenBy: Item['takenBy'],
+): Pick<Item, 'id' | 'formerIds' | 'offerId' | 'connectionId'> {
+  const [first] = needs
+  const id = itemId('denied', home ?? assessed.namespace, key)
+  const formerIds = namespacesOf(first).map((namespace) => itemId('denied', namespace, key))
+  // The rule for the nodes becomes one for their subnet when they start to change.
+  const isOneConnection = key === first.key && first.source.key !== theNodes && first.target.key !== theNodes
+  const keySaysAll = widening ? widening.peer?.kind === 'world' || widening.portSource === 'kernel' : isOneConnection
+  if (keySaysAll || crowd !== undefined || isStandard || takenBy === 'usual') return { id, formerIds }
+  const offerId = idOfOffer(assessed, id, { connections: needs, widening })
+  const isWiderThanConnection = key === first.key && first.uses.some(({ isPredicted }) => isPredicted)
+  return isWiderThanConnection ? { id: offerId, connectionId: id } : { id, formerIds, offerId }
 }
 
 /** The id of a connection never allows more than was recorded, so the internet has an id of its own. */
@@ -84,8 +115,7 @@ export function internetChoiceOf(item: Item, risks: readonly Risk[] = []): Item 
   const effect = { kind: 'allow-internet', port: item.connections[0]?.port ?? 0 } as const
   return {
     ...item,
-    id: itemId('denied', '', `internet ${item.id}`),
-    formerIds: [],
+    ...withOnlyId(itemId('denied', '', `internet ${item.connectionId ?? item.id}`)),
     widening: theInternet,
     choices: item.choices.map((own) =>
       own.verb === 'allow' ? choice('allow', effect, [{ kind: 'data-can-leave' }, ...risks]) : own,
@@ -213,10 +243,7 @@ function allowChoices(
   // Any other blocked connection can be an intruder's.
   const isSuggested =
     blocked.length > 0 && !traits.isWide && !traits.isDoubtful && blocked.every(({ isExpected }) => isExpected)
-  if (traits.isPinned) {
-    const effect = { kind: 'allow-addresses', count: new Set(needs.flatMap(addressesOf)).size } as const
-    return [{ ...choice('allow', effect, [...sideEffects, { kind: 'address-can-change' }]), isSuggested }]
-  }
+  if (traits.isPinned) return [{ ...allowingAddresses(needs, sideEffects), isSuggested }]
   if (widening === undefined || (widening.peer === undefined && widening.ports === undefined)) {
     const others = widening ? [{ kind: 'admits-peers', peers: widening.text, includesPods: false } as const] : []
     const effect = { kind: 'allow-connections', count: needs.length, isBlocked: blocked.length > 0 } as const
@@ -228,7 +255,7 @@ function allowChoices(
     : [{ ...choice('allow', { kind: 'allow-range', admits: widening.text }, risks), isSuggested }]
 }
 
-function denyChoices({ needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
+function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
   // A job can make a wanted connection in only one of its runs.
@@ -237,5 +264,7 @@ function denyChoices({ needs, isScan }: Grouped, traits: Traits): readonly Choic
     traits.irregularities.every(({ code }) => code === 'one-day') &&
     needs.every(({ source }) => source.owner?.isScheduled !== true)
   const isSuggested = !isBlocked && traits.isSuspicious && (isScan === true || isOneOff)
-  return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), isSuggested }]
+  return [
+    { ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks: risksOfDenial(assessed, needs), isSuggested },
+  ]
 }

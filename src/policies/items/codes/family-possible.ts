@@ -12,11 +12,11 @@ import { isRoleKey } from '#policies/record/label-meanings'
 import { printOwner } from '#policies/record/pod-owners'
 import { anyValue } from '#policies/record/required-labels'
 import { anyNamespace, labelsText } from '#policies/rules/rule-draft'
-import { blocking, type Choice, type Risk } from '../choices'
+import type { Choice, Risk } from '../choices'
 import { distinctValues, type Fact } from '../facts'
 import { type FamilyConnection, familyConnectionOf } from '../family-connections'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
-import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
+import { joinedDenial, joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
 import { familyOffers, patternsOfNeed } from '../pattern-offer'
 import { sharedLabelRisks } from '../side-effects'
 import { internetChoiceOf } from './connection-denied'
@@ -78,7 +78,7 @@ function familyItem(
       newcomers,
     },
     facts: factsOf(connection, members),
-    choices: [...presentChoiceOf(members, risks), blocking(members.length, section === 'blocked')],
+    choices: [...presentChoiceOf(members, risks), joinedDenial(members, members.length, section === 'blocked')],
   }
   const familyRisks = risksOfOffer(assessment, families, need, risks)
   const offers = patterns.flatMap((ofOffer) => familyOffers(item, ofOffer, familyRisks))
@@ -91,7 +91,7 @@ function familyItem(
     ...(internet.length === members.length && {
       alternative: { ...internetChoiceOf(item, internetRisks), members: internet },
     }),
-    patternOffers: offers,
+    furtherOffers: offers,
   }
 }
 

@@ -5,12 +5,19 @@ import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { portTitle } from '#policies/needs/need'
-import { blocking } from '../choices'
 import { distinctValues } from '../facts'
 import { irregularityOf } from '../irregularity'
 import type { ListedItem } from '../item'
 import { type AnySituation, type Item, verbsOf } from '../item'
-import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
+import {
+  idOfAllOffers,
+  joinedDenial,
+  joinedFacts,
+  joinedFields,
+  joinItems,
+  listEnds,
+  type Members,
+} from '../join-items'
 import { minSharing } from '../listing'
 
 export type OutsideServer = { readonly kind: 'outside-server' }
@@ -37,12 +44,13 @@ function sharedServerItem(members: Members, server: string | undefined): ListedI
   const risks = distinctValues(allowing.flatMap((own) => own.risks))
   return {
     ...fields,
-    id: itemId('denied', fields.namespace, members.map(({ id }) => id).join()),
+    id: itemId('denied', fields.namespace, members.map(({ id, connectionId = id }) => connectionId).join()),
+    offerId: idOfAllOffers(members),
     section: 'question',
     title: `${listEnds(fields.connections, 'source')} → ${server}`,
     situation: { kind: 'outside-server' },
     facts: joinedFacts(members),
-    choices: [...allowing.slice(0, 1).map((own) => ({ ...own, risks })), blocking(members.length, false)],
+    choices: [...allowing.slice(0, 1).map((own) => ({ ...own, risks })), joinedDenial(members, members.length, false)],
   }
 }
 

@@ -2,16 +2,17 @@
 
 import { printIp } from '#base/ip'
 import { addressBitsOf } from '#base/prefix'
+import { classifyAddress } from '#flows/address'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { peerAddressesOf } from '#policies/needs/lasting-range'
 import { addressesOf, type Need, portTitle, theApiServer, type Widening } from '#policies/needs/need'
 import { printPattern } from '#policies/patterns/pattern'
-import { blocking, type Choice } from '../choices'
+import type { Choice, Risk } from '../choices'
 import { distinctValues } from '../facts'
 import { type AnySituation, type Item, type ListedItem, verbsOf } from '../item'
-import { joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
+import { joinedDenial, joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
 import { keyOfOutsideEnd, lastingOffer, lastingRuleOf } from '../lasting-offer'
 import { patternForLabels, patternsOfNeed } from '../pattern-offer'
 import { prefixOf } from '../rule-parts'
@@ -88,8 +89,12 @@ function movedItem(
   const all = (end: keyof Move): readonly string[] =>
     [...new Set(connections.flatMap((need) => moves.get(need)?.[end] ?? []))].sort()
   const idle = section === 'blocked' ? members.filter((member) => member.section !== 'blocked') : []
+  const hasLeftForInternet = !all('from').some(isPublic) && all('to').some(isPublic)
+  const risks: readonly Risk[] = hasLeftForInternet ? [{ kind: 'moved-to-internet' }] : []
   const item: ListedItem<ServerMoved> = {
     ...fields,
+    takenBy: hasLeftForInternet ? undefined : fields.takenBy,
+    section: hasLeftForInternet && section === 'usual' ? 'question' : section,
     title: `${listEnds(connections, 'source')} → ${first.target.title}${portTitle(first)}`,
     situation: {
       kind: 'server-moved',
@@ -99,7 +104,7 @@ function movedItem(
       idleClients: idle.flatMap((member) => member.connections.map(({ source }) => source.title)),
     },
     facts: joinedFacts(members),
-    choices: [...repairOf(members), blocking(connections.length, section === 'blocked')],
+    choices: [...repairOf(members, risks), joinedDenial(members, connections.length, section === 'blocked')],
   }
   const alternative = members[0].widening === undefined && widerRepairOf(assessment, item, members)
   const own = withPatterns(assessment, item, members[0].widening)
@@ -134,14 +139,17 @@ function withPatterns<Repair extends Item>(
   return { ...repair, takenBy: undefined, choices, patterns }
 }
 
-function repairOf(members: Members): readonly Choice[] {
+const isPublic = (address: string): boolean => classifyAddress(address) === 'internet'
+
+/** A move with a risk of its own is never suggested. */
+function repairOf(members: Members, risksOfMove: readonly Risk[]): readonly Choice[] {
   const allowing = members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'allow'))
   const isBlocked = members.some(({ section }) => section === 'blocked')
   return allowing.slice(0, 1).map((own) => ({
     ...own,
     effect: own.effect.kind === 'allow-connections' ? { ...own.effect, count: members.length, isBlocked } : own.effect,
-    risks: distinctValues(allowing.flatMap(({ risks }) => risks)),
-    isSuggested: allowing.some(({ isSuggested }) => isSuggested),
+    risks: [...risksOfMove, ...distinctValues(allowing.flatMap(({ risks }) => risks))],
+    isSuggested: risksOfMove.length === 0 && allowing.some(({ isSuggested }) => isSuggested),
   }))
 }
 

@@ -2,12 +2,12 @@
 
 import { groupBy } from '#base/group-by'
 import { printInstant } from '#flows/instant'
-import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { countUse } from '#policies/needs/count-use'
 import { hasPassed, type Need } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
-import type { Judging } from '#policies/standing/judging'
 import type { Ledger } from '#policies/standing/ledger'
 import type { Trial } from '#policies/trial/list-trials'
 import { describeSubject } from '#policies/trial/trial-marks'
@@ -15,6 +15,7 @@ import { blocking, choice, type Risk } from '../choices'
 import { distinctValues } from '../facts'
 import type { Item } from '../item'
 import { canBeAllowed, trialOf } from '../listing'
+import { idOfOffer } from '../offer'
 import { sideEffectsOf } from '../side-effects'
 import { type ConnectionDenied, deniedItems } from './connection-denied'
 
@@ -55,13 +56,11 @@ function withTrialFact(onTrial: Ledger, item: DeniedItem): DeniedItem {
 }
 
 /** A trial admits every caller, so an undeclared one from elsewhere needs a decision of its own. */
-function trialTaking(
-  assessed: Judging & EditScope & Pick<Assessed, 'onTrial' | 'trials'>,
-  need: Need,
-): Trial | undefined {
+function trialTaking(assessed: Assessed, need: Need): Trial | undefined {
   const { source, target, reasons } = need
   if (assessed.onTrial.verdictOf(need).kind === 'denied' || !canBeAllowed(assessed, need)) return undefined
   if (blockedOf(assessed.today, need) !== undefined || (!hasPassed(need) && reasons.size === 0)) return undefined
+  if (guaranteeAgainst(assessed, need) !== undefined) return undefined
   const isKnownCaller = reasons.size > 0 || source.owner?.namespace === target.owner?.namespace
   return (
     (source.owner && trialOf(assessed, source.owner)) ??
@@ -80,6 +79,7 @@ function trialItem(assessed: Assessed, trial: Trial, needs: readonly Need[]): It
   const effect = { kind: 'allow-connections', count: members.length, isBlocked: false } as const
   return {
     id: itemId('denied', assessed.namespace, `trial ${trial.id}`),
+    offerId: idOfOffer(assessed, `trial ${trial.id}`, { connections: needs, members }),
     kind: 'denied',
     section: 'trial',
     title: trial.subject === undefined ? `the trial ${trial.id}` : describeSubject(trial.subject),

@@ -62,7 +62,7 @@ export function workloadItem(
     parts: [],
     adds: 'current',
   }
-  return { ...item, patternOffers: predecessorOffers(assessed, owner, item) }
+  return { ...item, furtherOffers: predecessorOffers(assessed, owner, item) }
 }
 
 function allowingEffect(

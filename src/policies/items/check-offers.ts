@@ -1,0 +1,130 @@
+/** Tests the choices of an item against the denials and the guarantees, before it is listed. */
+
+import { matchesGlob } from '#base/glob'
+import { parseIp, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
+import { hasPort, type PortRange } from '#base/port-range'
+import { prefixesOverlap } from '#base/prefix'
+import { classifyAddress } from '#flows/address'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import type { DecidedConnection } from '#policies/decisions/decisions'
+import { exceptionsTo, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { type Need, needTitle } from '#policies/needs/need'
+import { parsePattern } from '#policies/patterns/parse-pattern'
+import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
+import { isNarrower, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
+import type { Choice } from './choices'
+import { distinctValues, type Fact } from './facts'
+import { type Item, offersOf } from './item'
+import { admittedBy } from './offer'
+
+/** Returns the item without the choices that would break a guarantee. One that undoes a denial says so. */
+export function withCheckedOffers<Checked extends Item>(assessment: ClusterAssessment, item: Checked): Checked {
+  const hasLimits = assessment.decisions.denials.length > 0 || patternsWith(assessment, 'deny').length > 0
+  if (!hasLimits || !offersOf(item).some(canAdmitOthers)) return item
+  const broken: Fact[] = []
+  const check = <Offer extends Item>(offer: Offer): Offer => {
+    if (!canAdmitOthers(offer)) return offer
+    const patterns = admittedBy(assessment, offer).flatMap(({ text, isPattern }) =>
+      isPattern ? parsePattern(text, 'an offer') : [],
+    )
+    const guarantee = guaranteeBrokenBy(assessment, patterns)
+    if (guarantee === undefined)
+      return { ...offer, choices: offer.choices.map((own) => withDenials(assessment, offer, patterns, own)) }
+    broken.push({ kind: 'offer-against-guarantee', guarantee: guarantee.text })
+    return { ...offer, takenBy: undefined, choices: offer.choices.filter(({ verb }) => verb !== 'allow') }
+  }
+  const checked = {
+    ...check(item),
+    ...(item.alternative && { alternative: check(item.alternative) }),
+    ...(item.furtherOffers && { furtherOffers: item.furtherOffers.map(check) }),
+  }
+  return { ...checked, facts: [...item.facts, ...distinctValues(broken)] }
+}
+
+const widerEffects: ReadonlySet<Choice['effect']['kind']> = new Set([
+  'allow-addresses',
+  'allow-internet',
+  'allow-range',
+  'allow-family',
+])
+
+function canAdmitOthers({ choices }: Item): boolean {
+  return choices.some(
+    ({ effect, risks }) => widerEffects.has(effect.kind) || risks.some(({ kind }) => kind === 'admits-every-address'),
+  )
+}
+
+/** The sorted ports of a range that the user has denied between the ends of a need. */
+export function deniedPortsIn(range: PortRange, need: Need, denials: readonly DecidedConnection[]): readonly number[] {
+  const between = denials.filter(
+    ({ source, target, protocol }) =>
+      source === need.source.title && target === need.target.title && protocol === need.protocol,
+  )
+  return [...new Set(between.map(({ port }) => port))].filter((port) => hasPort(range, port)).sort((a, b) => a - b)
+}
+
+function withDenials(assessment: ClusterAssessment, offer: Item, patterns: readonly Pattern[], own: Choice): Choice {
+  const [need] = offer.connections
+  if (own.verb !== 'allow' || need === undefined) return own
+  const widening = offer.patterns === undefined ? (offer.members?.[0] ?? offer).widening : undefined
+  if (widening?.ports !== undefined && own.effect.kind === 'allow-range') {
+    const exceptPorts = deniedPortsIn(widening.ports, need, assessment.decisions.denials)
+    return exceptPorts.length === 0 ? own : { ...own, effect: { ...own.effect, exceptPorts } }
+  }
+  // A range can leave out a denied address, but not a name, whose address can change.
+  const isLeftOut = ({ source, target }: Need): boolean =>
+    widening?.peer?.kind === 'ranges' && [source, target].some(({ key }) => parseIp(key) !== undefined)
+  const connections = deniedNeedsOf(assessment)
+    .filter((denied) => !isLeftOut(denied) && patterns.some((pattern) => overlapsNeed(assessment, pattern, denied)))
+    .map(needTitle)
+  if (connections.length === 0) return own
+  return { ...own, isSuggested: false, risks: [{ kind: 'admits-denied', connections }, ...own.risks] }
+}
+
+/** The needs that the user has blocked, and that the files do block. */
+const deniedNeedsOf = memoize((assessment: ClusterAssessment): readonly Need[] =>
+  [...assessment.clusterNeeds.all.values()].filter(
+    (need) => isDeniedByUser(assessment, need) && !assessment.verdictOf(need).isPartlyAllowed,
+  ),
+)
+
+function guaranteeBrokenBy(assessment: ClusterAssessment, patterns: readonly Pattern[]): StatedPattern | undefined {
+  const { inventory } = assessment
+  return patternsWith(assessment, 'deny').find((guarantee) =>
+    patterns.some(
+      (pattern) =>
+        overlaps(assessment, pattern, guarantee.pattern) &&
+        !exceptionsTo(assessment, guarantee).some((exception) => isNarrower(inventory, pattern, exception.pattern)),
+    ),
+  )
+}
+
+function overlaps(assessment: ClusterAssessment, offered: Pattern, forbidden: Pattern): boolean {
+  return (
+    intersectPorts(portsOfPattern(offered), portsOfPattern(forbidden)).size > 0 &&
+    endsOverlap(assessment, offered.client, forbidden.client) &&
+    endsOverlap(assessment, offered.server, forbidden.server)
+  )
+}
+
+function endsOverlap({ inventory }: ClusterAssessment, first: PatternEnd, second: PatternEnd): boolean {
+  if (isPods(first) && isPods(second)) {
+    const sharesNamespace =
+      matchesGlob(first.namespace, second.namespace) || matchesGlob(second.namespace, first.namespace)
+    if (first.kind === 'labels' && second.kind === 'labels' && Object.keys(second.labels).length === 0)
+      return sharesNamespace
+    return ownersOfEnd(inventory, first).some((owner) => ownersOfEnd(inventory, second).includes(owner))
+  }
+  if (first.kind === 'range' && second.kind === 'range') return prefixesOverlap(first.prefix, second.prefix)
+  if (first.kind === 'internet' || second.kind === 'internet') return mayBePublic(first) && mayBePublic(second)
+  if (first.kind === 'name' && second.kind === 'name') return matchesGlob(second.name, first.name)
+  return first.kind === second.kind
+}
+
+function mayBePublic(end: PatternEnd): boolean {
+  if (end.kind !== 'range') return end.kind === 'internet' || end.kind === 'name'
+  return end.prefix.length === 0 || classifyAddress(printIp(end.prefix.ip)) === 'internet'
+}

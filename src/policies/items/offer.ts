@@ -1,0 +1,62 @@
+/** What the rules of a choice admit, as plain text. The id of the choice hashes that, so it cannot admit more later. */
+
+import { printPortRange } from '#base/port-range'
+import { parsePrefixOrIp } from '#base/prefix'
+import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { itemId } from '#policies/decisions/ids'
+import { patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { isGuessed, knownAddressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
+import type { Item } from './item'
+
+export type Offering = Pick<ClusterAssessment, 'context' | 'inventory'>
+
+/** `text` is a description if the grammar of patterns has no word for an end, such as `any client`. */
+export type Admitted = { readonly text: string; readonly isPattern: boolean }
+
+type Offered = Pick<Item, 'connections' | 'widening' | 'patterns' | 'members'>
+
+/** Returns what allowing an item admits, with each text once. */
+export function admittedBy(
+  offering: Offering,
+  { connections, widening, patterns, members }: Offered,
+): readonly Admitted[] {
+  const all =
+    patterns?.map((text) => ({ text, isPattern: true })) ??
+    members?.flatMap((member) => admittedBy(offering, member)) ??
+    connections.flatMap((need) => admittedFor(offering, need, widening))
+  return [...new Map(all.map((one) => [one.text, one])).values()]
+}
+
+/** `subject` tells apart two items whose rules are equal, such as the internet for two names of one client. */
+export function idOfOffer(offering: Offering, subject: string, offered: Offered): string {
+  const texts = admittedBy(offering, offered).map(({ text }) => text)
+  return itemId('denied', '', `offer ${subject} ${texts.sort().join()}`)
+}
+
+function admittedFor(
+  { context, inventory }: Offering,
+  need: Need,
+  widening: Widening | undefined,
+): readonly Admitted[] {
+  const hasOnlyAddresses = need.target.kind === 'name' && widening?.peer === undefined && !canAllowNames(context)
+  const addresses = hasOnlyAddresses && (isGuessed(need) ? ['0.0.0.0/0', '::/0'] : knownAddressesOf(need))
+  const servers = addresses
+    ? addresses
+        .flatMap((address) => parsePrefixOrIp(address) ?? [])
+        .map((prefix) => ({ kind: 'range', prefix }) as const)
+    : [undefined]
+  return servers.map((target) => {
+    const pattern = patternOfNeed(inventory, need, widening, { target })
+    return { text: pattern ?? describeRule(need, widening), isPattern: pattern !== undefined }
+  })
+}
+
+function describeRule(need: Need, widening: Widening | undefined): string {
+  const widened = widening?.peer && (widening.side ?? (need.source.owner === undefined ? 'source' : 'target'))
+  const [client, server] = (['source', 'target'] as const).map((side) =>
+    side === widened ? widening?.text : need[side].title,
+  )
+  const ports = widening?.ports ? `:${printPortRange(widening.ports, '-')}/${need.protocol}` : portTitle(need)
+  return `${client} -> ${server}${ports}`
+}

@@ -1,0 +1,58 @@
+/** The further id of an item with a range, which allows only the addresses or ports that were recorded. */
+
+import { idOfDeclinedRange } from '#policies/decisions/decided-needs'
+import { idOfNeed } from '#policies/decisions/ids'
+import { homeOf, isGuessed, isPrediction, knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
+import { type Choice, choice, type Risk } from './choices'
+import { type Item, withOnlyId } from './item'
+import { idOfOffer, type Offering } from './offer'
+
+/** A longer list is no rule that anyone can review. */
+const maxListed = 64
+
+/** Returns the offer, or nothing if no list can replace the range. `risks` are those of every rule for the item. */
+export function recordedOffers(offering: Offering, item: Item, risks: readonly Risk[]): readonly Item[] {
+  const connections = item.connections.filter((need) => !isPrediction(need))
+  const [first] = item.connections
+  const allowing = first && choiceOfRecorded(item, connections, risks)
+  if (first === undefined || allowing === undefined) return []
+  const namespace = homeOf(first)
+  const moving = item.widening?.ports === undefined ? connections : []
+  return [
+    {
+      ...item,
+      ...withOnlyId(idOfOffer(offering, `recorded ${item.id}`, { connections })),
+      connections,
+      widening: undefined,
+      choices: [allowing],
+      accepts: [
+        { namespace, id: idOfDeclinedRange(first), subject: `only what was recorded of ${item.title}` },
+        ...moving.map((need) => ({ namespace, id: idOfNeed(need, 'fragile'), subject: needTitle(need) })),
+      ],
+    },
+  ]
+}
+
+function choiceOfRecorded({ widening }: Item, needs: readonly Need[], risks: readonly Risk[]): Choice | undefined {
+  if (needs.length === 0 || needs.some((need) => need.source.owner === undefined || isGuessed(need))) return undefined
+  if (widening?.ports !== undefined) {
+    const ports = [...new Set(needs.map(({ port }) => port))].sort((a, b) => a - b)
+    if (ports.length > maxListed) return undefined
+    return choice('allow', { kind: 'allow-ports', ports }, [...risks, { kind: 'port-can-change' }])
+  }
+  const { length } = addressesOfAll(needs)
+  return widening?.peer?.kind === 'ranges' && length > 0 && length <= maxListed
+    ? allowingAddresses(needs, risks)
+    : undefined
+}
+
+/** The choice of a rule that lists the addresses of the servers. */
+export function allowingAddresses(needs: readonly Need[], risks: readonly Risk[]): Choice {
+  const addresses = addressesOfAll(needs)
+  const effect = { kind: 'allow-addresses', count: addresses.length, addresses } as const
+  return choice('allow', effect, [...risks, { kind: 'address-can-change' }])
+}
+
+function addressesOfAll(needs: readonly Need[]): readonly string[] {
+  return [...new Set(needs.flatMap(knownAddressesOf))]
+}
