@@ -67,18 +67,21 @@ test.each([
   ['shared-policy', 'shop/api', '10.30.0.5:8200', 'app: later, tier: backend', 1],
   ['other-name-cilium', '*/role=lab,notebook=*', 'shop/db:8888', 'role: lab', 1],
   ['other-name-cilium', '*/notebook=*', 'shop/db:8888', 'notebook: a', 0],
-])('in %s, after allowing %s -> %s, a pod with {%s} gets status %i', async (name, client, server, labels, code) => {
-  const { decide, write, run } = open(name)
-  expect((await decide('--allow', `${client} -> ${server}`)).code).toBe(0)
-  write('stranger.yaml', stranger(labels, client.startsWith('*') ? 'team' : 'shop'))
-  expect(
-    (
-      await run(
-        `policy eval ${client.startsWith('*') ? 'team' : 'shop'}/stranger ${server.replace('db', 'db-0')} ${objects} --from ./stranger.yaml`,
-      )
-    ).code,
-  ).toBe(code)
-})
+])(
+  'in %s, after allowing %s -> %s, policy eval gives a pod with {%s} the status %i',
+  async (name, client, server, labels, code) => {
+    const { decide, write, run } = open(name)
+    expect((await decide('--allow', `${client} -> ${server}`)).code).toBe(0)
+    write('stranger.yaml', stranger(labels, client.startsWith('*') ? 'team' : 'shop'))
+    expect(
+      (
+        await run(
+          `policy eval ${client.startsWith('*') ? 'team' : 'shop'}/stranger ${server.replace('db', 'db-0')} ${objects} --from ./stranger.yaml`,
+        )
+      ).code,
+    ).toBe(code)
+  },
+)
 
 test('an exception does not cover another workload with the same labels', async () => {
   expect(violationOf(await open('same-labels').decide())).toMatchObject({
@@ -107,4 +110,10 @@ test.each([
     3,
     expect.stringContaining(problem),
   ])
+})
+
+test('a range has the workload whose recorded pod was in it', async () => {
+  const { decide, read, write } = open('other-name')
+  write('objects.yaml', read('objects.yaml').replaceAll('10.244.2.90', '10.244.7.90'))
+  expect(violationOf(await decide('--deny', 'shop/api -> 10.244.2.0/24:5432')).example.server).toBe('shop/db')
 })

@@ -15,6 +15,7 @@ The status is 0 if anything in the pattern can connect, and 1 if nothing can.`
 export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080'  writes its rules at both ends
   A name as the server of --allow needs a plugin with rules for names (Cilium).
   --deny 'dev/* -> payments/*'  is a guarantee, which blocks nothing itself
-  Every review tests the policies against each guarantee. Its only exception is
-  --allow with a narrower pattern. To lift a guarantee, delete its line from
-  portolan-decisions.txt.`
+  Every review tests the policies against each guarantee. Its exceptions are
+  --except, which writes no rule, and --allow with a narrower pattern. To lift a
+  guarantee, delete its lines from portolan-decisions.txt.
+  --remove 'shop/web -> shop/db:5432'  deletes the rules that allow it`

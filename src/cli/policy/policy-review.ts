@@ -159,7 +159,7 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:base|allow|deny|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(name) ||
+      /^(?:base|allow|deny|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(name) ||
       // The browser can change these, and adds them itself.
       (command.getOptionValue('web') === true && /^(?:start|direction)$/.test(name))
     )

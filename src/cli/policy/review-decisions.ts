@@ -8,7 +8,7 @@ import { asText, repeatableOption } from '../options'
 import { patternHelp, reviewPatternHelp } from './pattern-help'
 
 /** A decision or a reason, in the order of the command line. */
-type Word = { readonly verb: ChoiceVerb | 'reason'; readonly text: string }
+type Word = { readonly verb: ChoiceVerb | 'reason' | 'except'; readonly text: string }
 
 /** Returns a function that gives the decisions once the command line is parsed. */
 export function addDecisionOptions(command: Command): () => readonly GivenDecision[] {
@@ -19,10 +19,11 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   }
   add('allow', 'id|usual|all|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
   add('deny', 'id|pattern', 'Block the connections of an item, or guarantee that a PATTERN never connects; may repeat')
+  add('except', 'pattern', 'Leave this out of the preceding --deny PATTERN, and write no rule; may repeat')
   add(
     'remove',
     'id|gone|pattern',
-    'Delete an unused or open rule, or all whose end is gone, or undo a PATTERN; may repeat',
+    'Delete an unused or open rule, or all whose end is gone, or the access of a PATTERN; may repeat',
   )
   add('reason', 'text', 'Store this reason with the decisions since the previous --reason; may repeat')
   command.addHelpText('after', `${patternHelp}\n${reviewPatternHelp}`)
@@ -36,6 +37,11 @@ function attachReasons(words: readonly Word[]): readonly GivenDecision[] {
   const decisions: GivenDecision[] = []
   let group: GivenDecision[] = []
   for (const { verb, text } of isLeading ? [...rest, first] : words) {
+    if (verb === 'except') {
+      const latest = group.length > 0 ? group : decisions
+      latest.push(withException(latest.pop(), text))
+      continue
+    }
     if (verb !== 'reason') {
       group.push({ verb, id: text })
       continue
@@ -49,6 +55,12 @@ function attachReasons(words: readonly Word[]): readonly GivenDecision[] {
     group = []
   }
   return [...decisions, ...group]
+}
+
+function withException(decision: GivenDecision | undefined, pattern: string): GivenDecision {
+  if (decision?.verb !== 'deny')
+    throw badArgument('--except needs its guarantee before it: write --deny PATTERN --except PATTERN')
+  return { ...decision, except: [...(decision.except ?? []), pattern] }
 }
 
 function isBulk({ id }: GivenDecision): boolean {

@@ -1,12 +1,13 @@
 /** Finds the decisions files of a plain directory: all that count, and the one in which a namespace stores new decisions. */
 
+import { undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { decisionsFile, isDecisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
-import { type NamespaceInput, parseInput, rootOf } from './workspace'
+import { type NamespaceInput, parseDecisionsOf, parseInput, rootOf } from './workspace'
 
 type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | 'hasOthers'>) => NamespaceInput
 
@@ -20,13 +21,24 @@ export function inputsInMemory(texts: PolicyFiles, directory: string | undefined
     getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key) }))
   const allDecisions = [...texts.keys()].filter(isDecisionsFile).map((key) => ({ file: open(key), isForeign: false }))
   const misnamedDecisions = misnamed.map((key) => root + key)
+  const rootDecisions = open(decisionsFile)
+  const isHome = (key: string): boolean =>
+    texts.has(key) && !(key === decisionsFile && isOnlyShared(rootDecisions, allDecisions.length))
   return (namespace, reading) => {
     const input = { files, directory, ...reading }
     const { home, fallbacks } = placesOfDecisions(namespace, input)
     const candidates = [...withParents(home), ...fallbacks].map((folder) => folder + decisionsFile)
-    const decisions = open(candidates.find((key) => texts.has(key)) ?? home + decisionsFile)
-    return { ...input, decisions, allDecisions, misnamedDecisions }
+    const decisions = open(candidates.find(isHome) ?? home + decisionsFile)
+    return { ...input, decisions, rootDecisions, allDecisions, misnamedDecisions }
   }
+}
+
+/** True if the file at the root has only patterns, and is one of several. It then does not take the decisions of single namespaces. */
+export function isOnlyShared(file: NamespaceInput['decisions'], fileCount: number): boolean {
+  if (fileCount < 2) return false
+  // The review reports a broken file when it reads the decisions.
+  const parsed = undefinedOnError(() => parseDecisionsOf(file))
+  return parsed !== undefined && parsed.patterns.length > 0 && parsed.decisions.length + parsed.directions.size === 0
 }
 
 /** Each folder is empty or ends with a slash. */

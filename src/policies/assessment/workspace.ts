@@ -3,7 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { type Decisions, decisionsFile, indexDecisions } from '#policies/decisions/decisions'
+import { type Decisions, decisionsFile, indexDecisions, rootDecisionsKey } from '#policies/decisions/decisions'
 import { parseDecisions } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
@@ -18,6 +18,8 @@ export type NamespaceInput = {
   readonly directory?: string | undefined
   /** Namespaces can share this file too. `text` is undefined if it does not exist yet. */
   readonly decisions: { readonly path: string; readonly text: string | undefined }
+  /** The file for decisions about several namespaces. A directory with the overlays of several clusters has none. */
+  readonly rootDecisions?: NamespaceInput['decisions'] | undefined
   /** The decisions files below the directory, wherever the policies are. Those of another cluster's overlay are `isForeign`. */
   readonly allDecisions?: readonly { readonly file: NamespaceInput['decisions']; readonly isForeign: boolean }[]
   /** The paths of the files that are probably meant as decisions, and are not read. */
@@ -51,6 +53,15 @@ export function parseInput(namespace: string, input: Omit<NamespaceInput, 'decis
   )
 }
 
+/** Returns the decisions file for which the key of an edited file stands, or undefined for a file of policies. */
+export function decisionsAtKey(
+  input: Pick<NamespaceInput, 'decisions' | 'rootDecisions'>,
+  key: string,
+): NamespaceInput['decisions'] | undefined {
+  if (key === rootDecisionsKey) return input.rootDecisions
+  return key === decisionsFile ? input.decisions : undefined
+}
+
 export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['decisions']) =>
   parseDecisions(text, path),
 )
@@ -80,6 +91,7 @@ function decisionFilesOf(inputs: readonly NamespaceInput[]): readonly NamespaceI
   const foreign = new Set(found.flatMap(({ file, isForeign }) => (isForeign ? file.path : [])))
   const files = [
     ...found.flatMap(({ file }) => (foreign.has(file.path) ? [] : file)),
+    ...inputs.flatMap(({ rootDecisions }) => rootDecisions ?? []),
     ...inputs.map(({ decisions }) => decisions),
   ]
   return [...new Map(files.map((file) => [file.path, file])).values()]

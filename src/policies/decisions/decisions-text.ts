@@ -1,6 +1,6 @@
 /**
  * The text of the decisions file. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`, or
- * `direction NAMESPACE ingress|egress`, or `ask ID CONNECTION`, or `allow|deny PATTERN [| KEY=VALUE ...] [# REMARK]`.
+ * `direction NAMESPACE ingress|egress`, or `ask ID CONNECTION`, or `allow|deny|except PATTERN [| KEY=VALUE ...] [# REMARK]`.
  * The order of the lines has no meaning. Releases before patterns refuse such a line, so none can ignore a guarantee.
  */
 
@@ -30,7 +30,7 @@ export type DecisionsFile = {
 const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
 /** No argument of a command is this long. A far longer reason would overflow the stack of a regular expression. */
 const maxLineLength = 1_000_000
-const verbs = ['allow', 'deny', 'accept', 'retire', 'ask', 'direction']
+const verbs = ['allow', 'deny', 'except', 'accept', 'retire', 'ask', 'direction']
 const undeclared = ' (not declared)'
 
 /** `path` names the file in errors. */
@@ -91,7 +91,7 @@ function parseDirection(text: string, place: string): Direction {
 function parsePatternLine(row: string, place: string): StatedPattern | undefined {
   const { verb, rest } = splitVerb(row)
   const [first = '', second = ''] = rest.split(/\s+/)
-  if (verb !== 'allow' && verb !== 'deny') return undefined
+  if (verb !== 'allow' && verb !== 'deny' && verb !== 'except') return undefined
   if (isId(first) || !(looksLikePattern(first) || hasArrow(second) || second === '?')) return undefined
   const end = rest.search(/\||\s#|$/)
   const typed = withoutQuotes(rest.slice(0, end).trim())
@@ -100,11 +100,21 @@ function parsePatternLine(row: string, place: string): StatedPattern | undefined
   const pattern = parsePattern(text, `${place}: ${verb}`)
   if (verb === 'allow' && pattern.ports === undefined)
     throw badRequest(`${place}: an allowed pattern needs its ports; add :PORT to the server, or :* for all`)
-  const values = readFields(rest[end] === '|' ? rest.slice(end + 1) : '', ['replaces', 'reason'])
+  const fields = rest[end] === '|' ? rest.slice(end + 1) : ''
+  if (verb === 'except') return statePattern({ verb, pattern, ...parseExceptFields(fields, place) }, [place])
+  const values = readFields(fields, ['replaces', 'reason'])
   if (values === undefined) throw badRequest(`${place}: expected reason="TEXT" or replaces=ID,ID after the bar`)
   return statePattern({ verb, pattern, reason: values.get('reason'), replaces: values.get('replaces')?.split(',') }, [
     place,
   ])
+}
+
+function parseExceptFields(text: string, place: string): Pick<PatternDecision, 'guarantee' | 'reason'> {
+  const values = readFields(text, ['from', 'reason'])
+  const from = values?.get('from')
+  if (from === undefined)
+    throw badRequest(`${place}: an exception names its guarantee; write except PATTERN | from="GUARANTEE"`)
+  return { guarantee: parsePattern(from, `${place}: from`), reason: values?.get('reason') }
 }
 
 function isId(text: string): boolean {
@@ -189,8 +199,12 @@ function printReason(reason: string): string {
   return `reason="${reason.replaceAll(/["\\]/g, '\\$&')}"`
 }
 
-export function printPatternDecision({ verb, pattern, reason, replaces = [] }: PatternDecision): string {
-  const fields = [reason && printReason(reason), replaces.length > 0 && `replaces=${replaces.join()}`].filter(Boolean)
+export function printPatternDecision({ verb, pattern, guarantee, reason, replaces = [] }: PatternDecision): string {
+  const fields = [
+    guarantee && `from="${printPattern(guarantee)}"`,
+    reason && printReason(reason),
+    replaces.length > 0 && `replaces=${replaces.join()}`,
+  ].filter(Boolean)
   return escapeControlCharacters(
     [verb, printPattern(pattern), ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '),
   )

@@ -1,4 +1,4 @@
-/** The patterns among the decisions. `allow` states a connection that must work, and `deny` is a guarantee. */
+/** The patterns among the decisions. `allow` states a connection that must work, `deny` a guarantee, and `except` a part that it leaves out. */
 
 import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
@@ -6,15 +6,17 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Need, Use } from '#policies/needs/need'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
-import { includesEndpoint, includesUnderAnyName, isNarrower } from '#policies/patterns/pattern-scope'
+import { includesEndpoint, includesUnderAnyName, isNarrower, isWithinPattern } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import type { PodInventory } from '#policies/record/select-pods'
 import { itemId } from './ids'
 
 export type PatternDecision = {
-  readonly verb: 'allow' | 'deny'
+  readonly verb: 'allow' | 'deny' | 'except'
   readonly pattern: Pattern
+  /** The guarantee to which an `except` belongs. */
+  readonly guarantee?: Pattern
   readonly reason?: string | undefined
   /** The ids of the connections whose own rules it has replaced. They get those back when it is removed. */
   readonly replaces?: readonly string[] | undefined
@@ -27,8 +29,9 @@ export type StatedPattern = PatternDecision & {
   readonly places: readonly string[]
 }
 
-function idOfPattern({ verb, pattern }: PatternDecision): string {
-  return itemId('open', '', `pattern ${verb} ${printPattern(pattern)}`)
+function idOfPattern({ verb, pattern, guarantee }: PatternDecision): string {
+  const from = guarantee === undefined ? '' : ` from ${printPattern(guarantee)}`
+  return itemId('open', '', `pattern ${verb} ${printPattern(pattern)}${from}`)
 }
 
 export function statePattern(decision: PatternDecision, places: readonly string[] = []): StatedPattern {
@@ -59,14 +62,19 @@ export function patternsWith(
   return decisions.patterns.filter((one) => one.verb === verb)
 }
 
-/** A narrower pattern is the only exception to a guarantee. */
+/** Returns the narrower allowed patterns, and the guarantee's own `except` lines unless they would leave nothing of it. */
 export function exceptionsTo(
   stating: Omit<Stating, 'policyIndex'>,
   guarantee: StatedPattern,
 ): readonly StatedPattern[] {
-  return patternsWith(stating, 'allow').filter(({ pattern }) =>
-    isNarrower(stating.inventory, pattern, guarantee.pattern),
+  const { inventory } = stating
+  const allowed = patternsWith(stating, 'allow').filter(({ pattern }) =>
+    isNarrower(inventory, pattern, guarantee.pattern),
   )
+  const excepted = patternsWith(stating, 'except')
+    .filter((one) => one.guarantee !== undefined && printPattern(one.guarantee) === guarantee.text)
+    .filter(({ pattern }) => !isWithinPattern(inventory, guarantee.pattern, pattern))
+  return [...allowed, ...excepted]
 }
 
 /** Whether a pattern has any connection of a need. */

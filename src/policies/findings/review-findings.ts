@@ -12,6 +12,11 @@ export const reviewFindings = {
     meaning: 'A source was not read, or a policy was taken from the cluster, so a change there is not checked.',
     fix: 'Add --download or --charts, or review the output of your own pipeline.',
   },
+  'review.wider-rule': {
+    severity: 'warning',
+    meaning: 'A rule for everyone already admits the client of a newly allowed pattern, and stays.',
+    fix: 'To admit only that client, delete the rule, and allow the pattern again.',
+  },
   'review.misnamed-decisions': {
     severity: 'warning',
     meaning: 'A file has nearly the name of the decisions file, and is not read.',

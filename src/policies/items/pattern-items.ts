@@ -20,9 +20,12 @@ export function patternsInScope(
   { decisions }: Pick<ClusterAssessment, 'decisions'>,
   namespace: string | undefined,
 ): readonly StatedPattern[] {
-  return decisions.patterns.filter(
-    ({ pattern }) => namespace === undefined || podEndsOf(pattern).some((end) => matchesGlob(end.namespace, namespace)),
-  )
+  return decisions.patterns
+    .filter(({ verb }) => verb !== 'except')
+    .filter(
+      ({ pattern }) =>
+        namespace === undefined || podEndsOf(pattern).some((end) => matchesGlob(end.namespace, namespace)),
+    )
 }
 
 export function patternItems(

@@ -20,6 +20,8 @@ import { isRewrite } from './rewrite-excepts'
 export type Choices = Readonly<Partial<Record<ChoiceVerb, readonly string[] | undefined>>> & {
   /** Stored with each id that has no reason of its own. `all` and `usual` get it only if no id stands beside them. */
   readonly reason?: string | undefined
+  /** The exceptions that write no rule, by the pattern of `deny` to which they belong. */
+  readonly except?: Readonly<Record<string, readonly string[]>> | undefined
   /** The reasons of single choices, by their id, `all` or `usual`. */
   readonly reasons?: ReadonlyMap<string, string> | undefined
 }

@@ -1,6 +1,5 @@
 /** Separates the patterns among the user's decisions from the ids, and refuses one that cannot be meant. */
 
-import { didYouMean } from '#base/closest-name'
 import { isGlob } from '#base/glob'
 import { canAllowNames, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -17,7 +16,7 @@ import {
   printEnd,
   printPattern,
 } from '#policies/patterns/pattern'
-import { labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { isWithinPattern, labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rejectUnknownNames } from '#policies/reach/check-names'
 import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
@@ -27,8 +26,10 @@ import type { Judging } from '#policies/standing/judging'
 import type { Choices } from './choose-items'
 import { portsOfRule } from './pattern-rules'
 
-/** `ids` are the other decisions. */
-export type ChosenPatterns = Readonly<Record<ChoiceVerb, readonly StatedPattern[]>> & { readonly ids: Choices }
+/** `ids` are the other decisions. A pattern that is not stored has no places. */
+export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except', readonly StatedPattern[]>> & {
+  readonly ids: Choices
+}
 
 /** The id of a stored pattern stands for that pattern. */
 export function choosePatterns(
@@ -52,7 +53,24 @@ export function choosePatterns(
       throw badRequest(`--allow '${both.text}' conflicts with --${verb} of the same pattern; remove one of them`)
   }
   const ids = Object.fromEntries(choiceVerbs.map((verb) => [verb, choices[verb]?.filter((word) => !isPattern(word))]))
-  return { allow, deny, remove, ids }
+  const except = Object.entries(choices.except ?? {}).flatMap(([word, texts]) => {
+    if (!isPattern(word) || !choices.deny?.includes(word))
+      throw badRequest(`--except needs a guarantee, and ${word} is not the pattern of a --deny`)
+    const guarantee = stored.get(word)?.pattern ?? parsePattern(word, '--deny')
+    return texts
+      .map((text) => resolveException(assessment, guarantee, parsePattern(text, '--except')))
+      .map((one) => stored.get(one.id) ?? { ...one, reason: choices.reasons?.get(word) })
+  })
+  return { allow, deny, remove, except, ids }
+}
+
+function resolveException(assessment: Judging, guarantee: Pattern, pattern: Pattern): StatedPattern {
+  rejectUnknownNames(populationOf(assessment), pattern, '--except')
+  if (isWithinPattern(assessment.inventory, guarantee, pattern))
+    throw badRequest(
+      `--except '${printPattern(pattern)}' leaves nothing of the guarantee '${printPattern(guarantee)}'; write a narrower pattern`,
+    )
+  return statePattern({ verb: 'except', pattern, guarantee })
 }
 
 /** The namespaces that the patterns among these decisions name. */
@@ -81,14 +99,10 @@ function resolve(
     throw badRequest(
       `${flag}: no decision accepts or lifts a guarantee; allow a narrower pattern, or delete ${guarantee.places.join(' and ')}`,
     )
-  if (verb === 'remove') {
-    if (allowed !== undefined) return allowed
-    const known = patternsWith(assessment, 'allow').map((one) => one.text)
-    const hint =
-      didYouMean(text, known) ?? (known.length === 0 ? '' : `; they allow '${known.slice(0, 5).join("', '")}'`)
-    throw badRequest(`${flag}: the decisions have no such pattern${hint}`)
-  }
+  const removed = verb === 'remove' ? (allowed ?? find('except')) : undefined
+  if (removed !== undefined) return removed
   rejectUnknownNames(populationOf(assessment), pattern, `--${verb}`)
+  if (verb === 'remove') return statePattern({ verb: 'allow', pattern })
   const problem = verb === 'allow' ? whyUnwritable(assessment, pattern) : undefined
   if (problem !== undefined) throw badRequest(`${flag}: ${problem}`)
   return allowed ?? guarantee ?? statePattern({ verb, pattern })

@@ -21,6 +21,7 @@ import type { Choices } from './choose-items'
 import { choosePatterns, whyUnwritable } from './choose-patterns'
 import { type DecisionLine, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
 import { needOfId } from './find-item'
+import { removePatternAccess } from './remove-pattern-access'
 import { withdrawPattern } from './withdraw-pattern'
 import { writePattern, writePatternWhileClosing } from './write-pattern'
 
@@ -34,15 +35,16 @@ export function decidePatterns(
   choices: Choices & { readonly assess: Assessor },
 ): DecidedPatterns | undefined {
   const { assess } = choices
-  const { allow, deny, remove, ids } = choosePatterns(given, choices)
+  const { allow, deny, remove, except, ids } = choosePatterns(given, choices)
   if (allow.length + deny.length + remove.length === 0) return undefined
   let edited: Edited = { workspace: given.workspace, paths: new Map() }
   const current = (): ClusterAssessment => assess(edited.workspace, judged)
   const take = ({ workspace, paths }: Edited): void => {
     edited = { workspace, paths: joinPaths(edited.paths, paths) }
   }
-  for (const stated of remove) take(withdrawPattern(current(), stated, assess))
-  const added = [...deny, ...allow].filter(({ places }) => places.length === 0)
+  for (const stated of remove)
+    take((stated.places.length > 0 ? withdrawPattern : removePatternAccess)(current(), stated, assess))
+  const added = [...deny, ...except, ...allow].filter(({ places }) => places.length === 0)
   take(
     editDecisions(
       edited.workspace,
@@ -99,22 +101,30 @@ export function rejectBrokenGuarantees(before: Pick<ClusterAssessment, 'policyIn
       continue
     const { client, server, ports } = describeExample(verdict.example)
     throw badRequest(
-      `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${guarantee.text}'; the only exception is --allow with a pattern that is narrower at both ends`,
+      `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${guarantee.text}'; an exception needs --except, or --allow with a pattern that is narrower at both ends`,
     )
   }
 }
 
-/** A pattern is stored at each namespace that it names, so that a review of either directory alone finds it. */
+/**
+ * Returns a line for each namespace that the pattern names, so that a review of either directory alone finds it.
+ * The root gets one too if it names none, or is a guarantee about several. An exception goes where its guarantee is.
+ */
 function linesOf(
   assessment: Pick<ClusterAssessment, 'judged' | 'workspace'>,
   stated: StatedPattern,
 ): readonly DecisionLine[] {
   const { workspace, judged } = assessment
-  const named = podEndsOf(stated.pattern).flatMap(({ namespace }) => (isGlob(namespace) ? [] : namespace))
-  const held = named.filter((name) => isHeld(assessment, name))
-  const fallback = [...namespacesOfPattern(assessment, stated.pattern), ...workspace.keys()]
-  const homes = held.length > 0 ? held : [fallback.find((name) => judged.has(name)) ?? fallback[0] ?? '']
-  return [...new Set(homes)].map((namespace) => ({ namespace, line: printPatternDecision(stated) }))
+  const pattern = stated.guarantee ?? stated.pattern
+  const names = [...new Set(podEndsOf(pattern).map(({ namespace }) => namespace))]
+  const held = names.filter((name) => !isGlob(name) && isHeld(assessment, name))
+  const line = printPatternDecision(stated)
+  const own = held.map((namespace) => ({ namespace, line }))
+  const spansNamespaces = names.length > 1 || names.some(isGlob)
+  if (held.length > 0 && (stated.verb === 'allow' || !spansNamespaces)) return own
+  const candidates = [...held, ...namespacesOfPattern(assessment, pattern), ...workspace.keys()]
+  const namespace = candidates.find((name) => judged.has(name)) ?? candidates[0] ?? ''
+  return [...own, { namespace, line, isAtRoot: spansNamespaces }]
 }
 
 function rememberReplaced(

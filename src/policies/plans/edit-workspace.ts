@@ -5,7 +5,8 @@ import { groupBy } from '#base/group-by'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import type { NamespaceInput, Workspace } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsAtKey } from '#policies/assessment/workspace'
+import { decisionsFile, rootDecisionsKey } from '#policies/decisions/decisions'
 import { addDecisionLines, removeDecisionLines } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { Edits } from './edit-policy'
@@ -54,7 +55,10 @@ export function editPolicies(
   return { workspace: new Map(inputs), paths }
 }
 
-export type DecisionLine = { readonly namespace: string; readonly line: string }
+/** The decisions file of a namespace, or the one at the root of its directory. */
+type Home = { readonly namespace: string; readonly isAtRoot?: boolean }
+
+export type DecisionLine = Home & { readonly line: string }
 
 export function editDecisions(workspace: Workspace, lines: readonly DecisionLine[]): Edited {
   return editDecisionFiles(workspace, lines, (text, own) =>
@@ -70,7 +74,7 @@ export type DecisionId = { readonly namespace: string; readonly id: string }
 export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]): Edited {
   return editDecisionFiles(
     workspace,
-    ids,
+    ids.flatMap((one) => [one, { ...one, isAtRoot: true }]),
     (text, own) =>
       text &&
       removeDecisionLines(
@@ -80,25 +84,33 @@ export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]
   )
 }
 
-export function editDecisionFiles<Change extends { readonly namespace: string }>(
+export function editDecisionFiles<Change extends Home>(
   workspace: Workspace,
   changes: readonly Change[],
   edit: (text: string | undefined, changes: readonly Change[]) => string | undefined,
 ): Edited {
   const files = new Map<string, NamespaceInput['decisions']>()
   const paths = new Map<string, ReadonlySet<string>>()
-  for (const [namespace, own] of groupBy(changes, (one) => one.namespace)) {
-    const stored = workspace.get(namespace)?.decisions
-    if (stored === undefined) continue
+  for (const own of groupBy(changes, ({ namespace, isAtRoot = false }) => `${namespace} ${isAtRoot}`).values()) {
+    const [{ namespace, isAtRoot }] = own
+    const input = workspace.get(namespace)
+    if (input === undefined) continue
+    const stored = (isAtRoot && input.rootDecisions) || input.decisions
     const { path, text } = files.get(stored.path) ?? stored
     const edited = edit(text, own)
     if (edited === text) continue
     files.set(path, { path, text: edited })
-    paths.set(namespace, new Set([decisionsFile]))
+    const key = path === input.decisions.path ? decisionsFile : rootDecisionsKey
+    paths.set(namespace, new Set([...(paths.get(namespace) ?? []), key]))
   }
-  const inputs = [...workspace].map(
-    ([name, input]) => [name, { ...input, decisions: files.get(input.decisions.path) ?? input.decisions }] as const,
-  )
+  const latest = (file: NamespaceInput['decisions']): NamespaceInput['decisions'] => files.get(file.path) ?? file
+  const inputs = [...workspace].map(([name, input]) => {
+    const { decisions, rootDecisions } = input
+    return [
+      name,
+      { ...input, decisions: latest(decisions), rootDecisions: rootDecisions && latest(rootDecisions) },
+    ] as const
+  })
   return { workspace: new Map(inputs), paths }
 }
 
@@ -112,7 +124,6 @@ export function joinPaths(...all: readonly EditedPaths[]): EditedPaths {
 /** The new text of each file that was edited for a namespace. */
 export function changedFilesOf({ workspace, paths }: Edited, namespace: string): PolicyFiles {
   const input = workspace.get(namespace)
-  const textOf = (path: string): string =>
-    (path === decisionsFile ? input?.decisions.text : input?.files.get(path)) ?? ''
+  const textOf = (path: string): string => (input && (decisionsAtKey(input, path)?.text ?? input.files.get(path))) ?? ''
   return new Map([...(paths.get(namespace) ?? [])].map((path) => [path, textOf(path)]))
 }

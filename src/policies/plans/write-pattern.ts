@@ -150,10 +150,7 @@ function excessOf(
   for (const namespace of paths.keys())
     for (const change of accessChanges(viewOf(before, namespace), viewOf(after, namespace))) {
       if (change.isOpened && isWithin(before, pattern, change)) continue
-      const { isOpened, direction, subject, peer, ports, protocol } = change
-      const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
-      const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
-      return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
+      return describeExcess(change)
     }
   const lost = [...paths.keys()]
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
@@ -161,8 +158,16 @@ function excessOf(
   return lost && `also deny ${needTitle(lost)}; edit the policy by hand`
 }
 
+/** Returns the end of a sentence that starts with "the edit would". */
+export function describeExcess(change: AccessChange): string {
+  const { isOpened, direction, subject, peer, ports, protocol } = change
+  const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
+  const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
+  return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
+}
+
 /** A rule for addresses can match a pod or a node too, so only pods are compared with the other end. */
-function isWithin(
+export function isWithin(
   { inventory, policyIndex }: Pick<ClusterAssessment, 'inventory' | 'policyIndex'>,
   pattern: Pattern,
   change: AccessChange,

@@ -7,6 +7,7 @@ import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesAllExpressions } from '#objects/model/selector'
+import type { OutsideEnd } from '#policies/patterns/pattern'
 import { isPods, type Pattern, type PatternEnd, type PodsEnd } from '#policies/patterns/pattern'
 import { includesEndpoint, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { singlePort, subtractPorts } from '#policies/patterns/port-sets'
@@ -17,6 +18,7 @@ import { newPod, podsAt, strangerIn } from './candidate-pods'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
+import type { Viewpoint } from './outside-members'
 import { outsideMembers } from './outside-members'
 import { type Requirements, requirementsOfSelector, traitsOf, traitsOfNamespace } from './pod-requirements'
 import type { Member, Population } from './population'
@@ -46,8 +48,13 @@ export function findCuts(population: Population, pattern: Pattern, namespaces: I
 }
 
 /** The allow rules of a namespace's pods that a connection of the pattern matches. */
-export function rulesServing(population: Population, pattern: Pattern, namespace: string): readonly RuleAtPort[] {
-  return crossingsIn(population, pattern, namespace).flatMap(({ direction, subject, peer, ports }) => {
+export function rulesServing(
+  population: Population,
+  pattern: Pattern,
+  namespace: string,
+  membersOf = statedMembers,
+): readonly RuleAtPort[] {
+  return crossingsIn(population, pattern, namespace, membersOf).flatMap(({ direction, subject, peer, ports }) => {
     const rules = selectRules(population.policyIndex, direction, {
       subject: subject.of,
       peer: peer.of,
@@ -71,7 +78,12 @@ export function rulesServing(population: Population, pattern: Pattern, namespace
   })
 }
 
-function crossingsIn(population: Population, pattern: Pattern, namespace: string): readonly Crossing[] {
+function crossingsIn(
+  population: Population,
+  pattern: Pattern,
+  namespace: string,
+  membersOf = statedMembers,
+): readonly Crossing[] {
   return (['egress', 'ingress'] as const).flatMap((direction) => {
     const [own, other] = direction === 'egress' ? [pattern.client, pattern.server] : [pattern.server, pattern.client]
     if (!isPods(own) || !matchesGlob(own.namespace, namespace)) return []
@@ -80,12 +92,15 @@ function crossingsIn(population: Population, pattern: Pattern, namespace: string
       grants.map((grant) => grant[role]).filter((demand) => typeof demand !== 'string')
     const future = futurePeers(population, other, selectorsOf('peer'))
     return podsIn(population, own, namespace, selectorsOf('subject')).flatMap(({ owner, member: subject }) =>
-      [...future, ...peersOf(population, other, { direction, subject, isAlone: own.kind === 'workload' })].map(
-        (peer) => {
-          const ports = portsAtServer(population, pattern, (direction === 'egress' ? peer : subject).endpoint)
-          return { direction, namespace, owner, subject, peer, ports }
-        },
-      ),
+      [
+        ...future,
+        ...(isPods(other)
+          ? presentPeers(population, other, own)
+          : membersOf(population, other, { pod: subject.of, direction })),
+      ].map((peer) => {
+        const ports = portsAtServer(population, pattern, (direction === 'egress' ? peer : subject).endpoint)
+        return { direction, namespace, owner, subject, peer, ports }
+      }),
     )
   })
 }
@@ -140,18 +155,16 @@ function presentPods(population: Population, end: PodsEnd): readonly Pod[] {
     .filter(({ member }) => includesEndpoint(inventory, end, member.endpoint))
 }
 
-/** With `isAlone`, the subject is one workload, so it costs little to pair it with every pod. */
-type Viewpoint = { readonly direction: Direction; readonly subject: Member; readonly isAlone: boolean }
+/** It costs little to pair one workload with every pod, and too much to pair many. */
+function presentPeers(population: Population, end: PodsEnd, own: PodsEnd): readonly Member[] {
+  return isGlob(end.namespace) && own.kind !== 'workload'
+    ? []
+    : presentPods(population, end).map(({ member }) => member)
+}
 
-function peersOf(
-  population: Population,
-  end: PatternEnd,
-  { direction, subject, isAlone }: Viewpoint,
-): readonly Member[] {
-  if (!isPods(end)) {
-    const members = outsideMembers(population, end, { pod: subject.of, direction })
-    // A rule for the internet leaves out the cluster's own ranges, so one arbitrary address stands for it.
-    return end.kind === 'internet' || end.kind === 'name' ? members.slice(0, 1) : members
-  }
-  return isGlob(end.namespace) && !isAlone ? [] : presentPods(population, end).map(({ member }) => member)
+/** Returns the members of an outside end for which an allowed pattern has rules. */
+function statedMembers(population: Population, end: OutsideEnd, viewpoint: Viewpoint): readonly Member[] {
+  const members = outsideMembers(population, end, viewpoint)
+  // A rule for the internet leaves out the cluster's own ranges, so one arbitrary address stands for it.
+  return end.kind === 'internet' || end.kind === 'name' ? members.slice(0, 1) : members
 }

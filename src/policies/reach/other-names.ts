@@ -1,5 +1,6 @@
 /** A server is the same under each of its names. This finds the pods, nodes and recorded names that have the addresses of an end. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { isGlob, matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
 import { type Ip, parseIp, printIp } from '#base/ip'
@@ -12,6 +13,7 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import { nodeIps } from '#objects/model/node'
 import type { OutsideEnd, PatternEnd } from '#policies/patterns/pattern'
 import { hasAddress, includesEndpoint, includesUnderAnyName, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { atAddress, type Site, sitesOf, sitesOfPods } from './candidate-pods'
 import { namesIn, outsideMembers, type PrivateEnd, unknownName, type Viewpoint } from './outside-members'
 import { isSingleAddress, type Member, memberOf, type Population, presentOwnersOf } from './population'
@@ -67,21 +69,39 @@ export function includesMember(population: Population, end: PatternEnd, { endpoi
   )
 }
 
-/** Returns the running pods with an address in the end, each at that address. */
+/** Returns the pods with an address in the end, each at that address. A range also has the workloads whose ended pods were in it. */
 export function podsWithAddresses(population: Population, end: PatternEnd): readonly Member[] {
   return end.kind === 'range' ? podsInRange(population)(end) : []
 }
 
 const podsInRange = memoize((population: Population) =>
-  memoize((end: OutsideEnd) =>
-    presentOwnersOf(population.inventory)
-      .flatMap((owner) => population.runningPodsOf(owner))
-      .flatMap((pod) => {
-        const addresses = pod.endpoint.kind === 'pod' ? pod.endpoint.pod.podIPs : []
-        return ipsIn(population, end, addresses).map((ip) => atAddress(population, pod, ip))
-      }),
+  memoize((end: Extract<OutsideEnd, { kind: 'range' }>) =>
+    [...population.inventory.byKey.values()].flatMap((owner) => {
+      if (owner.isHostNetwork || (owner.running.size === 0 && !owner.isScheduled)) return []
+      const running = population
+        .runningPodsOf(owner)
+        .flatMap((pod) =>
+          ipsIn(population, end, podAddressesOf(pod.endpoint)).map((ip) => atAddress(population, pod, ip)),
+        )
+      if (running.length > 0 || isSingleAddress(end.prefix)) return running
+      const [former] = ipsIn(population, end, recordedAddresses(population).get(owner) ?? [])
+      return former === undefined ? [] : population.podsOf(owner).map((pod) => atAddress(population, pod, former))
+    }),
   ),
 )
+
+function podAddressesOf(endpoint: Endpoint): readonly string[] {
+  return endpoint.kind === 'pod' ? endpoint.pod.podIPs : []
+}
+
+const recordedAddresses = memoize(({ clusterNeeds }: Population) => {
+  const found = new Map<PodOwner | undefined, Set<string>>()
+  for (const need of clusterNeeds?.all.values() ?? [])
+    for (const side of ['source', 'target'] as const)
+      for (const address of need.uses.flatMap(({ pair }) => podAddressesOf(pair[side].endpoint)))
+        getOrAdd(found, need[side].owner, () => new Set<string>()).add(address)
+  return found
+})
 
 /** Returns the sites of the pods with an address in the end. A range that has every present pod has the future ones too. */
 export function sitesWithAddresses(population: Population, end: OutsideEnd): readonly Site[] {
@@ -89,7 +109,8 @@ export function sitesWithAddresses(population: Population, end: OutsideEnd): rea
   if (end.kind !== 'range' || pods.length === 0) return []
   const present = sitesOfPods(population, pods).map((site) => ({ ...site, keepsAddresses: true }))
   const running = presentOwnersOf(population.inventory).flatMap((owner) => population.runningPodsOf(owner))
-  if (isSingleAddress(end.prefix) || pods.length < running.length) return present
+  const hasAll = running.every(({ endpoint }) => includesUnderAnyName(population.inventory, end, endpoint))
+  if (isSingleAddress(end.prefix) || !hasAll) return present
   return [...present, ...sitesOf(population, { kind: 'labels', namespace: '*', labels: {} })]
 }
 

@@ -8,7 +8,13 @@ import type { Period } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
-import { type NamespaceInput, parseDecisionsOf, parseInput, type Workspace } from '#policies/assessment/workspace'
+import {
+  decisionsAtKey,
+  type NamespaceInput,
+  parseDecisionsOf,
+  parseInput,
+  type Workspace,
+} from '#policies/assessment/workspace'
 import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage/covered-time'
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
@@ -129,7 +135,9 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     items: items.flatMap((item) => (item.namespace === namespace ? describeItem(view, item) : [])),
     sharedItems: items.flatMap((item) => (item.namespace !== namespace && isBlocking(item) ? item.id : [])),
     findings: [...blind, ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting)],
-    written: [...(outcome.edited.paths.get(namespace) ?? [])].sort().map((path) => view.root + path),
+    written: [...(outcome.edited.paths.get(namespace) ?? [])]
+      .sort()
+      .map((path) => decisionsAtKey(input, path)?.path ?? view.root + path),
     access: setting.listsAccess ? describeAccess(view, setting.isStarted) : [],
     decisions: setting.listsAccess ? parseDecisionsOf(input.decisions).decisions.map(describeDecision) : [],
   }

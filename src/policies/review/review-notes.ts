@@ -32,6 +32,7 @@ import { missingNamesNote } from './missing-names-note'
 import { pluginNotes } from './plugin-notes'
 import { undeclaredPortNotes } from './undeclared-port-notes'
 import { unreadNotes } from './unread-notes'
+import { widerRuleNotes } from './wider-rule-notes'
 
 /** The reasons why a namespace without items is not known to be ready. */
 export function blindFindings(
@@ -65,6 +66,7 @@ export function reviewNotes(
       own === namespace ? reviewFinding('review.left-out', { message }) : [],
     ),
     ...unusualAllowed(outcome, assessed),
+    ...widerRuleNotes(assessed, outcome.allowedNow ?? []),
     ...undeclaredPortNotes(assessed, outcome.allowedNow ?? []),
     ...acceptedRules(assessed, outcome.closed.get(namespace) ?? []),
     ...(failOn?.includes('unused') ? unjudgedRules(assessed) : []),

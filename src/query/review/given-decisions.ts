@@ -1,14 +1,22 @@
 /** The decisions as a user gives them, in the terminal or the browser, and their proof in one batch. */
 
+import { groupBy } from '#base/group-by'
 import { invariant } from '#base/invariant'
 import { shellCommand } from '#base/shell-command'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { ChoiceVerb } from '#policies/items/choices'
 
 /** `id` is that of an item, `usual`, `all` or a pattern. */
-export type GivenDecision = { readonly verb: ChoiceVerb; readonly id: string; readonly reason?: string | undefined }
+export type GivenDecision = {
+  readonly verb: ChoiceVerb
+  readonly id: string
+  readonly reason?: string | undefined
+  /** For a guarantee: the patterns of its `--except`. */
+  readonly except?: readonly string[]
+}
 
 type Choices = Readonly<Record<ChoiceVerb, readonly string[] | undefined>> & {
+  readonly except: Readonly<Record<string, readonly string[]>>
   readonly reasons: ReadonlyMap<string, string>
 }
 
@@ -18,12 +26,18 @@ export function choicesOf(decisions: readonly GivenDecision[]): Choices {
     return ids.length === 0 ? undefined : ids
   }
   const reasons = new Map(decisions.flatMap(({ id, reason }) => (reason === undefined ? [] : [[id, reason] as const])))
-  return { allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), reasons }
+  const excepting = groupBy(
+    decisions.filter((one) => one.except !== undefined),
+    ({ id }) => id,
+  )
+  const except = Object.fromEntries([...excepting].map(([id, same]) => [id, same.flatMap((one) => one.except ?? [])]))
+  return { allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), except, reasons }
 }
 
 /** The decisions without a reason come last, so that no reason reaches them. */
 export function printDecisionFlags(decisions: readonly GivenDecision[]): string {
-  const flagOf = ({ verb, id }: GivenDecision): string => ` --${verb} ${shellCommand`${id}`}`
+  const flagOf = ({ verb, id, except = [] }: GivenDecision): string =>
+    [` --${verb} ${shellCommand`${id}`}`, ...except.map((one) => shellCommand` --except ${one}`)].join('')
   const reasoned = decisions.flatMap((one) =>
     one.reason === undefined ? [] : flagOf(one) + shellCommand` --reason ${one.reason}`,
   )

@@ -28,11 +28,11 @@ export function queryLibraryReview(
   directory: Directory | undefined,
 ): FlowQuery<ReviewOutput> {
   rejectBadInputs(inputs)
-  const { files = [], namespace, start, direction, allow, deny, remove, reason } = inputs
+  const { files = [], namespace, start, direction, allow, deny, remove, except, reason } = inputs
   const texts = new Map(files.map(({ name, text }) => [name, text]))
   const query = queryFilesReview(
     context,
-    { files: texts, namespace, start, direction, allow, deny, remove, reason },
+    { files: texts, namespace, start, direction, allow, deny, remove, except, reason },
     directory,
   )
   return {
@@ -54,6 +54,12 @@ function rejectBadInputs(inputs: ReviewInputs): void {
     if (!Array.isArray(words) || words.some((word) => typeof word !== 'string'))
       throw badRequest(`${field} must be an array of strings`)
   }
+  if (
+    Object.values(inputs.except ?? {}).some(
+      (some) => !Array.isArray(some) || some.some((one) => typeof one !== 'string'),
+    )
+  )
+    throw badRequest('except must have an array of strings for each pattern of deny')
   if (direction !== undefined && direction !== 'ingress' && direction !== 'egress')
     throw badRequest(`direction must be one of ingress, egress, not "${direction}"`)
 }

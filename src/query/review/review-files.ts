@@ -5,8 +5,7 @@ import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, emptyDirectory } from '#flows/directory'
 import { inputsInMemory } from '#policies/assessment/locate-decisions'
-import { type NamespaceInput, rootOf } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsAtKey, type NamespaceInput, rootOf } from '#policies/assessment/workspace'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { Choices } from '#policies/plans/choose-items'
 import { changedFilesOf } from '#policies/plans/edit-workspace'
@@ -43,7 +42,7 @@ export function queryFilesReview(
         : { rendering: { doubts: [], isOnly: false } },
     )
   const pathOf = (namespace: string, key: string): string =>
-    key === decisionsFile ? inputOf(namespace).decisions.path.slice(rootOf(request).length) : key
+    decisionsAtKey(inputOf(namespace), key)?.path.slice(rootOf(request).length) ?? key
   const query = queryReviewer(context, { ...request, inputOf }, directory)
   return {
     add: query.add,

@@ -113,7 +113,7 @@ function stepOf(setting: ApplySetting, step: DueStep & { readonly report: Namesp
 /** An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks. */
 function stepOfEdit(setting: ApplySetting, namespace: string): readonly Step[] {
   const { review, store, cluster, flags } = setting
-  const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => path !== decisionsFile)
+  const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => !path.endsWith(decisionsFile))
   if (paths.length === 0) return []
   const view = editedFilesOf(setting, namespace)
   const parsed = parseInput(namespace, store.filesOf(namespace))

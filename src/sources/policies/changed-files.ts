@@ -1,7 +1,7 @@
 /** The files that the decisions of a review change, with their paths. */
 
 import { compareText } from '#base/text'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsAtKey } from '#policies/assessment/workspace'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
 import type { PolicyStore } from './open-policies'
@@ -17,11 +17,11 @@ export type ChangedFile = {
 /** A file that several namespaces share is listed for each of them. */
 export function listChangedFiles(edited: Edited, store: Pick<PolicyStore, 'filesOf'>): readonly ChangedFile[] {
   const changes = [...edited.paths.keys()].flatMap((namespace) => {
-    const { files, decisions, pathOf } = store.filesOf(namespace)
+    const input = store.filesOf(namespace)
     return [...changedFilesOf(edited, namespace)].map(([key, text]) => ({
       namespace,
-      path: pathOf(key),
-      before: (key === decisionsFile ? decisions.text : files.get(key)) ?? null,
+      path: input.pathOf(key),
+      before: decisionsAtKey(input, key)?.text ?? input.files.get(key) ?? null,
       after: text === deletedFile ? null : text,
     }))
   })

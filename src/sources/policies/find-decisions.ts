@@ -4,6 +4,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { basename, dirname, join, relative, resolve } from 'node:path'
 import { badArgument } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
+import { isOnlyShared } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
 import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import { listDirectory } from '../list-directory'
@@ -18,6 +19,7 @@ export type DecisionsFinder = {
   /** The nearest file that exists, or else the first of `places`. The search goes up to `limit`, and then to `fallbacks`. */
   readonly nearest: (places: readonly string[], limit: string, fallbacks?: readonly string[]) => File
   readonly all: (foreignDirectories: readonly string[]) => NonNullable<NamespaceInput['allDecisions']>
+  readonly atRoot: () => File
   readonly misnamed: readonly string[]
 }
 
@@ -34,14 +36,18 @@ export async function openDecisions(
   const { ignored } = existsSync(directory) ? await listDirectory(directory, isRead) : { ignored: [] }
   const below = ignored.filter((path) => basename(path) === decisionsFile && isRead(path) && isFile(path))
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
+  const rootPath = join(directory, decisionsFile)
+  const isHome = (path: string): boolean =>
+    isFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), below.length))
   return {
+    atRoot: () => read(rootPath),
     misnamed: ignored.filter((path) => isMisnamedDecisionsFile(path) && isRead(path)),
     nearest(places, limit, fallbacks = []) {
       const above = parentsOf(resolve(places[0] ?? ''))
         .filter((one) => isWithin(limit, one))
         .map((one) => join(root, relative(root, one)))
       const candidates = [...places, ...above, directory, ...fallbacks].map((one) => join(one, decisionsFile))
-      return read(candidates.find(isFile) ?? candidates[0] ?? '')
+      return read(candidates.find(isHome) ?? candidates[0] ?? '')
     },
     all: (foreignDirectories) =>
       getOrAdd(lists, foreignDirectories.join('\n'), () =>

@@ -7,7 +7,8 @@ import { groupBy } from '#base/group-by'
 import { emptyCluster } from '#objects/model/cluster'
 import { placesOfDecisions } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsAtKey } from '#policies/assessment/workspace'
+import { decisionsFile, isDecisionsFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
@@ -170,33 +171,37 @@ function readView(opened: Opened, scope: Scope, found: ReturnType<typeof renderN
   const { parse } = opened.options
   const { obstacle } = found
   const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
+  const withRoot = (decisions: NamespaceInput['decisions']): Pick<NamespaceInput, 'decisions' | 'rootDecisions'> => ({
+    decisions,
+    rootDecisions: found.foreignDirectories.length === 0 ? opened.decisions.atRoot() : undefined,
+  })
   if ('rendering' in found) {
-    const decisions = opened.decisions.nearest(found.places, repository.root)
+    const stored = withRoot(opened.decisions.nearest(found.places, repository.root))
     const { files, homes } = found.rendering
     return {
       ...common,
       files,
-      decisions,
+      ...stored,
       allDecisions: opened.decisions.all(found.foreignDirectories),
       pieces: found.pieces,
       rendering: { ...found.rendering, parse },
       directory: undefined,
       isOutside: obstacle !== undefined || !isWithin(repository.directory, homes.workloads.directory || '.'),
-      pathOf: (key) => (key === decisionsFile ? decisions.path : key),
+      pathOf: (key) => decisionsAtKey(stored, key)?.path ?? key,
     }
   }
   if (plain instanceof Failure) throw plain
   const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse } }
   const { home, fallbacks } = placesOfDecisions(scope.namespace, input)
   const inDirectory = (folder: string): string => join(given, folder)
-  const decisions = opened.decisions.nearest([inDirectory(home)], given, fallbacks.map(inDirectory))
+  const stored = withRoot(opened.decisions.nearest([inDirectory(home)], given, fallbacks.map(inDirectory)))
   return {
     ...input,
-    decisions,
+    ...stored,
     allDecisions: opened.decisions.all(found.foreignDirectories),
     pieces: [],
     isOutside: obstacle !== undefined,
-    pathOf: (key) => (key === decisionsFile ? decisions.path : join(given, key)),
+    pathOf: (key) => decisionsAtKey(stored, key)?.path ?? join(given, key),
   }
 }
 
@@ -212,12 +217,12 @@ async function checkEdits(
     const { pathOf, obstacle } = filesOf(namespace)
     for (const [key, text] of changedFilesOf(edited, namespace)) {
       const path = pathOf(key)
-      if (key !== decisionsFile && obstacle !== undefined) throw refusal(obstacle, [])
+      if (!isDecisionsFile(key) && obstacle !== undefined) throw refusal(obstacle, [])
       if (!boundary.contains(path)) throw refusal(`${path} leads outside the repository`, [])
       if ((edits.get(resolve(path)) ?? text) !== text)
         throw refusal(`two namespaces would write ${path} differently; decide them one at a time`, [])
       edits.set(resolve(path), text)
-      if (key !== decisionsFile) withPolicies.add(namespace)
+      if (!isDecisionsFile(key)) withPolicies.add(namespace)
     }
   }
   const expected = [...withPolicies]
@@ -233,7 +238,7 @@ function textsOf(views: readonly NamespaceFiles[]): ReadonlyMap<string, string> 
   const texts = new Map<string, string>()
   for (const [files, [{ pathOf }]] of groupBy(views, (view) => view.files))
     for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
-  for (const { decisions } of views)
+  for (const decisions of views.flatMap((view) => [view.decisions, view.rootDecisions ?? view.decisions]))
     if (decisions.text !== undefined) texts.set(resolve(decisions.path), decisions.text)
   return texts
 }

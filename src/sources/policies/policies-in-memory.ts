@@ -3,7 +3,7 @@
 import { posix } from 'node:path'
 import { getOrAdd } from '#base/get-or-add'
 import { inputsInMemory } from '#policies/assessment/locate-decisions'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { decisionsAtKey } from '#policies/assessment/workspace'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { NamespaceFiles, PolicyStore } from './open-policies'
 
@@ -21,7 +21,7 @@ export function policiesInMemory(directory: string, texts: PolicyFiles): Pick<Po
       rendering,
       pieces: [],
       obstacle: undefined,
-      pathOf: (key) => (key === decisionsFile ? posix.normalize(input.decisions.path) : posix.join(directory, key)),
+      pathOf: (key) => posix.normalize(decisionsAtKey(input, key)?.path ?? posix.join(directory, key)),
     }
   }
   return { filesOf: (namespace) => getOrAdd(views, namespace, () => readView(namespace)) }
