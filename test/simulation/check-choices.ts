@@ -1,7 +1,7 @@
 /** The first invariant: a choice does what its typed effect says, and nothing else. */
 import type { Allows } from './evaluator'
 import { isLookup, isPublic, matcherOf } from './patterns'
-import { type Choice, hasEnds, type Item, isNamedBy, namesEnd } from './review-output'
+import { type Choice, hasEnds, type Item, isNamedBy, namesEnd, type ReviewConnection } from './review-output'
 import { refute, type Session } from './session'
 import { type Connection, type End, existsOn } from './world'
 
@@ -79,9 +79,7 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       ({ client, server, day }) => day > session.day - 7 && isCurrent(client) && isCurrent(server),
     ),
     ...session.probes.filter(({ client, server }) => client.workload && server.workload),
-  ].filter((connection) =>
-    item.connections.some((listed) => listed.sourceKind !== 'group' && isNamedBy(listed, connection)),
-  )
+  ].filter((connection) => item.connections.some((listed) => !isGuess(listed) && isNamedBy(listed, connection)))
   const claim = `${choice.args.join(' ')} (${choice.effect.kind})`
   const others = all.filter((other) => other.item !== item)
   if (allowing.includes(choice.effect.kind))
@@ -96,6 +94,19 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       claim,
       subjects.find((one) => allows(one) && !others.some((other) => mayOpen(other, one))),
     )
+}
+
+/** Whether an end stands for a peer that the input does not show. Only the other end then gets a rule. */
+function isGuess({ source, destination }: ReviewConnection): boolean {
+  return [source, destination].some((name) => /^(?:any|every) /.test(name))
+}
+
+/** Whether the item has the connection. An item for a range of ports also has those that are recorded later. */
+function hasConnection({ connections, choices }: Item, connection: Connection): boolean {
+  const isInRange = choices.some(
+    ({ effect }) => effect.kind === 'allow-range' && isInPortRange(effect.admits, connection.port),
+  )
+  return connections.some((listed) => (isInRange ? hasEnds : isNamedBy)(listed, connection))
 }
 
 function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
@@ -125,6 +136,7 @@ function isInPortRange(admits: string, port: number): boolean {
 }
 
 function isInAddressRange(admits: string, end: End): boolean {
+  if (admits.includes('public') && isPublic(end)) return true
   return (admits.match(/[\d.]+\/\d+|internet/g) ?? []).some((range) => namesEnd(range, end))
 }
 
@@ -137,13 +149,13 @@ function isInFamily({ kind, names, namespaces, labels }, end: End): boolean {
 
 function mayClose({ item, choice }: Decision, probe: Connection): boolean {
   if (removing.includes(choice.effect.kind)) return !isLookup(probe)
-  return choice.verb === 'deny' && item.connections.some((listed) => isNamedBy(listed, probe))
+  return choice.verb === 'deny' && hasConnection(item, probe)
 }
 
 /** Notes what the user now expects to fail, and what READY no longer promises. */
 function remember(session: Session, { item, choice }: Decision): void {
   const { verb, effect } = choice
-  const isListed: Allows = (connection) => item.connections.some((listed) => isNamedBy(listed, connection))
+  const isListed: Allows = (connection) => hasConnection(item, connection)
   if (item.code === 'baseline-offered' && verb === 'deny') return
   if (verb === 'deny' || (effect.kind === 'accept' && item.code === 'connection-unknown'))
     session.givenUp.push(isListed)

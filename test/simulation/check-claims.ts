@@ -3,20 +3,30 @@ import { statedMatcherOf } from './check-choices'
 import { matcherOf } from './patterns'
 import { nextPodOf } from './probes'
 import { type Guarantee, isNamedBy } from './review-output'
-import { inputs, refute, type Session } from './session'
+import { inputs, refute, type Session, Violation } from './session'
 import { type Connection, connectionOf, type End, existsOn, podOf } from './world'
+
+const printedConnection = /\S+ → \S+:\d+/
 
 export function checkClaims(session: Session): void {
   const { review, probes } = session
   const allows = session.access()
   for (const guarantee of review.summary.patterns.guarantees)
-    if (guarantee.status === 'holds') {
-      const forbidden = forbiddenBy(session, guarantee)
-      refute('guarantee-has-counterexample', guarantee.pattern, forbidden.find(session.closedAccess()))
-      refute('guarantee-assumes-default-deny', guarantee.pattern, forbidden.find(allows))
-    }
+    if (guarantee.status === 'holds')
+      refute(
+        'guarantee-has-counterexample',
+        guarantee.pattern,
+        forbiddenBy(session, guarantee).find(session.reviewedAccess()),
+      )
   for (const { client, server, isUncertain } of review.summary.stopping.decided)
     if (!isUncertain) checkBlocked(session, 'stopped-connection-works', `${client} -> ${server}`)
+  for (const { title, result } of review.summary.denials ?? []) {
+    const [connection] = printedConnection.exec(title) ?? []
+    if (connection && result === 'fails') checkBlocked(session, 'failing-denial-works', connection)
+  }
+  // Either the proposal or the final check is wrong.
+  const refuted = review.items.find(({ code }) => code === 'claim-refuted')
+  if (refuted) throw new Violation('final-check-disagrees', `${refuted.title} ${JSON.stringify(refuted.facts[0])}`)
   if (review.status !== 'ready') return
   const isCut = (connection: Connection): boolean => !allows(connection) && !isGivenUp(session, connection)
   refute('ready-cuts-recorded', 'READY', recordedConnections(session).find(isCut))
@@ -30,7 +40,7 @@ export async function checkReport(session: Session): Promise<void> {
   const { out } = await session.run('policy', 'review', './policies', '-A', ...inputs, '-o', 'markdown')
   const [table = ''] = /Blocked on purpose[^|]*(?:\|.*\n)+/.exec(out) ?? []
   for (const row of table.replaceAll(/[`\\]/g, '').split('\n')) {
-    const [connection] = /\S+ → \S+:\d+/.exec(row) ?? []
+    const [connection] = printedConnection.exec(row) ?? []
     if (connection && !/gets through|unknown/i.test(row)) checkBlocked(session, 'reported-block-works', connection)
   }
 }
@@ -38,7 +48,7 @@ export async function checkReport(session: Session): Promise<void> {
 /** A name can have several addresses, so a claim is refuted only if every recorded attempt is allowed. */
 function checkBlocked(session: Session, kind: string, pattern: string): void {
   const recorded = session.attempts.filter(matcherOf(pattern, session.world.platform))
-  if (recorded.every(session.access())) refute(kind, pattern, recorded[0])
+  if (recorded.every(session.reviewedAccess())) refute(kind, pattern, recorded[0])
 }
 
 export function isGivenUp({ givenUp }: Session, connection: Connection): boolean {

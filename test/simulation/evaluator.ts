@@ -145,14 +145,14 @@ function ciliumFilter({ metadata, spec }, direction: Direction): Filter {
 
 function ciliumRule({ toPorts = [], ...fields }, namespace: string): Rule {
   const matchers: Record<string, (value) => Rule['hasPeer']> = {
-    Endpoints: (selector) => ciliumSelector(selector, namespace),
-    Entities: (entity) => (end) => entities[entity].includes(end.kind),
-    CIDR: (cidr) => matchers.CIDRSet({ cidr }),
-    CIDRSet: (block) => (end) => isOutsideCluster(end) && isInBlock(block, end),
-    FQDNs: (name) => (end) => hasName(name.matchName ?? name.matchPattern, end, 'cilium'),
+    endpoints: (selector) => ciliumSelector(selector, namespace),
+    entities: (entity) => (end) => entities[entity].includes(end.kind),
+    cidr: (cidr) => matchers.cidrset({ cidr }),
+    cidrset: (block) => (end) => isOutsideCluster(end) && isInBlock(block, end),
+    fqdns: (name) => (end) => hasName(name.matchName ?? name.matchPattern, end, 'cilium'),
   }
   const peers = Object.entries(fields).flatMap(([field, values]) =>
-    values.map(matchers[field.replace(/^(?:from|to)/, '')] ?? rejectUnknown({ [field]: values })),
+    values.map(matchers[field.replace(/^(?:from|to)/, '').toLowerCase()] ?? rejectUnknown({ [field]: values })),
   )
   const ports = toPorts.flatMap((entry) => entry.ports.map((port) => ({ protocol: 'ANY', ...port })))
   const hasOnlyPorts = Object.keys(fields).length === 0 && ports.length > 0

@@ -4,7 +4,7 @@ import { checkClaims } from './check-claims'
 import { isBlocking, proposalOf } from './review-output'
 import { type Session, Violation } from './session'
 
-const maxRounds = 12
+const maxRounds = 8
 
 export async function finishReview(session: Session): Promise<void> {
   for (let round = 0; session.review.status !== 'ready'; round++) {

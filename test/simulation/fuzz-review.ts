@@ -11,31 +11,31 @@ delete process.env.PORTOLAN_BROKER
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { keep: { type: 'string' }, 'no-shrink': { type: 'boolean' } },
+  options: { keep: { type: 'string' }, examples: { type: 'string', default: '1' } },
 })
 const seeds = (positionals.length > 0 ? positionals : ['1-2000']).flatMap(parseSeeds)
-const byKind = new Map<string, { first: Failure; failed: number[] }>()
+const byKind = new Map<string, { seed: number; failure: Failure }[]>()
 for (const seed of seeds) {
   const failure = await simulate(scenarioOf(seed))
   if (failure === undefined) continue
   console.log(`seed ${seed}: ${failure.kind} on ${failure.scenario.platform}: ${failure.detail.split('\n')[0]}`)
-  const { first = failure, failed = [] } = byKind.get(failure.kind) ?? {}
-  byKind.set(failure.kind, { first, failed: [...failed, seed] })
+  byKind.set(failure.kind, [...(byKind.get(failure.kind) ?? []), { seed, failure }])
 }
 const { user, system } = process.cpuUsage()
 
-for (const { first, failed } of byKind.values()) {
-  const example = values['no-shrink'] ? first : await shrink(first)
-  console.log(`\nSeed ${failed[0]}, ${printFailure(example)}`)
+for (const { seed, failure } of [...byKind.values()].flatMap((failed) => failed.slice(0, Number(values.examples)))) {
+  const example = await shrink(failure)
+  console.log(`\nSeed ${seed}, ${printFailure(example)}`)
   if (values.keep === undefined) continue
   mkdirSync(values.keep, { recursive: true })
-  const directory = mkdtempSync(join(resolve(values.keep), `${failed[0]}-`))
+  const directory = mkdtempSync(join(resolve(values.keep), `${seed}-`))
   await simulate(example.scenario, directory)
   console.log(`  The files are in ${directory}`)
 }
 console.log()
-for (const [kind, { failed }] of byKind) console.log(`${failed.length} ${kind}: ${failed.slice(0, 12).join(' ')}`)
-const count = [...byKind.values()].flatMap(({ failed }) => failed).length
+for (const [kind, failed] of byKind)
+  console.log(`${failed.length} ${kind}: ${failed.map(({ seed }) => seed).join(' ')}`)
+const count = [...byKind.values()].flat().length
 console.log(`${count} of ${seeds.length} seeds failed, in ${Math.round((user + system) / 1e6)} s of CPU time`)
 process.exitCode = count > 0 ? 1 : 0
 

@@ -18,6 +18,8 @@ export type Choice = {
   readonly effect: { readonly kind: string; readonly [field: string]: unknown }
   readonly risks: readonly { readonly kind: string }[]
   readonly isSuggested: boolean
+  /** What its rules admit, mostly as patterns. */
+  readonly admits?: readonly string[]
 }
 
 export type Item = {
@@ -26,6 +28,7 @@ export type Item = {
   readonly kind: string
   readonly title: string
   readonly isUsual: boolean
+  readonly facts: readonly object[]
   readonly choices: readonly Choice[]
   readonly connections: readonly ReviewConnection[]
 }
@@ -41,7 +44,7 @@ export type Guarantee = { readonly pattern: string; readonly status: string; rea
 
 export type Review = {
   readonly status: string
-  readonly namespaces: readonly { readonly namespace: string; readonly status: string }[]
+  readonly namespaces: readonly { readonly namespace: string; readonly findings: readonly { code: string }[] }[]
   /** The items of the started namespaces, each once. */
   readonly items: readonly Item[]
   readonly questions: readonly Question[]
@@ -51,6 +54,7 @@ export type Review = {
       'decided' | 'undecided' | 'ended',
       readonly { client: string; server: string; isUncertain?: true }[]
     >
+    readonly denials?: readonly { readonly title: string; readonly result: string }[]
     readonly patterns: { readonly guarantees: readonly Guarantee[]; readonly allowed: readonly { pattern: string }[] }
   }
 }
@@ -88,6 +92,7 @@ const groups: Record<string, (end: End) => boolean> = {
 
 /** Whether the review's name for a client or a server stands for this end. */
 export function namesEnd(name: string, end: End): boolean {
+  if (name.startsWith('any pod in ')) return name === `any pod in ${end.namespace}`
   if (name.includes(' ') && !(name in groups)) throw new Error(`the simulation does not know the end "${name}"`)
   return (groups[name] ?? endMatcherOf(name, 'calico'))(end)
 }

@@ -105,6 +105,17 @@ export class Session {
     return evaluatorOf(this.world.platform, [...this.policies(), ...denies])
   }
 
+  /** The verdicts that the latest review speaks of: with each default deny that it says it assumes. */
+  reviewedAccess(): Allows {
+    const assuming = this.review.namespaces.filter(({ findings }) =>
+      findings.some(({ code }) => code === 'review.default-deny-assumed'),
+    )
+    return evaluatorOf(this.world.platform, [
+      ...this.policies(),
+      ...assuming.map(({ namespace }) => defaultDenyOf(namespace)),
+    ])
+  }
+
   /** Records further days under the applied policies. */
   pass(days: number): void {
     const allows = evaluatorOf(this.world.platform, this.applied)
