@@ -13,17 +13,7 @@ export function benchPatterns(
   directory: string,
   program = 'bin/portolan.js',
 ): BenchRows {
-  const path = (name: string): string => join(directory, `patterns-${name}`)
-  const all = Array.from({ length: workloads }, (_, at) => at)
-  const policies = all.flatMap((at) => policiesOf(at, workloads))
-  const list = (items: readonly object[]): string => JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
-  mkdirSync(path('plain'), { recursive: true })
-  writeFileSync(path('plain/policies.json'), list(policies))
-  writeFileSync(path('cluster.json'), list([...all.flatMap(objectsOf), ...policies]))
-  writeFileSync(path('flows.jsonl'), all.flatMap((at) => flowsOf(at, workloads)).join(''))
-  cpSync(path('plain'), path('guarded'), { recursive: true })
-  writeFileSync(path('guarded/portolan-decisions.txt'), guaranteesFor(workloads / perNamespace))
-
+  const path = writeClosedCluster(workloads, directory)
   const from = ['--from', path('cluster.json'), '-o', 'json']
   const review = (files: string): Run =>
     run(program, ['review', path(files), '-A', '--flows', path('flows.jsonl'), ...from])
@@ -53,6 +43,21 @@ export function benchPatterns(
     row('three hops from one workload', secondsOf('forward')),
     row('three hops to one workload', secondsOf('backward')),
   ]
+}
+
+/** Writes the objects, the flows, and the policies without (`plain`) and with (`guarded`) 20 guarantees. Returns the path of each name. */
+export function writeClosedCluster(workloads: number, directory: string): (name: string) => string {
+  const path = (name: string): string => join(directory, `patterns-${name}`)
+  const all = Array.from({ length: workloads }, (_, at) => at)
+  const policies = all.flatMap((at) => policiesOf(at, workloads))
+  const list = (items: readonly object[]): string => JSON.stringify({ apiVersion: 'v1', kind: 'List', items })
+  mkdirSync(path('plain'), { recursive: true })
+  writeFileSync(path('plain/policies.json'), list(policies))
+  writeFileSync(path('cluster.json'), list([...all.flatMap(objectsOf), ...policies]))
+  writeFileSync(path('flows.jsonl'), all.flatMap((at) => flowsOf(at, workloads)).join(''))
+  cpSync(path('plain'), path('guarded'), { recursive: true })
+  writeFileSync(path('guarded/portolan-decisions.txt'), guaranteesFor(workloads / perNamespace))
+  return path
 }
 
 /** Five of each: between namespaces, to one port from every pod, to the internet, and between globs. */
@@ -149,7 +154,7 @@ type Run = { readonly cpuSeconds: number; readonly output: string }
 
 const reportsCpuTime = `data:text/javascript,process.on('exit',()=>{const{user,system}=process.cpuUsage();process.stderr.write('cpu '+(user+system))})`
 
-function run(program: string, words: readonly string[]): Run {
+export function run(program: string, words: readonly string[]): Run {
   const { status, stdout, stderr } = spawnSync(
     process.execPath,
     ['--import', reportsCpuTime, program, 'policy', ...words],

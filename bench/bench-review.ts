@@ -1,11 +1,21 @@
 /** Benchmarks `policy review` through a broker, against `policy audit` of the same files and against a tenth of the workloads. */
+
 import { execFileSync, spawnSync } from 'node:child_process'
-import { mkdirSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createStore } from '#broker/store/open-store'
 import type { Store } from '#broker/store/store'
+import { createContext } from '#diagnosis/context/context'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { flowsFileReader } from '#flows/file/read-flows-file'
 import type { IncomingFlow } from '#flows/flow'
+import { parseCluster } from '#objects/manifests/parse-cluster'
+import { createAssessor } from '#policies/assessment/assess-cluster'
+import { collectEvidence } from '#policies/assessment/collect-evidence'
+import { appliedInput } from '#policies/assessment/workspace'
+import { refutedItems, withCounterexamples } from '#policies/review/final-items'
 import { startBroker } from './bench-broker'
+import { run, writeClosedCluster } from './bench-patterns'
 import { type BenchRows, onPostgres } from './bench-postgres'
 import { median } from './bench-store'
 
@@ -85,6 +95,43 @@ export function benchClusterReview(rounds: number, directory: string): BenchRows
   return [
     row('policy review -A of 35 namespaces, against one', time('new', '-A'), time('new', '-n', 'orders'), '4'),
     row('policy review of 5,000 unused peers in one file, against 500', withPeers(5000), withPeers(500), '12'),
+  ]
+}
+
+/** The CPU time of the final check with 20 guarantees, against that of the baseline's whole review. It runs once, and cold, as in a command. */
+export function benchFinalCheck(workloads: number, directory: string): BenchRows {
+  const path = writeClosedCluster(workloads, directory)
+  const read = (name: string): string => readFileSync(path(name), 'utf8')
+  const cluster = parseCluster(read('cluster.json')).value
+  const collection = collectEvidence(createContext({ cluster }), {}, directoryOfCluster(cluster))
+  collection.add(flowsFileReader('flows').add(read('flows.jsonl')))
+  const evidence = collection.finish([])
+  const input = { ...appliedInput(), decisions: { path: 'decisions', text: read('guarded/portolan-decisions.txt') } }
+  const workspace = new Map([...evidence.namespaces].map((name) => [name, input]))
+  const assessment = createAssessor(evidence)(workspace, evidence.namespaces)
+  // The review has computed the standings before the check starts.
+  for (const need of assessment.clusterNeeds.all.values()) assessment.standingOf(need)
+  const start = process.cpuUsage()
+  const items = withCounterexamples(assessment, refutedItems(assessment), {})
+  const { user, system } = process.cpuUsage(start)
+  if (items.length > 0) throw new Error(`the final check has raised a false alarm: ${items[0]?.title}`)
+  const program = join(process.env.PORTOLAN_BENCH_BASELINE ?? '.', 'bin/portolan.js')
+  const { cpuSeconds } = run(program, [
+    'review',
+    path('guarded'),
+    '-A',
+    '--flows',
+    path('flows.jsonl'),
+    '--from',
+    path('cluster.json'),
+  ])
+  return [
+    row(
+      `the final check among ${workloads} workloads, CPU time against the review`,
+      (user + system) / 1e6,
+      cpuSeconds,
+      '0.1',
+    ),
   ]
 }
 

@@ -34,7 +34,7 @@ import { benchPolicies } from './bench-policies'
 import { benchQuestion } from './bench-question'
 import { benchQuietBroker } from './bench-quiet-broker'
 import { benchRepository } from './bench-repository'
-import { benchClusterReview, benchReview } from './bench-review'
+import { benchClusterReview, benchFinalCheck, benchReview } from './bench-review'
 import { benchRoutes } from './bench-routes'
 import { benchStartup } from './bench-startup'
 import { benchStore } from './bench-store'
@@ -256,6 +256,7 @@ const benches = {
   generate: () => benchGenerate(isQuick ? 100_000 : 1_000_000, Math.min(rounds, 3), say),
   hubble: () => benchHubble(isQuick ? 100_000 : 1_000_000, directory),
   stream: () => benchHubbleStream(isQuick ? 100_000 : 1_000_000, directory),
+  final: async () => benchFinalCheck(isQuick ? 200 : 2000, directory),
   namespaces: async () => benchClusterReview(Math.min(rounds, 3), directory),
   company: () => benchCompany(isQuick ? [1] : [1, 2, 3], directory),
   patterns: async () => benchPatterns(isQuick ? 200 : 2000, Math.min(rounds, 3), directory),
