@@ -1,6 +1,7 @@
 /** The current objects of a long-running server, and the feed that follows files. */
 
 import { basename, resolve } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { buildCluster } from '#objects/manifests/build-cluster'
@@ -10,6 +11,7 @@ import type { Gap } from '#objects/model/gap'
 import type { SavedLog } from './bundle/saved-log'
 import type { ChosenCluster } from './cluster/kubeconfig'
 import type { NamespaceReceiver } from './cluster/watch-namespaces'
+import { type DecisionFiles, readDecisionFiles } from './read-decisions'
 import { objectSourceAt, readSources } from './read-from'
 import { progressFromOptions, type ReadOptions } from './read-text'
 import { reduceMessages } from './redact/reduce-messages'
@@ -21,6 +23,8 @@ export type ObjectSnapshot = {
   /** Set for a live cluster, where a kind without objects has none. */
   readonly serverVersion?: string | undefined
   readonly savedLogs?: readonly SavedLog[] | undefined
+  /** Only files have these. */
+  readonly decisionFiles?: DecisionFiles
   /** What `cluster` was built from. */
   readonly input: { readonly objects: readonly RawObject[]; readonly gaps: readonly Gap[]; readonly isLive: boolean }
 }
@@ -49,6 +53,8 @@ export type ObjectFeed = {
 
 /** Whether the UI may show an object's YAML. Other kinds, such as pods and ConfigMaps, can contain secrets. */
 export const isShownAsYaml = ({ kind }: RawObject): boolean => kind === 'Service' || kind.endsWith('NetworkPolicy')
+
+const decisionsIntervalMs = 2000
 
 /** Throws `Failure` if the first read fails. A later failure keeps the last snapshot and sets the warning. */
 export async function feedFromFiles(paths: readonly string[], options: ReadOptions = {}): Promise<ObjectFeed> {
@@ -88,9 +94,21 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
     })
   }
   if (isStale) reload()
+  let comparedAtMs = performance.now()
+  // The watch reports only manifests, and a denial can change no other file than that of the decisions.
+  const followDecisions = async (): Promise<void> => {
+    if (isPiped || performance.now() < comparedAtMs + decisionsIntervalMs) return
+    comparedAtMs = performance.now()
+    // After a failure, the reload sets the warning.
+    const current = await readDecisionFiles(paths).catch(() => undefined)
+    if (isDeepStrictEqual(current, snapshot.decisionFiles)) return
+    reload()
+    await reading
+  }
   return {
     name: paths.map((path) => (/^[./]+$/.test(path) ? basename(resolve(path)) : path)).join(', '),
     read: () => snapshot,
+    prepare: followDecisions,
     warning: () => warning,
     close: () => watch?.close(),
   }
@@ -106,6 +124,7 @@ async function readSnapshot(paths: readonly string[], options: ReadOptions): Pro
   return {
     cluster: built.value,
     savedLogs,
+    decisionFiles: await readDecisionFiles(paths),
     findings: [...findings, ...built.findings],
     input: { objects, gaps, isLive: false },
   }

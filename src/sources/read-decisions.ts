@@ -1,13 +1,21 @@
 /** Reads the decisions of `policy review` that lie among the given policies. */
 
-import { readFileSync, statSync } from 'node:fs'
+import { statSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { decisionsOfFiles } from '#policies/assessment/workspace'
 import { type Decisions, decisionsFile } from '#policies/decisions/decisions'
+import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 
-/** Each path is a directory, or a file beside the decisions. */
 export async function readDecisions(paths: readonly string[]): Promise<Decisions> {
+  return decisionsOfFiles(await readDecisionFiles(paths))
+}
+
+export type DecisionFiles = readonly { readonly path: string; readonly text: string }[]
+
+/** Each path is a directory, or a file beside the decisions. */
+export async function readDecisionFiles(paths: readonly string[]): Promise<DecisionFiles> {
   const statOf = (path: string): ReturnType<typeof statSync> => statSync(path, { throwIfNoEntry: false })
   const found = new Set<string>()
   for (const path of paths.filter((one) => one !== '-')) {
@@ -16,5 +24,9 @@ export async function readDecisions(paths: readonly string[]): Promise<Decisions
       : [join(dirname(path), decisionsFile)]
     for (const file of candidates) if (basename(file) === decisionsFile && statOf(file)?.isFile()) found.add(file)
   }
-  return decisionsOfFiles([...found].map((path) => ({ path, text: readFileSync(path, 'utf8') })))
+  const read = (path: string): Promise<string> =>
+    readFile(path, 'utf8').catch(async (error: unknown) => {
+      throw await explainFileError(path, error)
+    })
+  return Promise.all([...found].map(async (path) => ({ path, text: await read(path) })))
 }

@@ -53,6 +53,7 @@ export function createUiBackend(parts: UiDependencies): UiBackend {
   const analyzed = keepLast((snapshot: ObjectSnapshot | undefined) => {
     const context = createContext(snapshot ?? {}, {
       serverVersion: snapshot?.serverVersion,
+      decisionFiles: snapshot?.decisionFiles,
       namespace: parts.objects?.live?.namespace,
     })
     if (snapshot !== undefined) sources.set(context.cluster, { snapshot, objects: context })

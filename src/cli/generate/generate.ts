@@ -3,6 +3,7 @@
  * before printing.
  */
 
+import { existsSync } from 'node:fs'
 import { type Command, Option } from 'commander'
 import { load } from 'js-yaml'
 import { badArgument } from '#base/failure'
@@ -113,7 +114,8 @@ async function runGenerate(io: Io, kind: PolicyKind, { workload, flags }: QueryI
   // Dependencies are declared in the kinds that `check` reads.
   const wanted = flags.declared ? ({ command: 'check', broker: flags } as const) : ({ command: 'generate' } as const)
   const objects = hasObjects ? await readObjects(io, flags, wanted) : undefined
-  const query = queryGenerate(await buildQueryContext(io, flags, { objects }), request, source?.directory)
+  const decisionsIn = [...(flags.from ?? []), ...[flags.outputDir ?? []].flat().filter((path) => existsSync(path))]
+  const query = queryGenerate(await buildQueryContext(io, flags, { objects, decisionsIn }), request, source?.directory)
   const { result, generated, findings, status } = query.finish((await source?.read(query.add)) ?? [])
   printFindings(io, [...findings, ...result.findings])
   if (generated.proof.faults.length > 0) return reportFaults(io, generated)

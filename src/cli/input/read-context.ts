@@ -49,17 +49,20 @@ type Loaded = {
   readonly rules?: readonly NodeDump[]
   /** Applies `ignore` in the `.portolan.yaml` of an input directory, as `check DIR` does. */
   readonly followsSettings?: true
+  /** The paths in or beside which the decisions of `policy review` are read. */
+  readonly decisionsIn?: readonly string[] | undefined
 }
 
 export async function buildQueryContext(
   io: Io,
   flags: ContextFlags,
-  { objects, rules, followsSettings }: Loaded,
+  { objects, rules, followsSettings, decisionsIn }: Loaded,
 ): Promise<Context> {
   const suppressed = followsSettings ? await readSuppressions(flags.from ?? []) : undefined
+  const decisionFiles = decisionsIn && (await (await import('#sources/read-decisions')).readDecisionFiles(decisionsIn))
   return createContext(
     { cluster: objects?.cluster, findings: objects?.findings, rules },
-    { ...(await readQueryOptions(io, flags, objects)), suppressed },
+    { ...(await readQueryOptions(io, flags, objects)), suppressed, decisionFiles },
   )
 }
 

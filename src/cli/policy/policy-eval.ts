@@ -5,7 +5,7 @@ import type { ProtocolName } from '#diagnosis/context/targets/target-syntax'
 import { queryEvaluate } from '#query/policy/evaluate'
 import type { CommandContext, ExitCode } from '../command'
 import { parseSourceAndTarget, requireSourceAndTarget } from '../connection-arguments'
-import { type ContextFlags, readContext } from '../input/read-context'
+import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import { addNodeState } from '../input/read-nodes'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, asNamespace, asProtocol } from '../options'
@@ -58,9 +58,10 @@ function asPort(text: string): string {
 
 async function runEval(io: Io, options: EvalOptions & ReturnType<typeof requireSourceAndTarget>): Promise<ExitCode> {
   const { source, to, port, proto: protocol } = options
-  const objects = await readContext(io, options, { command: 'policy eval', targets: [source, to] })
+  const objects = await readQueryObjects(io, options, { command: 'policy eval', targets: [source, to] })
+  const read = await buildQueryContext(io, options, { objects, decisionsIn: options.from })
   // An archive has the routes that decide the source address of a node.
-  const context = await addNodeState(io, { from: options.from }, objects)
+  const context = await addNodeState(io, { from: options.from }, read)
   const report = queryEvaluate(context, { source, to, port, protocol })
   const style = { notes: report.notes, isWide: options.output === 'wide', ...terminalStyle(io) }
   return printReport(io, { ...report, findings: withoutPlaceholderNotes(report.findings) }, options.output, () =>

@@ -152,7 +152,15 @@ export async function runExplain(io: Io, typed: QuestionRequest, { family, ...op
           ...selection,
         })
         const rules = await readNodeDumps(io, objects.cluster, options)
-        return { ...objects, context: await buildQueryContext(io, options, { objects, rules, followsSettings: true }) }
+        return {
+          ...objects,
+          context: await buildQueryContext(io, options, {
+            objects,
+            rules,
+            followsSettings: true,
+            decisionsIn: options.from,
+          }),
+        }
       },
       addLogs: (read, scope) => addLogs(say, { ...read, logs: options.logs }, read.context, scope),
       record:

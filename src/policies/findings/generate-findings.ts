@@ -17,6 +17,16 @@ export const generateFindings = {
     meaning: 'The policy selects none of the recorded pods, because their labels have changed.',
     fix: 'Record new flows.',
   },
+  'generate.blocked-on-purpose': {
+    severity: 'warning',
+    meaning: 'A denial or a guarantee in portolan-decisions.txt forbids a connection, so the draft has no rule for it.',
+    fix: 'If the connection is needed, change that decision.',
+  },
+  'generate.allows-blocked': {
+    severity: 'warning',
+    meaning: 'A rule of the draft allows a connection that a denial or a guarantee forbids.',
+    fix: 'Narrow the rule, or use portolan policy review.',
+  },
   'generate.lets-others': {
     severity: 'warning',
     meaning: 'A rule also allows another workload with the same labels as the peer.',

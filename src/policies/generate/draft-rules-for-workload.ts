@@ -2,15 +2,18 @@
  * Turns observed connections into rules for the policies at both ends. A flow recorded at one end also needs a rule at the
  * other, or that end's policy would deny it.
  */
+
 import { getOrAdd } from '#base/get-or-add'
 import { worldAddress } from '#flows/address'
-import { dnsPort } from '#flows/identify-peer'
+import { dnsPort, isLinkLocal } from '#flows/identify-peer'
 import type { LocalEndpoint, PeerEndpoint } from '#flows/intern-endpoints'
 import type { Labels, Workload } from '#flows/ip-owner'
 import { backendsOf } from '#flows/service-backends'
 import { stableLabels } from '#flows/stable-labels'
+import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import { nameOfWorkload } from '#network/policy/audit/flow-endpoints'
+import { labelsMatchSelector } from '#objects/model/meta'
 import { matchesSelector } from '#objects/model/selector'
 import { collectedConnections, type FlowCollector, type ObservedConnection } from '#policies/record/gather-flows'
 import { ownerOfPod } from '#policies/record/pod-owners'
@@ -40,10 +43,11 @@ export function draftRulesForWorkload(
   const collecting: Collecting = { inventory: inventory, all, byWorkload, ofOwn: [], ofPeer: new Map() }
   for (const fact of collectedConnections(collector)) {
     if (!fact.isAllowed) addRefused(collecting, fact)
-    else {
-      addOwn(collecting, fact, usesFqdns)
-      addMirrored(collecting, fact)
-    }
+    else
+      for (const allowed of [fact, ...retriesOverTcp(inventory, fact)]) {
+        addOwn(collecting, allowed, usesFqdns)
+        addMirrored(collecting, allowed)
+      }
   }
   if (inventory.kind === 'ciliumnetworkpolicy') {
     for (const { protocol, connection } of collector.pings.values()) {
@@ -54,6 +58,33 @@ export function draftRulesForWorkload(
   }
   for (const one of all) for (const drafts of [one.ingress, one.egress]) dropCovered(drafts)
   return all
+}
+
+/** The same query over TCP, for one to cluster DNS over UDP. A resolver sends that after a truncated answer, which a record rarely has. */
+function retriesOverTcp(inventory: PodInventory, fact: ObservedConnection): readonly ObservedConnection[] {
+  return fact.protocol === 'UDP' && isQueryToClusterDns(inventory, fact) ? [{ ...fact, protocol: 'TCP' }] : []
+}
+
+function isQueryToClusterDns(
+  { index, view }: PodInventory,
+  { own, peer: { identity }, isEgress, port, servicePort = port }: ObservedConnection,
+): boolean {
+  // OpenShift's DNS pods listen on 5353.
+  if (servicePort !== dnsPort && port !== 5353) return false
+  if (isEgress && identity.kind === 'service')
+    return dnsServiceKeys.some((key) => key === `${identity.namespace}/${identity.name}`)
+  const server = isEgress ? identity : own
+  if (!('labels' in server)) {
+    const resolvers = [...(view?.resolver?.addresses ?? []), ...(view?.heldAddresses ?? [])]
+    return 'address' in server && (isLinkLocal(server.address) || resolvers.includes(server.address))
+  }
+  const { namespace, labels } = server
+  if (namespace === 'kube-system' && labels?.['k8s-app'] === 'kube-dns') return true
+  return dnsServiceKeys
+    .flatMap((key) => index.servicesByName.get(key) ?? [])
+    .some(
+      (one) => one.namespace === namespace && one.selector !== null && labelsMatchSelector(one.selector, labels ?? {}),
+    )
 }
 
 /** Returns the policies that apply to a pod: its workload's own or, if there is none, those whose selector matches it. */
@@ -225,6 +256,7 @@ function addRefused(collecting: Collecting, fact: ObservedConnection): void {
   for (const { refused, deniedClients } of policiesForOwn(collecting, fact.own)) {
     if (fact.mayBeDenied && !fact.isEgress && identity.kind === 'address' && identity.address !== worldAddress)
       deniedClients.set(portText(fact), (deniedClients.get(portText(fact)) ?? new Set<string>()).add(identity.address))
+    if (fact.isBlockedOnPurpose) continue
     const text = describeRefused(fact)
     const known = refused.get(text) ?? { text, hits: 0, lastSeen: fact.lastSeen }
     known.hits += fact.hits

@@ -78,7 +78,13 @@ describe('nodes and link-local addresses', () => {
     const { spec, comments } = policyOf([dns, metadata])
     expect(spec.egress).toEqual([
       { to: [block('169.254.169.254/32')], ports: [{ protocol: 'TCP', port: 80 }] },
-      { to: [block('169.254.20.10/32')], ports: [{ protocol: 'UDP', port: 53 }] },
+      {
+        to: [block('169.254.20.10/32')],
+        ports: [
+          { protocol: 'TCP', port: 53 },
+          { protocol: 'UDP', port: 53 },
+        ],
+      },
     ])
     expect(comments).toEqual(['node-local address — podSelector cannot match host traffic'])
     expect(codesOf(generate([dns, metadata]))).not.toContain('generate.flows-left-out')

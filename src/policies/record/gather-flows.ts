@@ -45,6 +45,8 @@ export type ObservedConnection = Traffic & {
   isFormerPort?: true
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
   mayBeDenied?: boolean
+  /** Set if it has succeeded, and counts as denied because a decision forbids it. */
+  isBlockedOnPurpose?: true
   datagramPath?: string
   /** Set if several pods have served a port of `kernelPorts`, which the kernel has therefore not chosen. */
   hasSeveralServers?: true

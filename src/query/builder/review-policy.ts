@@ -14,13 +14,16 @@ import { createFlowEvaluator, endpointPairsOfFlow } from '#network/policy/audit/
 import { localityBetween } from '#network/policy/audit/explain-pair'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import type { PolicyIndex } from '#network/policy/evaluate/prepare-policies'
-import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
+import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import { parseManifestText } from '#objects/manifests/parse-text'
+import { type BlockFinder, blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
+import { distinctValues } from '#policies/items/facts'
 import { withOnlyPolicies } from '#policies/record/flow-engine'
 import { createFlowJudge } from '#policies/standing/judge-flows'
 import { verifyDeclared } from '#policies/standing/verify-declared'
+import { blockFinding, isSelected, unlessBlocked } from '#query/policy/draft-blocks'
 import { deniedDeclaredFindings } from '#query/policy/generate'
 import { equivalenceKey } from './equivalence'
 import { type FlowGroup, type FlowSummary, type GroupedFlow, partOfGroup, type RecordedFlows } from './recorded-flows'
@@ -70,15 +73,18 @@ export function reviewPolicy(
   // Without the cluster's pods, lint would report that every selector matches nothing.
   const linted = context.hasObjects ? queryLint(alone).result : [...parseFindings, ...compiled]
   const findings = linted.filter(({ object }) => object?.kind === kind && object.name === name)
-  const result = evaluateFlows(policyIndex, recorded, text.value[0]?.value)
+  const finder = blockFinderOf(context)
+  const { findings: ofBlocks, ...result } = evaluateFlows(policyIndex, recorded, text.value[0]?.value, finder)
   if (!context.hasObjects)
     result.notes.push(
       'Lint checks only the syntax. Start the broker with --watch-cluster to check selectors and ports.',
     )
-  const denied = checksDeclared ? deniedDeclaredFindings(verifyDeclared(context, alone)) : []
+  const denied = checksDeclared
+    ? deniedDeclaredFindings(verifyDeclared(context, alone, unlessBlocked(context, finder)))
+    : []
   return {
     policy: { kind, namespace, name },
-    findings: [...warnIfDraftUnenforced(context), ...denied, ...findings],
+    findings: [...warnIfDraftUnenforced(context), ...ofBlocks, ...denied, ...findings],
     ...result,
   }
 }
@@ -94,7 +100,16 @@ function evaluateFlows(
   policyIndex: PolicyIndex,
   recorded: RecordedFlows,
   manifest: unknown,
-): Omit<DraftReview, 'policy' | 'findings'> {
+  finder: BlockFinder | undefined,
+): Omit<DraftReview, 'policy'> {
+  const findings: Finding[] = []
+  const ofPairs = createFlowEvaluator(policyIndex, recorded.directory, recorded.ends)
+  const blockOf = ({ members }: FlowGroup): IntendedBlock | undefined =>
+    finder &&
+    members
+      .flatMap(({ flow }) => endpointPairsOfFlow(ofPairs, flow))
+      .map(finder.ofPair)
+      .find(Boolean)
   const evaluate = evaluator(policyIndex, recorded, manifest)
   const byOutcome: Record<Outcome, FlowGroup[]> = { allowed: [], denied: [], unknown: [], unblocked: [] }
   const byRule = new Map<string, FlowGroup[]>()
@@ -103,6 +118,10 @@ function evaluateFlows(
     const results = group.members.map(evaluate)
     const outcome = outcomeOf(results, group.wasDropped)
     if (outcome === undefined) continue
+    const block = outcome === 'unknown' ? undefined : blockOf(group)
+    if (block !== undefined) findings.push(blockFinding(block, outcome !== 'denied'))
+    // Among the denied flows, it would look like a rule that the draft lacks.
+    if (block !== undefined && outcome === 'denied') continue
     // The flows of a group can differ in their labels, as two versions of a workload do.
     const part = (isIn: (result: Evaluation) => boolean): FlowGroup =>
       results.every(isIn) ? group : partOfGroup(group, results.map(isIn))
@@ -135,6 +154,7 @@ function evaluateFlows(
     unknown: flowSetOf(byOutcome.unknown),
     unblocked: flowSetOf(byOutcome.unblocked),
     rules: [...byRule].map(([path, groups]) => ({ path, flows: flowSetOf(groups) })),
+    findings: [...distinctValues(findings)],
     notes: [...doubts].slice(0, 3),
   }
 }
@@ -183,13 +203,6 @@ function evaluator(
     const key = keyOf(pair)
     return getOrAdd(known, key, () => evaluate(flow))
   }
-}
-
-function isSelected(policyIndex: PolicyIndex, { source, target }: EndpointPair): boolean {
-  return (
-    policiesSelecting(policyIndex, 'ingress', target.of).policies.length > 0 ||
-    policiesSelecting(policyIndex, 'egress', source.of).policies.length > 0
-  )
 }
 
 /** Returns the paths of whole rules, although Cilium compiles each of their port groups separately. */

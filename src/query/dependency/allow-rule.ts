@@ -1,10 +1,13 @@
 /** The smallest policies that allow one denied connection. They are offered only if evaluation confirms it. */
+
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { contextWithMesh } from '#diagnosis/context/mesh'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { evaluateConnection } from '#diagnosis/context/policies'
+import { declaredConnectionsOf } from '#diagnosis/dependencies/declared-connections'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { podOfSet } from '#diagnosis/dependencies/pod-sets'
 import { resolveDependency } from '#diagnosis/dependencies/resolve-dependency'
@@ -12,9 +15,13 @@ import { servingBackends } from '#diagnosis/dependencies/stages/policy'
 import type { Answer, AnswerCause } from '#diagnosis/verdict/answer'
 import { prepareChange } from '#diagnosis/verdict/change/check-change'
 import type { Question } from '#diagnosis/verdict/question'
+import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { parseManifestText } from '#objects/manifests/parse-text'
+import { refOf } from '#objects/model/meta'
+import { blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
 import { type AllowingPolicy, allowingPolicies } from '#policies/plans/allowing-policies'
 import { type EvaluateRequest, queryEvaluate } from '../policy/evaluate'
+import { mayBeIntended, unknownIntent, wordBlock } from '../policy/intended-block'
 
 /** `yaml` is absent if the connection is not denied, or if no new policy can allow it. */
 export type AllowRule = { readonly isDenied: boolean; readonly yaml?: string; readonly note: string }
@@ -22,24 +29,32 @@ export type AllowRule = { readonly isDenied: boolean; readonly yaml?: string; re
 export function queryAllowRule(context: Context, request: EvaluateRequest): AllowRule {
   const denied = queryEvaluate(context, request).answers.filter(({ answer }) => answer.allowed === false)
   if (denied.length === 0) return { isDenied: false, note: 'No policy denies this connection.' }
-  const { yaml, after } = withPolicies(
-    context,
-    allowingPolicies(
-      contextWithMesh(context),
-      denied.map(({ route }) => route.connection),
-    ),
-  )
+  const connections = denied.map(({ route }) => route.connection)
+  const block = findBlock(context, connections)
+  if (block !== undefined) return { isDenied: true, note: `${wordBlock(block)}.` }
+  const caution = mayBeIntended(context, connections) ? `Note that ${unknownIntent}. ` : ''
+  const { yaml, after } = withPolicies(context, allowingPolicies(contextWithMesh(context), connections))
   if (yaml !== '' && queryEvaluate(after, request).result.allowed === true)
     return {
       isDenied: true,
       yaml,
-      note: 'With this added, the connection is allowed. The existing policies stay as they are.',
+      note: `${caution}With this added, the connection is allowed. The existing policies stay as they are.`,
     }
   const advice = denied
     .flatMap(({ answer }) => [answer.egress, answer.ingress])
     .find(({ decision }) => decision === 'denied')
   const [change] = advice?.changes ?? []
   return { isDenied: true, note: `A new NetworkPolicy does not allow this connection${change ? `: ${change}` : ''}.` }
+}
+
+function findBlock(context: Context, connections: readonly EndpointConnection[]): IntendedBlock | undefined {
+  return connections.map((connection) => blockFinderOf(context)?.ofConnection(connection)).find(Boolean)
+}
+
+function deniedConnectionsOf({ results = [] }: Resolution): readonly EndpointConnection[] {
+  return servingBackends(results).flatMap(
+    ({ access }) => (access?.kind === 'denied' && !access.mesh && access.connection) || [],
+  )
 }
 
 function withPolicies(context: Context, policies: readonly AllowingPolicy[]): { yaml: string; after: Context } {
@@ -52,10 +67,12 @@ export function withAllowRule(given: Context, { asked, url }: Question, answer: 
   const isDenial = ({ finding, role, status }: AnswerCause): boolean =>
     finding.isDenial === true && role === undefined && status !== 'unknown'
   const lead = answer.causes.find(isDenial)
-  const [fix] = lead
-    ? [url?.outbound?.external ?? [], asked].flat().flatMap((call) => fixOf(contextWithMesh(given), call) ?? [])
-    : []
-  if (fix === undefined) return answer
+  const calls = lead ? [url?.outbound?.external ?? [], asked].flat() : []
+  const block = findBlock(given, calls.flatMap(deniedConnectionsOf))
+  if (block !== undefined)
+    return { ...answer, causes: answer.causes.map((cause) => (isDenial(cause) ? asIntended(cause, block) : cause)) }
+  const [fix] = calls.flatMap((call) => fixOf(contextWithMesh(given), call) ?? [])
+  if (fix === undefined) return { ...answer, causes: answer.causes.map((cause) => withIntentOfSetting(given, cause)) }
   const causes = answer.causes.map((cause) => {
     if (!isDenial(cause)) return cause
     return {
@@ -66,14 +83,31 @@ export function withAllowRule(given: Context, { asked, url }: Question, answer: 
   return { ...answer, causes }
 }
 
+/** Replaces the fix of a denial by the decision behind it. */
+function asIntended(cause: AnswerCause, block: IntendedBlock): AnswerCause {
+  const { command: _command, policy: _policy, ...finding } = cause.finding
+  return { ...cause, finding: { ...finding, hint: `none: ${wordBlock(block)}` } }
+}
+
+/** The same for a denial that concerns the settings of workloads, if the user has blocked each connection of those. */
+function withIntentOfSetting(context: Context, cause: AnswerCause): AnswerCause {
+  if (cause.stage !== 'policy' || blockFinderOf(context) === undefined) return cause
+  const settings = new Set(
+    [cause.finding, ...cause.finding.related].map(({ object, path }) => object && `${printRef(object)} ${path}`),
+  )
+  const blocks = declaredConnectionsOf(context)
+    .filter(({ resolution: { dependency } }) => settings.has(`${printRef(refOf(dependency.from))} ${dependency.path}`))
+    .map(({ resolution }) => findBlock(context, deniedConnectionsOf(resolution)))
+  return blocks[0] !== undefined && blocks.every(Boolean) ? asIntended(cause, blocks[0]) : cause
+}
+
 function fixOf(
   context: Context,
-  { dependency, results = [], blockedQuery }: Resolution,
+  resolution: Resolution,
 ): { hint: string; policy: string; command: string } | undefined {
+  const { dependency, blockedQuery } = resolution
   const { client, direct } = dependency
-  const denied = servingBackends(results).flatMap(
-    ({ access }) => (access?.kind === 'denied' && !access.mesh && access.connection) || [],
-  )
+  const denied = deniedConnectionsOf(resolution)
   const asker =
     client.kind === 'workload' && blockedQuery ? ({ kind: 'pod', pod: podOfSet(client.workload) } as const) : undefined
   // An address only stands for an unknown one, unless the question has it.
@@ -105,8 +139,9 @@ function fixOf(
     : isPortOpen
       ? `. Also allow the port that it calls on ${dependency.target}`
       : ''
+  const caution = mayBeIntended(context, connections) ? `${unknownIntent}. If it is not, ` : ''
   return {
-    hint: `allow ${lacking.join(', and ')} with ${policies.length === 1 ? 'this policy' : 'these policies'}${rest}, then review the namespace:`,
+    hint: `${caution}allow ${lacking.join(', and ')} with ${policies.length === 1 ? 'this policy' : 'these policies'}${rest}, then review the namespace:`,
     policy: yaml,
     command: `portolan policy review DIR -n ${policies[0].owner.namespace} --broker URL`,
   }

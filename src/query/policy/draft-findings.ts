@@ -3,6 +3,7 @@
 import type { Finding } from '#base/finding'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Evidence } from '#policies/assessment/collect-evidence'
+import type { BlockFinder } from '#policies/assessment/find-block'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { GenerationResult } from '#policies/generate/generate-policies'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
@@ -13,11 +14,12 @@ import { wordIrregularity } from '#policies/words/fact-words'
 
 const maxNamed = 10
 
-/** A draft allows every recorded connection, also that of an intruder. */
+/** A draft allows every recorded connection that no decision forbids, also that of an intruder. */
 export function reportUnusual(
   evidence: Evidence,
   needs: ClusterNeeds,
   { policies }: GenerationResult,
+  finder: BlockFinder | undefined,
 ): readonly Finding[] {
   const drafted = new Set(policies.map(({ namespace, target }) => `${namespace}/${target.kind}/${target.name}`))
   const unusual = new Map<Need, string>()
@@ -26,6 +28,7 @@ export function reportUnusual(
     for (const need of isTooShort(routine) ? [] : routine.needs) {
       const isDrafted = ownersOf(need).some((owner) => owner.namespace === namespace && drafted.has(owner.key))
       if (!isDrafted || !hasWorked(need) || need.uses.length === 0 || need.group?.widening) continue
+      if (finder?.ofNeed(need) !== undefined) continue
       const irregularity = findIrregularity(routine, need, homeOf(need) !== namespace)
       if (irregularity !== undefined) unusual.set(need, `${needTitle(need)} (${wordIrregularity(irregularity.code)})`)
     }

@@ -27,7 +27,9 @@ import type { PolicyResult } from '#network/policy/evaluate/result'
 import type { Cluster } from '#objects/model/cluster'
 import { type Gap, gapMayHideKinds } from '#objects/model/gap'
 import { keyOf } from '#objects/model/meta'
+import { blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
 import { combinedPolicyResult, groupResults, type RouteResult, resultsJson } from './group-results'
+import { mayBeIntended, unknownIntent, wordBlock } from './intended-block'
 
 export type EvaluateRequest = {
   readonly source: string
@@ -37,7 +39,11 @@ export type EvaluateRequest = {
   readonly protocol?: ProtocolName | undefined
 }
 
-export type EvaluateResult = ReturnType<typeof resultsJson> & { readonly coverage: Coverage }
+export type EvaluateResult = ReturnType<typeof resultsJson> & {
+  readonly coverage: Coverage
+  /** The decisions that forbid the connection, whatever the policies do. */
+  readonly blockedOnPurpose?: readonly IntendedBlock[]
+}
 
 export type EvaluateReport = Report<EvaluateResult> & {
   readonly answers: readonly RouteResult[]
@@ -61,10 +67,12 @@ export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateR
   // If one pair of pods is denied, the overall result is denied, even if other pods are missing from the input.
   const isDenied =
     evaluated.some(({ answer }) => answer.allowed === false) && !hidden.some(({ kind }) => kind === 'Service')
-  const answers = evaluated.map(({ route, answer }) => ({
-    route,
-    answer: isDenied ? withAddressDoubt(answer, doubt) : withHiddenPods(answer, hidden),
-  }))
+  const answers = evaluated.map(({ route, answer }) => {
+    const block = blockFinderOf(given)?.ofConnection(route.connection)
+    const known = isDenied ? withAddressDoubt(answer, doubt) : withHiddenPods(answer, hidden)
+    return { route, block, answer: block === undefined ? known : withoutFixes(known) }
+  })
+  const blocks = [...new Map(answers.flatMap(({ block }) => (block ? [[block.connection, block]] : []))).values()]
   const gaps = isDenied ? [] : [...hidden, ...evaluated.flatMap((one) => one.gaps)]
   const assumptions = [
     ...noteOverlayAddress(context, source),
@@ -72,14 +80,34 @@ export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateR
     ...noteSourceNat(requested),
     ...noteOtherEngine(context, answers),
   ]
-  const result = { ...resultsJson(answers), coverage: coverageOf(context, gaps, assumptions) }
+  const result = {
+    ...resultsJson(answers),
+    coverage: coverageOf(context, gaps, assumptions),
+    ...(blocks.length > 0 && { blockedOnPurpose: blocks }),
+  }
   return {
     result,
     status: result.allowed === null ? 'unknown' : result.allowed ? 'ok' : 'failed',
     findings,
     answers,
-    notes: note === undefined ? notes : [note, ...notes],
+    notes: [...noteIntent(given, answers), ...(note === undefined ? [] : [note]), ...notes],
   }
+}
+
+/** Leaves out the advice on how to allow the connection. */
+function withoutFixes(answer: PolicyResult): PolicyResult {
+  const strip = (end: PolicyResult['egress']): PolicyResult['egress'] =>
+    end.decision === 'allowed' ? end : { ...end, changes: [] }
+  return { ...answer, egress: strip(answer.egress), ingress: strip(answer.ingress) }
+}
+
+function noteIntent(
+  context: Context,
+  answers: readonly (RouteResult & { readonly block: IntendedBlock | undefined })[],
+): readonly string[] {
+  const denied = answers.flatMap(({ route, answer }) => (answer.allowed === false ? route.connection : []))
+  if (denied.length > 0 && mayBeIntended(context, denied)) return [unknownIntent]
+  return [...new Set(answers.flatMap(({ block, answer }) => (block ? wordBlock(block, answer.allowed === false) : [])))]
 }
 
 function resolveRequest(context: Context, request: EvaluateRequest): RouteRequest {

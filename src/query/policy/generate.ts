@@ -13,6 +13,7 @@ import { pluginViewOf } from '#diagnosis/context/platform/plugin-view'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest, QueryError } from '#diagnosis/context/query-error'
 import type { Report } from '#diagnosis/context/report'
+import type { DeclaredConnection } from '#diagnosis/dependencies/declared-connections'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, emptyDirectory, joinDirectories, type Period } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
@@ -26,11 +27,13 @@ import { gapMayHideKinds } from '#objects/model/gap'
 import { kindOfAlias } from '#objects/model/kind-aliases'
 import { assumeProbes } from '#policies/assessment/assume-probes'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
+import { createBlockFinder } from '#policies/assessment/find-block'
 import { isSilent } from '#policies/coverage/silent-workloads'
 import { generateFinding } from '#policies/findings/generate-findings'
 import type { WorkloadFilter } from '#policies/generate/choose-targets'
 import { type GeneratedPolicy, type GenerationResult, generatePolicies } from '#policies/generate/generate-policies'
 import type { PolicyVerification } from '#policies/generate/verify-policies'
+import { distinctValues } from '#policies/items/facts'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import { isCurrent } from '#policies/needs/need'
@@ -40,8 +43,10 @@ import { addFlowsToCollector, createFlowCollector, type FlowCollector } from '#p
 import { ownerOfPod } from '#policies/record/pod-owners'
 import type { PolicyKind } from '#policies/record/policy-name'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
+import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { MergeMode } from '#policies/rules/merge-rules'
 import { type DeclaredVerification, verifyDeclared } from '#policies/standing/verify-declared'
+import { blockFinding, reportWithheld, unlessBlocked, unmergedFinding, withholdBlocked } from './draft-blocks'
 import { reportChanging, reportUnusual } from './draft-findings'
 
 export type GenerateRequest = {
@@ -105,18 +110,21 @@ export function queryGenerate(
       const { period } = recorded
       const evidence = assumeProbes(collection.finish(parseFindings))
       const needs = buildNeeds(request.kind === 'ciliumnetworkpolicy' ? withCilium(context) : context, evidence)
+      const finder = createBlockFinder(context, () => evidence)
+      const withheld = withholdBlocked(context, collector, finder)
+      const traffic = request.declared
+        ? declaredTraffic(usesFqdns ? withCilium(context) : context, { usesFqdns, hasFlows: period !== undefined })
+        : undefined
       let drafted = context
       const generated = generatePolicies(collector, {
         ...clusterOptionsOf(context),
         kind: request.kind,
         choice,
-        needs: [...needs.all.values()].filter(isCurrent),
-        declared: request.declared
-          ? declaredTraffic(usesFqdns ? withCilium(context) : context, { usesFqdns, hasFlows: period !== undefined })
-          : undefined,
+        needs: [...needs.all.values()].filter((need) => isCurrent(need) && !finder?.ofNeed(need)),
+        declared: traffic?.filter((one) => !finder?.ofDeclared(one)),
         allowsDns: request.allowDns === true || request.declared === true,
         usesFqdns,
-        merge: request.merge,
+        merge: finder === undefined ? request.merge : undefined,
         captureGaps: parseFindings.filter(isCaptureGap),
         recycledIps: request.recycledIps === false ? 'all' : deniedToday(context, collector),
         applied: context.cluster.networkPolicies,
@@ -127,15 +135,24 @@ export function queryGenerate(
         },
       })
       const { proof } = generated
-      const declared = request.declared ? verifyDeclared(context, drafted) : undefined
+      const isWanted = unlessBlocked(context, finder)
+      const declared = request.declared ? verifyDeclared(context, drafted, isWanted) : undefined
+      const undeclared = (traffic ?? []).flatMap(
+        (one) => (finder && isDrafted(generated, one) && finder.ofDeclared(one)) || [],
+      )
       const oneDirection = known.history === undefined ? describeOneDirection(recorded) : undefined
       const findings = [
-        ...deniedDeclaredFindings(declared ?? verifySilentClients(context, drafted, generated)),
+        ...deniedDeclaredFindings(declared ?? verifySilentClients(context, drafted, generated, isWanted)),
+        ...distinctValues([
+          ...reportWithheld(withheld, collector, generated),
+          ...undeclared.map((block) => blockFinding(block, false)),
+        ]),
+        ...(finder !== undefined && request.merge !== undefined ? [unmergedFinding] : []),
         // The generator reports the capture gaps of the chosen workloads.
         ...parseFindings.filter((finding) => !isCaptureGap(finding) || finding.object === undefined),
         ...(oneDirection === undefined ? [] : [generateFinding('generate.one-direction', { message: oneDirection })]),
         ...generated.findings,
-        ...reportUnusual(evidence, needs, generated),
+        ...reportUnusual(evidence, needs, generated, finder),
         ...reportChanging(evidence, needs, generated),
         ...reportDropped(context, generated),
         ...reportUnmatched(generated),
@@ -177,16 +194,25 @@ export function queryGenerate(
   }
 }
 
+/** Whether an end of a declared connection is in a namespace with a draft. */
+function isDrafted({ policies }: GenerationResult, { source, target }: DeclaredTraffic): boolean {
+  return [source, target].some(
+    (end) => end.kind === 'pod' && policies.some(({ namespace }) => namespace === end.pod.namespace),
+  )
+}
+
 /** The flows cannot speak for a workload that has none, but its settings can. */
 function verifySilentClients(
   context: Context,
   drafted: Context,
   { inventory, policies }: GenerationResult,
+  isWanted: (connection: DeclaredConnection) => boolean,
 ): DeclaredVerification | undefined {
   const hasSilent = [...inventory.byKey.values()].some((owner) => owner.running.size > 0 && isSilent(owner))
   if (!context.hasObjects || !hasSilent || policies.length === 0) return undefined
-  return verifyDeclared(context, drafted, ({ caller }) => {
-    if (caller.kind !== 'workload') return false
+  return verifyDeclared(context, drafted, (connection) => {
+    const { caller } = connection
+    if (caller.kind !== 'workload' || !isWanted(connection)) return false
     const { meta } = caller.workload
     const workload = meta.kind === 'Pod' ? workloadOfPod(meta) : meta
     return isSilent(ownerOfPod(inventory, { ...meta, workload }))

@@ -1,0 +1,91 @@
+/** Keeps the connections that the user has blocked out of a draft, and reports what the draft does to them. */
+
+import type { Finding } from '#base/finding'
+import type { Context } from '#diagnosis/context/context'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import type { DeclaredConnection } from '#diagnosis/dependencies/declared-connections'
+import type { EndpointPair } from '#network/policy/audit/denials'
+import {
+  createFlowEvaluator,
+  endpointPairsOfConnection,
+  evaluateEndpointPair,
+} from '#network/policy/audit/evaluate-flow'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { BlockFinder, IntendedBlock } from '#policies/assessment/find-block'
+import { generateFinding } from '#policies/findings/generate-findings'
+import type { GenerationResult } from '#policies/generate/generate-policies'
+import { trafficOfDeclared } from '#policies/needs/declared-traffic'
+import { withoutPolicies } from '#policies/record/flow-engine'
+import { collectedConnections, type FlowCollector, type ObservedConnection } from '#policies/record/gather-flows'
+import { wordBlock } from './intended-block'
+
+type BlockedFacts = ReadonlyMap<ObservedConnection, IntendedBlock>
+
+/** Marks the forbidden connections of the collector as denied, so that they get no rule, and returns them. */
+export function withholdBlocked(
+  context: Context,
+  collector: FlowCollector,
+  finder: BlockFinder | undefined,
+): BlockedFacts {
+  const blocked = new Map<ObservedConnection, IntendedBlock>()
+  if (finder === undefined) return blocked
+  const { ends } = collector
+  const evaluator = createFlowEvaluator(preparedPoliciesOf(withoutPolicies(context)).base, ends.index, ends)
+  for (const fact of collectedConnections(collector)) {
+    const block = fact.isAllowed
+      ? endpointPairsOfConnection(evaluator, fact).map(finder.ofPair).find(Boolean)
+      : undefined
+    if (block === undefined) continue
+    blocked.set(fact, block)
+    fact.isAllowed = false
+    fact.mayBeDenied = true
+    fact.isBlockedOnPurpose = true
+  }
+  return blocked
+}
+
+/** The findings about the withheld connections whose client or server has a draft. */
+export function reportWithheld(
+  blocked: BlockedFacts,
+  { ends }: FlowCollector,
+  { policyIndex, inventory }: GenerationResult,
+): readonly Finding[] {
+  if (blocked.size === 0) return []
+  const evaluator = createFlowEvaluator(policyIndex, inventory.index, ends)
+  return [...blocked].flatMap(([fact, block]) => {
+    const pairs = endpointPairsOfConnection(evaluator, fact).filter((pair) => isSelected(policyIndex, pair))
+    const isAllowed = pairs.some((pair) => evaluateEndpointPair(evaluator, pair) === undefined)
+    return pairs.length === 0 ? [] : blockFinding(block, isAllowed)
+  })
+}
+
+export function blockFinding(block: IntendedBlock, isAllowed: boolean): Finding {
+  if (!isAllowed)
+    return generateFinding('generate.blocked-on-purpose', { message: `${wordBlock(block)}, so it gets no rule` })
+  return generateFinding('generate.allows-blocked', {
+    message: `${wordBlock(block, false)}, but a rule of the draft allows it`,
+    hint: 'narrow that rule before you apply the draft',
+  })
+}
+
+export const unmergedFinding: Finding = generateFinding('generate.blocked-on-purpose', {
+  message: 'the rules are not merged, because a merged rule can allow what the decisions forbid',
+  hint: 'state the wider rule with portolan policy review --allow PATTERN',
+})
+
+/** Returns a filter for the declared connections that a draft must allow. */
+export function unlessBlocked(
+  context: Context,
+  finder: BlockFinder | undefined,
+): (connection: DeclaredConnection) => boolean {
+  return (connection) =>
+    finder === undefined || !trafficOfDeclared(withoutPolicies(context), connection, true).some(finder.ofDeclared)
+}
+
+export function isSelected(policyIndex: PolicyIndex, { source, target }: EndpointPair): boolean {
+  return (
+    policiesSelecting(policyIndex, 'ingress', target.of).policies.length > 0 ||
+    policiesSelecting(policyIndex, 'egress', source.of).policies.length > 0
+  )
+}
