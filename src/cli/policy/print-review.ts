@@ -58,7 +58,13 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       const deployment = planned?.deployments.get(namespace)
       return deployment === undefined ? {} : { written: pathsIn(namespace), deployment }
     }),
-    ...(planned && { apply: { watch: planned.plan.watch, enforce: planned.plan.enforce } }),
+    ...(planned && {
+      apply: {
+        watch: planned.plan.watch,
+        enforce: planned.plan.enforce,
+        ...(planned.plan.others.length > 0 && { omittedNamespaces: planned.plan.others }),
+      },
+    }),
   }
   // Manifests have no pods, and their declared connections can be reviewed without a record.
   const lacksRecord = hasRealPods(cluster) && review.reports.every(({ period }) => period === null)

@@ -87,7 +87,7 @@ function isNewlyDeclared({ before, after: { enforced } }: Change, need: Need): b
   // A setting that is only renamed adds no declaration.
   const isNew =
     need.reasons.size > 0
-      ? need.reasons.size > (known?.reasons.size ?? 0)
+      ? need.reasons.size > (known?.reasons.size ?? 0) && countKept(enforced, need) > countKept(before.enforced, known)
       : known === undefined && need.facts.length === 0
   if (!isNew || enforced.verdictOf(need).kind === 'denied') return isNew
   return (['ingress', 'egress'] as const).some((direction) => {
@@ -98,6 +98,11 @@ function isNewlyDeclared({ before, after: { enforced } }: Change, need: Need): b
       isolatedDirections(enforced.policyIndex, enforced.endpointOf(owner).endpoint).includes(direction)
     )
   })
+}
+
+/** The number of settings that declare a need once the files are deployed. Until then, the cluster has the former ones too. */
+function countKept(assessment: ClusterAssessment, need: Need | undefined): number {
+  return [...(need?.reasons ?? [])].filter((reason) => !lostDeclarations(assessment).has(reason)).length
 }
 
 /** The change removes the only settings that declare it, which the cluster still has. */

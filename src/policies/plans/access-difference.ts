@@ -3,9 +3,10 @@
 import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import { type Ip, ipFromBigint, parseIp, printIp } from '#base/ip'
+import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
+import { addressBitsOf } from '#base/prefix'
 import { podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { findSharedExcepts } from '#network/policy/evaluate/aws-except'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
@@ -98,8 +99,22 @@ function populationOf(
   const members = membersOf(before, next)
   const matching = new Map<string, readonly Member[]>()
   const classesIn = memoize((index: PolicyIndex) =>
-    members.map((member) => ({ member, of: classOf(index, member.endpoint) })),
+    members.map((member, at) => ({ member, at, of: classOf(index, member.endpoint) })),
   )
+  const networksIn = memoize(
+    (_index: PolicyIndex) => new Map<number, ReadonlyMap<string, ReturnType<typeof classesIn>>>(),
+  )
+  // A rule can have thousands of ranges, and each adds addresses to the members. Only those inside a range can match it.
+  const candidatesAt = (index: PolicyIndex, peer: PeerMatch): ReturnType<typeof classesIn> => {
+    if (peer.kind !== 'addresses') return classesIn(index)
+    const { ip, length } = peer.cidr
+    const byNetwork = getOrAdd(networksIn(index), length, () =>
+      groupBy(classesIn(index), ({ member: { endpoint } }) =>
+        endpoint.kind === 'address' ? networkOf(endpoint.ip, length) : '',
+      ),
+    )
+    return ['', networkOf(ip, length)].flatMap((key) => byNetwork.get(key) ?? []).sort((a, b) => a.at - b.at)
+  }
   return {
     members,
     byNamespace: groupBy(members, ({ endpoint }) =>
@@ -107,11 +122,16 @@ function populationOf(
     ),
     membersAt: (index, peer) =>
       getOrAdd(matching, `${index === next} ${textOfPeer(peer)}`, () =>
-        classesIn(index)
+        candidatesAt(index, peer)
           .filter(({ of }) => matchPeer(index, peer, of) !== 'no')
           .map(({ member }) => member),
       ),
   }
+}
+
+/** A key that the addresses with the same first `length` bits share. */
+function networkOf(ip: Ip, length: number): string {
+  return `${ip.family} ${ipToBigint(ip) >> BigInt(addressBitsOf(ip.family) - length)}`
 }
 
 const textOfRule = memoize(({ policy, rule: { action, peers, ports } }: IndexedRule): string => {

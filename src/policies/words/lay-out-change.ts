@@ -94,11 +94,18 @@ function wordCautions(
       counted(stopping.decided.length, 'recorded connection stops', 'recorded connections stop'),
     suspicious.length > 0 &&
       counted(suspicious.length, 'suspicious connection is allowed', 'suspicious connections are allowed'),
-    wide.length > 0 && counted(wide.length, 'new rule is wide', 'new rules are wide'),
+    wide.length > 0 && counted(countWideRules(wide), 'new rule is wide', 'new rules are wide'),
     unmatched.length > 0 && counted(unmatched.length, 'new rule has no record', 'new rules have no record'),
     gains > 0 && `${counted(gains, 'pair gains', 'pairs gain')} access without a record`,
   ].filter((text) => text !== false)
   return cautions.length === 0 ? [] : [`Read before you approve: ${joinWithLimit(cautions, cautions.length)}.`]
+}
+
+/** The address ranges that a workload gets on the same ports count as one rule. */
+function countWideRules(wide: ChangeSummary['wide']): number {
+  return groupBy(wide, (one) =>
+    one.breadth === 'address-range' ? `${one.direction} ${one.subject} ${one.ports}` : one,
+  ).size
 }
 
 function layOutSummary(

@@ -111,7 +111,7 @@ function helmClosesEarly({ own, closing }: OwnPolicies): boolean {
 }
 
 /** An owner outside the files would undo an apply by hand. Any chart sets the label of the instance, so that shows none. */
-function appliedOwnersOf(cluster: Cluster, policies: readonly RawObject[]): readonly string[] {
+export function appliedOwnersOf(cluster: Cluster, policies: readonly RawObject[]): readonly string[] {
   return policies.flatMap((policy) => {
     const { labels: all = {}, annotations = {} } = policiesByName(cluster).get(keyOfObject(policy))?.meta ?? {}
     const { 'app.kubernetes.io/instance': _, ...labels } = all

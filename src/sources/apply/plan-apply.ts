@@ -9,7 +9,7 @@ import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { decisionsFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { deletedFile, namespaceOf } from '#policies/files/policy-manifest'
+import { deletedFile, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
@@ -17,7 +17,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { isOnlyAddition } from '#policies/review/rollout'
 import type { NamespaceFiles, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
-import { type DescribedDeployment, describeDeployment } from './describe-deployment'
+import { appliedOwnersOf, type DescribedDeployment, describeDeployment, selectsEveryPod } from './describe-deployment'
 import {
   type ApplyFlags,
   clusterOptions,
@@ -178,19 +178,28 @@ function commandsOfEach(setting: ApplySetting, due: readonly DueStep[]): Command
 /** A few commands for the whole directory, if it has nothing but policies that name their namespaces, and all of those are ready. */
 function commandsOfDirectory(setting: ApplySetting, due: readonly DueStep[]): Commands | undefined {
   const byHand = due.filter(({ described }) => described.steps.length > 0)
-  const directory = byHand.length > 1 ? wholeDirectoryOf(setting, byHand[0]?.report.namespace ?? '') : undefined
+  const whole = byHand.length > 1 ? wholeDirectoryOf(setting, byHand[0]?.report.namespace ?? '') : undefined
   const isBaselineFirst = byHand.every(({ report }) => report.rollout?.everyPod === 'first')
   const hasOwnOrder = ({ report, described }: DueStep): boolean =>
     described.deployment.leftOut.length > 0 || (report.rollout?.everyPod === 'first') !== isBaselineFirst
-  if (directory === undefined || byHand.some(hasOwnOrder)) return undefined
+  if (whole === undefined || byHand.some(hasOwnOrder)) return undefined
+  const { directory, handwritten } = whole
+  const closing = closingOf(byHand)
+  const closesAll = closing.length === byHand.length
+  // No label puts a handwritten policy in order, and it can isolate a pod before the pod's other rules are applied.
+  const unordered = handwritten.filter((policy) =>
+    byHand.some(({ described }) => described.deployment.unapplied?.includes(keyOfObject(policy)) ?? true),
+  )
+  if (!closesAll && unordered.some(selectsEveryPod)) return undefined
   const apply = `kubectl${clusterOptions(setting.flags)} ${shellCommand`apply -R -f ${directory}`}`
   const dryRun = `${apply} --dry-run=server`
   const steps = [dryRun, `${apply} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'`, apply]
-  const closing = closingOf(byHand)
   const trial = trialOf(setting, closing)
   // Under their trials, the order of the policies does not matter.
-  const watched = closing.length === byHand.length ? [dryRun, apply] : steps
-  const needsTrial = byHand.some(({ report }) => report.rollout?.everyPod === 'on-trial')
+  const watched = closesAll ? [dryRun, apply] : steps
+  const needsTrial =
+    unordered.some((policy) => closing.includes(namespaceOf(policy) ?? '')) ||
+    byHand.some(({ report }) => report.rollout?.everyPod === 'on-trial')
   return {
     enforce: needsTrial ? underShortTrial(watched, trial) : steps,
     watch: closing.length === 0 ? [] : underWeekOfTrial(watched, trial),
@@ -198,7 +207,10 @@ function commandsOfDirectory(setting: ApplySetting, due: readonly DueStep[]): Co
   }
 }
 
-function wholeDirectoryOf({ review, store }: ApplySetting, namespace: string): string | undefined {
+/** `handwritten` are the policies that Portolan did not write. */
+type WholeDirectory = { readonly directory: string; readonly handwritten: readonly RawObject[] }
+
+function wholeDirectoryOf({ review, store, cluster }: ApplySetting, namespace: string): WholeDirectory | undefined {
   const view = store.filesOf(namespace)
   const files = review.workspace.get(namespace)?.files
   if (!review.isCluster || view.directory === undefined || view.hasExcluded || files === undefined) return undefined
@@ -206,10 +218,13 @@ function wholeDirectoryOf({ review, store }: ApplySetting, namespace: string): s
   const ready = new Set(
     review.reports.flatMap((report) => (report.affectsStatus && report.rollout ? report.namespace : [])),
   )
-  const isOurs = (policy: RawObject): boolean =>
-    ready.has(namespaceOf(policy) ?? '') &&
-    recordOf(recordOf(policy.value.metadata).labels)['app.kubernetes.io/managed-by'] === 'portolan'
+  const handwritten = policies.filter(
+    ({ value }) => recordOf(recordOf(value.metadata).labels)['app.kubernetes.io/managed-by'] !== 'portolan',
+  )
+  const canBeApplied =
+    policies.every((policy) => ready.has(namespaceOf(policy) ?? '')) &&
+    appliedOwnersOf(cluster, handwritten).length === 0
   const manifests = [...files].filter(([path, text]) => !path.endsWith(decisionsFile) && text !== deletedFile)
   const hasOnlyPolicies = new Set(policies.map(({ origin }) => origin.file)).size >= manifests.length
-  return hasOnlyPolicies && policies.every(isOurs) ? view.directory : undefined
+  return hasOnlyPolicies && canBeApplied ? { directory: view.directory, handwritten } : undefined
 }

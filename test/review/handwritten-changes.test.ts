@@ -1,0 +1,53 @@
+/** The review of files that a person has edited beside those of Portolan. */
+import { expect, test } from 'vitest'
+import { policy } from '../support/review'
+import { deployment, objectsOf, statedCluster } from '../support/stated-cluster'
+
+const shop = {
+  workloads: ['shop/web', 'shop/db', 'shop/mail'],
+  calls: [
+    ['shop/web', 'shop/db', 8080],
+    ['shop/mail', 'shop/db', 8080],
+  ],
+  objects:
+    '---\n{apiVersion: v1, kind: Service, metadata: {name: mail, namespace: shop}, spec: {selector: {app: mail}, ports: [{port: 8080}]}}\n',
+} as const
+
+test('renaming a setting cuts nothing, while the cluster still has its old name', async () => {
+  const { close, write, copyPolicies, review } = statedCluster(shop)
+  await close()
+  const withSettings = (text: string, ...names: string[]): string =>
+    text.replace('image: x', `image: x, env: [${names.map((name) => `{name: ${name}, value: 'http://mail:8080'}`)}]`)
+  write('cluster.yaml', withSettings(objectsOf(shop), 'MAIL_URL'))
+  write('policies/shop/web.yaml', withSettings(deployment('shop/web'), 'MAIL_URL'))
+  copyPolicies('base')
+  write('policies/shop/web.yaml', withSettings(deployment('shop/web'), 'SMTP_URL'))
+  expect((await review('--base', './base')).status).toBe('ready')
+  write('policies/shop/web.yaml', withSettings(deployment('shop/web'), 'SMTP_URL', 'RELAY_URL'))
+  expect((await review('--base', './base')).status).toBe('not-ready')
+})
+
+test('a rule with many address blocks counts as one', async () => {
+  const { close, write, copyPolicies, print } = statedCluster(shop)
+  await close()
+  copyPolicies('base')
+  const blocks = [1, 3, 5].map((third) => `{ipBlock: {cidr: 52.1.${third}.0/24}}`)
+  const spec = `podSelector: {matchLabels: {app: web}}\npolicyTypes: [Egress]\negress: [{to: [${blocks}], ports: [{port: 443}]}]`
+  write('policies/shop/vendor.yaml', policy('vendor', spec, 'shop'))
+  expect((await print('--base', './base', '-o', 'md')).out).toContain('1 new rule is wide')
+})
+
+test('the commands cover the whole directory despite a handwritten policy, or else name what they leave out', async () => {
+  const teams = ['a', 'b', 'c']
+  const { close, write, review } = statedCluster({
+    workloads: teams.flatMap((team) => [`${team}/web`, `${team}/db`]),
+    calls: teams.map((team) => [`${team}/web`, `${team}/db`, 8080]),
+  })
+  await close()
+  write('policies/b/own.yaml', policy('own', 'podSelector: {matchLabels: {app: db}}', 'b'))
+  const { apply } = await review()
+  expect(apply.enforce.join('\n')).toMatch(/policy trial --namespaces-of .*\nkubectl apply -R -f \S+\n/)
+  expect(apply.omittedNamespaces).toBeUndefined()
+  write('policies/notes.json', '{"team": "b"}')
+  expect((await review()).apply.omittedNamespaces).toEqual(['b', 'c'])
+})
