@@ -12,7 +12,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { basename, dirname, join, relative, sep } from 'node:path'
-import { badArgument, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
+import { badArgument, errorCodeOf, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { deletedFile, isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
@@ -52,6 +52,16 @@ export async function readPolicyFiles(
     texts.set(relative(directory, path).replaceAll(sep, '/'), text)
   }
   return texts
+}
+
+/** Throws for a path that cannot be told from an absent one by its existence: a broken link, or one that the user may not look up. */
+export async function rejectUnreachable(path: string): Promise<void> {
+  try {
+    if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) statSync(path)
+  } catch (error) {
+    if (errorCodeOf(error) === 'ENOENT') throw badArgument(`${path} is a broken symbolic link; fix or delete it`)
+    if (errorCodeOf(error) !== 'ENOTDIR') throw await explainFileError(path, error)
+  }
 }
 
 /** An asynchronous read of a small file costs several times the CPU time. */

@@ -8,6 +8,8 @@ const open = { additionalProperties: true }
 export const ObjectsRecord = Type.Object({
   isLive: Type.Boolean({ description: 'False if the objects come from files' }),
   serverVersion: Type.Optional(Type.String({ description: 'The version of the API server' })),
+  ageSeconds: Type.Optional(Type.Number({ description: 'How long ago the broker took this copy of its objects' })),
+  warning: Type.Optional(Type.String({ description: 'Why the objects can be incomplete or outdated' })),
   items: Type.Array(Type.Unsafe<RawRecord>(Type.Object({ kind: Type.String() }, open)), {
     description: 'Only the fields that Portolan reads, as in an archive of portolan collect',
   }),

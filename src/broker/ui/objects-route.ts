@@ -17,8 +17,18 @@ export function addObjectsRoute(app: App, backend: UiBackend): void {
   app.get('/api/v1/objects', { config: readAccessConfig, schema }, async (request, reply) => {
     if (!mayReadNodeState(request))
       return sendProblem(reply, 'not-allowed', 'an ingest token cannot read the cluster objects; use the read token')
-    const { input, serverVersion } = requireFeed(backend).read()
+    const [feed, startMs] = [requireFeed(backend), performance.now()]
+    await feed.prepare?.({ mustBeCurrent: true })
+    const { input, serverVersion } = feed.read()
+    const warning = feed.warning()
     const items = [...(await itemsOf(backend.current()))]
-    return { isLive: input.isLive, ...(serverVersion !== undefined && { serverVersion }), items, gaps: [...input.gaps] }
+    return {
+      isLive: input.isLive,
+      ...(serverVersion !== undefined && { serverVersion }),
+      ageSeconds: Math.floor((performance.now() - startMs) / 1000),
+      ...(warning !== undefined && { warning }),
+      items,
+      gaps: [...input.gaps],
+    }
   })
 }

@@ -71,9 +71,14 @@ export async function unlessOld<Body>(response: Promise<Body>): Promise<Body | u
   try {
     return await response
   } catch (error) {
-    if (error instanceof Failure && error.cause instanceof Response && error.cause.status === 404) return undefined
+    if (isRefusedWith(error, 404)) return undefined
     throw error
   }
+}
+
+/** Whether the broker has responded with one of these HTTP statuses. Only 403 is a lack of permission. */
+export function isRefusedWith(error: unknown, ...statuses: readonly number[]): error is Failure {
+  return error instanceof Failure && error.cause instanceof Response && statuses.includes(error.cause.status)
 }
 
 async function* emptyStream(): AsyncGenerator<Uint8Array> {}

@@ -13,7 +13,7 @@ import { progressFromOptions } from '#sources/read-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
 import { parseFlowQuery, type QueryParameters } from '#wire/flow-query'
 import { MemoryRecord } from '#wire/workload-record'
-import { type BrokerClient, openBrokerClient, unlessOld } from '../broker/broker-client'
+import { type BrokerClient, isRefusedWith, openBrokerClient, unlessOld } from '../broker/broker-client'
 import { readBrokerDirectory } from '../broker/broker-directory'
 import type { Io } from '../io'
 
@@ -119,7 +119,8 @@ async function readWithCallsElsewhere(
   try {
     await readBrokerFindings(io, client, { ...scope, query })
   } catch (error) {
-    if (!(error instanceof Failure) || error.code !== 'broker.refused') throw error
+    // An older broker rejects the filter by names with 400.
+    if (!isRefusedWith(error, 400, 403)) throw error
     io.err(
       `warning: the flows of other namespaces cannot be read, so a server's new address is unknown until ${namespace} calls it\n`,
     )
@@ -132,7 +133,7 @@ async function readAgents(io: Io, client: BrokerClient): Promise<readonly AgentR
   try {
     return (await client.getJson('/api/v1/agents', AgentList)).items
   } catch (error) {
-    if (!(error instanceof Failure) || error.code !== 'broker.refused') throw error
+    if (!isRefusedWith(error, 403, 404)) throw error
     io.err('warning: the status of the agents cannot be read, so it is unknown whether every pod was captured\n')
     return []
   }

@@ -14,6 +14,9 @@ const Server = Type.Object({ hasObjects: Type.Boolean(), isSample: Type.Boolean(
 type BrokerObjects = Parsed<Cluster> & {
   readonly objects: readonly RawObject[]
   readonly serverVersion: string | undefined
+  /** Brokers up to 0.9.0 report neither of these. */
+  readonly ageSeconds: number | undefined
+  readonly warning: string | undefined
 }
 
 /** Returns undefined if the broker has no objects, or if the kubeconfig should supply them. It never describes the demo. */
@@ -30,7 +33,8 @@ export async function readBrokerObjects(
   const record = await unlessOld(client.getJson('/api/v1/objects', ObjectsRecord))
   if (record === undefined) return undefined
   const objects = rawObjects(client, record.items)
-  return { ...buildCluster(objects, record), objects, serverVersion: record.serverVersion }
+  const { serverVersion, ageSeconds, warning } = record
+  return { ...buildCluster(objects, record), objects, serverVersion, ageSeconds, warning }
 }
 
 function rawObjects({ url }: BrokerClient, items: readonly RawObject['value'][]): readonly RawObject[] {

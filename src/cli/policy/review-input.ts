@@ -3,13 +3,16 @@
 import { relative } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
 import { groupBy } from '#base/group-by'
+import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { Instant } from '#flows/instant'
 import type { Cluster } from '#objects/model/cluster'
+import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import type { ClusterRequest } from '#policies/review/review-cluster'
 import type { OpenOptions } from '#sources/policies/open-policies'
 import { kindOfPath } from '#sources/read-text'
+import type { BrokerFlags } from '../broker/broker-client'
 import { type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import { type LoadedObjects, selectsLiveCluster } from '../input/read-inputs-objects'
@@ -37,10 +40,12 @@ export async function openReviewInput(
   const { readMarks } = await import('#sources/policies/applied-marks')
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
-  const objects = await readReviewObjects(io, flags)
+  const { objects, doubts } = await readReviewObjects(io, flags)
   if (directory === undefined && objects === undefined)
-    throw badArgument('without DIR, the review needs the applied policies; add --context or --from')
-  const context = await buildQueryContext(io, flags, { objects })
+    throw badArgument(
+      [...doubts, 'without DIR, the review needs the applied policies; add --context or --from'].join('; '),
+    )
+  const context = withDoubts(await buildQueryContext(io, flags, { objects }), doubts)
   const reading = {
     charts,
     download,
@@ -111,17 +116,54 @@ async function treeOf({ from: [path, other] = [] }: ReviewFlags): Promise<string
   return path !== undefined && other === undefined && (await kindOfPath(path)) === 'folder' ? path : undefined
 }
 
+/** `doubts` say why the objects are absent, or can be outdated. */
+type ReviewObjects = { readonly objects?: LoadedObjects; readonly doubts: readonly string[] }
+
 /** As in `generate`, flows are combined with a kubeconfig only on request, because they may come from another cluster. */
-async function readReviewObjects(io: Io, flags: ReviewFlags): Promise<LoadedObjects | undefined> {
+async function readReviewObjects(io: Io, flags: ReviewFlags): Promise<ReviewObjects> {
   const own = (await treeOf(flags)) ? flags : { ...flags, charts: undefined, download: undefined, values: undefined }
   if (flags.from !== undefined || selectsLiveCluster(flags) || !namesRecord(flags))
-    return readQueryObjects(io, own, { command: 'check', settingsOf: 'all', isOneCluster: true })
-  if (flags.flows !== undefined || flags.broker === undefined) return undefined
+    return {
+      objects: await readQueryObjects(io, own, { command: 'check', settingsOf: 'all', isOneCluster: true }),
+      doubts: [],
+    }
+  if (flags.flows !== undefined || flags.broker === undefined) return { doubts: [] }
+  return readObjectsOfBroker({ ...flags, broker: flags.broker })
+}
+
+/** Younger objects count as current, because reading them from a cluster takes time too. */
+const maxAgeSeconds = 5
+
+/** Only a lack of permission gives a review without objects. Any other failure is thrown. */
+async function readObjectsOfBroker(flags: BrokerFlags): Promise<ReviewObjects> {
   const { readBrokerObjects } = await import('../input/broker-objects')
-  const read = await readBrokerObjects({ ...flags, broker: flags.broker }, false).catch((error: unknown) => {
-    if (!(error instanceof Failure) || error.code !== 'broker.refused') throw error
-  })
-  return read
-    ? { cluster: read.value, findings: read.findings, namespace: 'default', serverVersion: read.serverVersion }
-    : undefined
+  const { isRefusedWith } = await import('../broker/broker-client')
+  try {
+    const read = await readBrokerObjects(flags, false)
+    if (read === undefined) return { doubts: [] }
+    const { value: cluster, findings, serverVersion, ageSeconds = 0, warning } = read
+    const doubts = [
+      ...(ageSeconds > maxAgeSeconds ? [`the broker's objects are ${ageSeconds} seconds old`] : []),
+      ...(warning === undefined ? [] : [`the broker reports: ${escapeControlCharacters(warning)}`]),
+    ]
+    return { objects: { cluster, findings, namespace: 'default', serverVersion }, doubts }
+  } catch (error) {
+    if (!isRefusedWith(error, 403)) throw error
+    return { doubts: [`you have no permission to read the cluster's objects: ${error.message}`] }
+  }
+}
+
+/** Adds a warning for each doubt, and for the kinds that the user may not list. Throws if a list has failed for another reason. */
+function withDoubts(context: Context, doubts: readonly string[]): Context {
+  const failed = context.gaps.find(({ failure }) => failure !== undefined)
+  if (failed !== undefined)
+    throw new Failure('cluster.unread', `the result is unknown, because ${failed.message}; ${failed.hint}`)
+  const unread = context.gaps.filter(({ reason, isOptional }) => reason === 'unreadable' && !isOptional)
+  const kinds = [...new Set(unread.flatMap(({ kind }) => kind ?? []))]
+  const messages = [
+    ...doubts,
+    ...(kinds.length === 0 ? [] : [`these kinds could not be listed in full: ${joinWithLimit(kinds, 6)}`]),
+  ]
+  const findings = messages.map((message) => reviewFinding('review.objects-incomplete', { message }))
+  return findings.length === 0 ? context : { ...context, findings: [...context.findings, ...findings] }
 }

@@ -27,6 +27,7 @@ import type { NeedEvidence } from '#policies/needs/build-needs'
 import { declaredTraffic } from '#policies/needs/declared-traffic'
 import { type Deployed, versionsOf, workloadsOf } from '#policies/needs/deployed-objects'
 import { replicaTraffic, sidecarTraffic } from '#policies/needs/implied-traffic'
+import { isGone, type Lifetimes } from '#policies/needs/lifetime'
 import { listedKindsOf } from '#policies/needs/listed-kinds'
 import { markDroppedDatagrams } from '#policies/record/dropped-datagrams'
 import { withCilium, withoutPolicies } from '#policies/record/flow-engine'
@@ -67,7 +68,7 @@ export type Evidence = NeedEvidence & {
 }
 
 export type NamespaceRecord = {
-  /** The times of the first and the last flow. */
+  /** The times of the first and the last flow. A namespace without workloads has those of the whole record. */
   readonly period: Period | undefined
   readonly coverage: Coverage
   /** What the evidence cannot show. */
@@ -93,10 +94,13 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
     getOrAdd(times, namespace, () => ({ ...createRecordedPeriod(), podTimes: new Map(), peerTimes: new Map() }))
   const namedCalls = new Map<string, NamedCalls>()
   let isFromCilium = false
-  let until = 0
+  let [from, until] = [Number.POSITIVE_INFINITY, 0]
   return {
     add(flows) {
       for (const flow of flows) {
+        // The record is as long for one namespace as for all of them.
+        from = Math.min(from, flow.firstSeen)
+        until = Math.max(until, flow.lastSeen)
         const namespaces = namespacesOfFlow(ends, flow, scope.namespace ?? '')
         if (scope.namespace !== undefined && !namespaces.includes(scope.namespace)) {
           if (flow.pod.namespace !== unverifiedNamespace) addNamedCall(namedCalls, ends, flow)
@@ -110,7 +114,6 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         if (isRemote && (decision !== 'DROP' || direction === 'INGRESS'))
           extendTimes(timesOf(peer.namespace).peerTimes, peerEndpointOf(ends, flow), flow)
         isFromCilium ||= flow.isFromCilium === true
-        until = Math.max(until, flow.lastSeen)
         addToRecord(record, flow)
       }
     },
@@ -139,7 +142,10 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
       ])
       const records = new Map<string, NamespaceRecord>()
       const measure = (namespace: string): NamespaceRecord => ({
-        period: timesOf(namespace).period,
+        period:
+          until > 0 && isVacant(context, { inventory, unlisted }, namespace)
+            ? { from, until: Math.max(until, now) }
+            : timesOf(namespace).period,
         coverage: measureCoverage({ ...timesOf(namespace), context, namespace, inventory, since, findings }),
         doubts: [...doubtsOf(context, inventory, timesOf(namespace)), ...describeLostEvents(findings)],
       })
@@ -165,6 +171,22 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
       }
     },
   }
+}
+
+/** Whether the objects show that a namespace has no workload, and no job that can run again. Its silence is then no lack of evidence. */
+function isVacant(
+  { cluster }: Context,
+  lifetimes: Pick<Lifetimes, 'inventory' | 'unlisted'>,
+  namespace: string,
+): boolean {
+  const { byLabel, listedKinds } = lifetimes.inventory
+  const isListed = cluster.namespaces.has(namespace) && cluster.pods.size > 0
+  const hasEnded = ({ running, isScheduled, kind }: PodOwner): boolean =>
+    isListed && running.size === 0 && !isScheduled && (kind === 'Pod' || listedKinds?.has(kind) === true)
+  return (
+    (byLabel.get(namespace) ?? []).every((owner) => isGone(lifetimes, owner) || hasEnded(owner)) &&
+    byLabel.has(namespace)
+  )
 }
 
 /** A flow without a namespace is assumed to be in `usual`. */

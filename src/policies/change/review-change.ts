@@ -26,6 +26,7 @@ import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
 import { withCounterexamples } from '#policies/review/final-items'
 import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
+import { objectNotes } from '#policies/review/review-notes'
 import { printSubject } from '#policies/trial/trial-marks'
 import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
@@ -136,7 +137,7 @@ export function queryChange(
     finish(findings) {
       const ofHead = forHead.finish(findings)
       const ofBase = forBase?.finish(findings) ?? ofHead
-      const { result, items } = judge(assessChange(difference, ofBase, ofHead), findings, request)
+      const { result, items } = judge(assessChange(difference, ofBase, ofHead), findings, request, context)
       if (request.allow === undefined) return { result }
       const edited = accept(difference, items, request)
       const decided = compareSides(base, {
@@ -144,7 +145,7 @@ export function queryChange(
         workspace: edited.workspace,
         decisions: decisionsOfWorkspace(edited.workspace),
       })
-      return { result: judge(assessChange(decided, ofBase, ofHead), findings, request).result, edited }
+      return { result: judge(assessChange(decided, ofBase, ofHead), findings, request, context).result, edited }
     },
   }
 }
@@ -153,6 +154,7 @@ function judge(
   change: Change,
   findings: readonly Finding[],
   { isBaseUnknown = false, namespace: only }: ChangeRequest,
+  applied: Context,
 ): { readonly result: ChangeReview; readonly items: readonly ListedItem[] } {
   const access = changedAccess(change)
   const ofNamespaces = [...change.after.lasting.workspace.keys()].flatMap((namespace) =>
@@ -202,7 +204,7 @@ function judge(
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
       ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),
     ],
-    findings: notesOf(change),
+    findings: [...objectNotes(applied), ...notesOf(change)],
     ...(exposure && { exposure }),
     summary: summarizeChange(change),
   }

@@ -22,6 +22,11 @@ export const reviewFindings = {
     meaning: 'A file has nearly the name of the decisions file, and is not read.',
     fix: 'Rename it to portolan-decisions.txt, or move its lines there.',
   },
+  'review.objects-incomplete': {
+    severity: 'warning',
+    meaning: 'You may not read some or all of the cluster’s objects, or the broker’s copy of them is old.',
+    fix: 'Use a token or a role that can read them, or add --context.',
+  },
   'review.cluster-differs': {
     severity: 'warning',
     meaning: 'The cluster lacks a policy as the base of a change has it, or will keep one that the change deletes.',

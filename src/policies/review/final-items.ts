@@ -14,12 +14,11 @@ import { nameOfEnd } from '#policies/final/match-denial'
 import type { Replayed } from '#policies/final/replay-record'
 import { type ClaimRefuted, refutedItem } from '#policies/items/codes/claim-refuted'
 import { type GuaranteeViolated, isViolatedBesideFiles, violatedItem } from '#policies/items/codes/guarantee-violated'
-import { evidenceFacts, type Fact } from '#policies/items/facts'
+import { evidenceFacts } from '#policies/items/facts'
 import type { AnySituation, ListedItem } from '#policies/items/item'
 import { patternsInScope } from '#policies/items/pattern-items'
-import { needTitle, portTitle, workloadEnd } from '#policies/needs/need'
+import { needTitle, portTitle } from '#policies/needs/need'
 import { singlePort } from '#policies/patterns/port-sets'
-import { selectionOf } from '#policies/record/select-pods'
 import { labelsText } from '#policies/rules/rule-draft'
 import { claimsOf } from './state-claims'
 
@@ -106,9 +105,13 @@ function violationOf(
 ): ListedItem<GuaranteeViolated> {
   const { policyIndex, judged, workspace } = assessment
   const { source, target, protocol, port } = connection.pair
+  const memberOf = (end: AuditEndpoint) => {
+    const owner = assessment.revisions.ownerOf(end)
+    return { title: nameOfEnd(end), of: end.of, endpoint: end.endpoint, ...(owner && { owner }) }
+  }
   const example = {
-    client: { title: nameOfEnd(source), of: source.of, endpoint: source.endpoint },
-    server: { title: nameOfEnd(target), of: target.of, endpoint: target.endpoint },
+    client: memberOf(source),
+    server: memberOf(target),
     ports: singlePort(protocol, port),
   }
   const need = claimsOf(assessment).needOf(connection)
@@ -116,17 +119,8 @@ function violationOf(
   return {
     ...violatedItem(guarantee, { kind: 'violated', state: 'files', policyIndex, example }, assessment),
     namespace: homes[0] ?? '',
-    facts: [...(need ? evidenceFacts([need]) : []), ...[source, target].flatMap((end) => twinFacts(assessment, end))],
+    facts: need ? evidenceFacts([need]) : [],
   }
-}
-
-/** Says so if no rule can tell a workload from another, because their pods have the same labels. */
-function twinFacts({ inventory, revisions }: ClusterAssessment, end: AuditEndpoint): readonly Fact[] {
-  const owner = revisions.ownerOf(end)
-  const [twin] = (owner && selectionOf(inventory, owner)?.others) ?? []
-  if (owner === undefined || twin === undefined) return []
-  const workload = `${workloadEnd(owner).title} without ${workloadEnd(twin).title}`
-  return [{ kind: 'no-label', workload, advice: 'give one of them a label of its own, and use that label in the rule' }]
 }
 
 function namespacesOf({ pair: { source, target } }: Replayed): readonly string[] {

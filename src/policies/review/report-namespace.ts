@@ -23,7 +23,8 @@ import { isViolatedBesideFiles } from '#policies/items/codes/guarantee-violated'
 import { trialsOf } from '#policies/items/codes/trial-forgotten'
 import { type Item, type ListedItem, namespacesOfItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
-import { awaitedWorkload, needsWith, trialOf } from '#policies/items/listing'
+import { awaitedWorkload, needsWith, trialOf, unseenIdOf } from '#policies/items/listing'
+import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
@@ -32,7 +33,7 @@ import type { Outcome, ReviewOptions } from './close-namespaces'
 import { type Access, describeAccess } from './describe-access'
 import { describeItem, type ReviewItem } from './describe-item'
 import { describeTrial, type TrialReport } from './describe-trial'
-import { blindFindings, reviewNotes } from './review-notes'
+import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
 
 export type ReviewStatus = 'ready' | 'not-ready' | 'unknown'
@@ -101,11 +102,12 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     whole && whole.until >= since ? { ...whole, from: Math.max(whole.from, setting.since ?? 0) } : undefined
   const covered = coveredTimeOf(coverage, period)
   const blind = blindFindings(view, setting.findings)
+  const lacksFlows = period === undefined && !isSilenceAccepted(view)
   const ofFiles = statusOf(
     view,
     items.filter((item) => !isViolatedBesideFiles(item)),
     setting,
-    blind.length > 0 || period === undefined,
+    blind.length > 0 || lacksFlows,
   )
   const unapplied = unappliedOf(namespace, setting.files.get(namespace) ?? input, setting)
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && !input.isApplied && unapplied?.length !== 0
@@ -134,13 +136,27 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     needs: { ...countNeeds(view.needs.map((need) => view.verdictOf(need).kind)), decided, obsolete },
     items: items.flatMap((item) => (item.namespace === namespace ? describeItem(view, item) : [])),
     sharedItems: items.flatMap((item) => (item.namespace !== namespace && isBlocking(item) ? item.id : [])),
-    findings: [...blind, ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting)],
+    findings: [
+      ...blind,
+      ...objectNotes(setting.applied),
+      ...(lacksFlows && judged.has(namespace) && !items.some(isBlocking) ? [silenceNote(view)] : []),
+      ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting),
+    ],
     written: [...(outcome.edited.paths.get(namespace) ?? [])]
       .sort()
       .map((path) => decisionsAtKey(input, path)?.path ?? view.root + path),
     access: setting.listsAccess ? describeAccess(view, setting.isStarted) : [],
     decisions: setting.listsAccess ? parseDecisionsOf(input.decisions).decisions.map(describeDecision) : [],
   }
+}
+
+/** Whether the cluster is being recorded, and the user has decided each workload of the namespace as one that the record lacks. */
+function isSilenceAccepted(view: Assessed): boolean {
+  const { inventory, namespace, decisions, until, since } = view
+  // For one namespace, a broker sends no flows of the others.
+  const isRecorded = (until > 0 && until >= since) || inventory.index.history?.agents !== undefined
+  const present = (inventory.byLabel.get(namespace) ?? []).filter((owner) => !isGone(view, owner))
+  return isRecorded && present.length > 0 && present.every((owner) => decisions.byId.has(unseenIdOf(owner)))
 }
 
 function unappliedOf(

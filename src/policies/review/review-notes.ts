@@ -9,6 +9,7 @@ import { gapMayHidePods } from '#diagnosis/context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
 import type { Period } from '#flows/directory'
+import { printDay } from '#flows/instant'
 import { printLength } from '#flows/recorded-period'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { closedToday } from '#policies/assessment/denied-today'
@@ -44,6 +45,24 @@ export function blindFindings(
       gapMayHidePods(gap, namespace) || (gapMayHidePolicy(context, gap) && (gap.namespace ?? namespace) === namespace),
   )
   return [...[...gaps, ...flowGaps(context, parseFindings)].map(gapFinding), ...parsed.doubts]
+}
+
+/** The warnings of the front end about the objects that it has read. */
+export function objectNotes({ findings }: Context): readonly Finding[] {
+  return findings.filter(({ code }) => code === 'review.objects-incomplete')
+}
+
+/** The way forward for a namespace whose workloads have no recent flows. `period` is that of its older ones. */
+export function silenceNote({ period }: Pick<Assessed, 'period'>): Finding {
+  const older =
+    period === undefined ? '' : `, or judge it by its older flows with --since ${printDay(period.from)}T00:00:00Z`
+  return reviewFinding('review.weak-evidence', {
+    message:
+      period === undefined
+        ? 'the namespace has no flows'
+        : `the last flow of the namespace is from ${printDay(period.until)}`,
+    hint: `record its workloads and pass those flows with --flows or --broker${older}`,
+  })
 }
 
 /** `length` is as long as the time that the record covers. */

@@ -60,8 +60,16 @@ function doubtFailure(rendered: Rendered, piece: Piece, failure: RenderFailure):
     if (piece.by?.blocker === undefined) return doubt
     return isExcluded(path) ? undefined : `${doubt}; to take its policies from the cluster, ${exclude}`
   }
-  if (isExcluded(path) || !mayHideWorkloads(rendered, piece, failure)) return undefined
-  return `${doubt}; to review without its workloads, ${exclude}`
+  if (isExcluded(path)) return undefined
+  if (mayHideWorkloads(rendered, piece, failure)) return `${doubt}; to review without its workloads, ${exclude}`
+  return stopsFlux(rendered, piece, failure) ? [doubt, failure.hint ?? []].flat().join('; ') : undefined
+}
+
+/** Whether Flux cannot read a file beside the policies. It then builds nothing, whatever that file contains. */
+function stopsFlux({ suppliers }: Rendered, piece: Piece, { file }: RenderFailure): boolean {
+  return (
+    file !== undefined && /\.ya?ml$/.test(file) && piece.by?.isFluxKustomization === true && suppliers.includes(piece)
+  )
 }
 
 function mayHidePolicies(rendered: Rendered, piece: Piece, failure: RenderFailure): boolean {

@@ -8,6 +8,7 @@ import { isOnlyShared } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
 import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import { listDirectory } from '../list-directory'
+import { rejectUnreachable } from '../policy-directory'
 import { type Boundary, isWithin } from '../repository/boundary'
 import { isUntrusted, parentsOf } from './find-root'
 import type { Repository } from './group-pieces'
@@ -34,7 +35,9 @@ export async function openDecisions(
     return getOrAdd(files, resolve(path), () => ({ path, text: isFile(path) ? readFileSync(path, 'utf8') : undefined }))
   }
   const { ignored } = existsSync(directory) ? await listDirectory(directory, isRead) : { ignored: [] }
-  const below = ignored.filter((path) => basename(path) === decisionsFile && isRead(path) && isFile(path))
+  const listed = ignored.filter((path) => basename(path) === decisionsFile && isRead(path))
+  for (const path of listed) await rejectUnreachable(path)
+  const below = listed.filter(isFile)
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   const rootPath = join(directory, decisionsFile)
   const isHome = (path: string): boolean =>

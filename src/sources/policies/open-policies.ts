@@ -17,6 +17,7 @@ import {
   readPolicyFiles,
   rejectChangedFiles,
   rejectExcessiveFiles,
+  rejectUnreachable,
   removeLeftovers,
   writeFiles,
 } from '../policy-directory'
@@ -26,6 +27,7 @@ import { isAtOrBelow } from '../repository/glob'
 import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
 import type { AppliedMarks } from './applied-marks'
+import { readDirectoryState, rejectChangedState } from './directory-state'
 import type { Ambiguity } from './doubt-choice'
 import { withoutPruned } from './drop-pruned'
 import { type DecisionsFinder, openDecisions } from './find-decisions'
@@ -81,6 +83,8 @@ type Opened = {
   /** Only a plain directory needs its files, and a repository can have some that fail here. */
   readonly plain: { readonly files: PolicyFiles; readonly hasExcluded: boolean } | Failure
   readonly decisions: DecisionsFinder
+  /** Throws if the directory is no longer as it was when it was opened. */
+  readonly rejectChanges: (texts: ReadonlyMap<string, string>) => Promise<void>
 }
 
 /** `only` is the namespace that the user has named. */
@@ -90,6 +94,7 @@ export async function openPolicies(
   only: string | undefined,
 ): Promise<PolicyStore> {
   if (given === '-') throw badArgument('DIR cannot be standard input; save the manifests in a directory, and name that')
+  await rejectUnreachable(given)
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const opened = await readDirectory(given, options)
   const renderings = new Map<string, ReturnType<typeof renderNamespace>>()
@@ -116,9 +121,10 @@ export async function openPolicies(
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
     async write(edited) {
       const edits = await checkEdits(opened, edited, filesOf)
-      if (edits.size === 0) return
       const read = textsOf([...views.values()])
-      rejectChangedFiles(read, [...edits.keys()])
+      if (edits.size > 0) rejectChangedFiles(read, [...edits.keys()])
+      await opened.rejectChanges(read)
+      if (edits.size === 0) return
       writeFiles(given, new Map([...edits].map(([path, text]) => [relative(given, path), text])))
       removeLeftovers([...read.keys()].map((path) => dirname(path)).filter(opened.boundary.contains))
     },
@@ -152,7 +158,11 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const exclude = settings.exclude.concat(without)
   const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)
-  await rejectExcessiveFiles(directory, (path) => mayRead(path) && !isSkipped(path))
+  const isRead = (path: string): boolean => mayRead(path) && !isSkipped(path)
+  await rejectExcessiveFiles(directory, isRead)
+  const state = await readDirectoryState(directory, isRead)
+  const rejectChanges: Opened['rejectChanges'] = async (texts) =>
+    rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, base, listedPaths: settings.paths }
   const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
   const plain = await readPolicyFiles(given, mayRead, isSkipped).then(
@@ -162,8 +172,8 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
     },
     (error: unknown) => (error instanceof Failure ? error : Promise.reject(error)),
   )
-  const decisions = await openDecisions(repository, boundary, (path) => mayRead(path) && !isSkipped(path))
-  return { given, repository, boundary, options, plain, decisions }
+  const decisions = await openDecisions(repository, boundary, isRead)
+  return { given, repository, boundary, options, plain, decisions, rejectChanges }
 }
 
 function readView(opened: Opened, scope: Scope, found: ReturnType<typeof renderNamespace>): NamespaceFiles {

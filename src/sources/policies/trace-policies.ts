@@ -53,6 +53,7 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly failures: readonly {
     readonly reason: string
     readonly file?: string | undefined
+    readonly hint?: string | undefined
     readonly isRemote?: boolean
     readonly digest?: string | undefined
   }[]
@@ -171,7 +172,7 @@ function pieceOf(
       ({ code, origin }) =>
         (files?.has(origin?.file) ?? true) && /^(?:source\.un|manifest\.(?:broken|dupl))/.test(code),
     )
-    .map(({ message, origin }) => ({ reason: message, file: origin?.file }))
+    .map(({ message, hint, origin }) => ({ reason: message, hint, file: origin?.file }))
   const chart = !by && slots[0]?.kind === 'chart' ? slots[0].directory : undefined
   return {
     entry,
