@@ -1,5 +1,5 @@
 /** The first invariant: a choice does what its typed effect says, and nothing else. */
-import type { Allows } from './evaluator'
+import { type Allows, isOutsideCluster } from './evaluator'
 import { isLookup, isPublic, matcherOf } from './patterns'
 import { type Choice, hasEnds, type Item, isNamedBy, namesEnd, type ReviewConnection } from './review-output'
 import { refute, type Session } from './session'
@@ -136,6 +136,7 @@ function isInPortRange(admits: string, port: number): boolean {
 }
 
 function isInAddressRange(admits: string, end: End): boolean {
+  if (admits.includes('outside the cluster')) return isOutsideCluster(end)
   if (admits.includes('public') && isPublic(end)) return true
   return (admits.match(/[\d.]+\/\d+|internet/g) ?? []).some((range) => namesEnd(range, end))
 }

@@ -92,7 +92,7 @@ export function hasName(pattern: string, { kind, name }: End, platform: Platform
 }
 
 /** Under Cilium, an address range matches neither pods nor nodes. */
-const isOutsideCluster = ({ kind }: End): boolean => kind === 'outside' || kind === 'api-server'
+export const isOutsideCluster = ({ kind }: End): boolean => kind === 'outside' || kind === 'api-server'
 
 function kubernetesFilter({ kind, metadata, spec }, direction: Direction, platform: Platform): Filter {
   const defaultTypes = kind === 'FQDNNetworkPolicy' ? ['Egress'] : ['Ingress', spec.egress?.length && 'Egress']

@@ -65,6 +65,13 @@ export function isUnnamable({ policyIndex }: Pick<Judging, 'policyIndex'>, { use
   )
 }
 
+/** The risk of a rule for public clients under Cilium, which writes it with the entity `world`. */
+export function privateClientRisks({ policyIndex }: Pick<Judging, 'policyIndex'>, { peer }: Widening): readonly Risk[] {
+  const { hasEntities, view } = policyIndex.semantics
+  if (peer?.kind !== 'world' || !hasEntities || view?.lacksEntityRules) return []
+  return [{ kind: 'admits-peers', peers: 'private addresses outside the cluster too', includesPods: false }]
+}
+
 /** The other unusual needs on the same ports that a rule for a range or the internet would admit. */
 export function unusualAdmitted(
   assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,

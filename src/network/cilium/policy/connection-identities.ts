@@ -1,6 +1,6 @@
 /** Finds the security identities of a connection's endpoints, as seen from the node that enforces the policy. */
 import { getOrAdd } from '#base/get-or-add'
-import { type Ip, printIp } from '#base/ip'
+import { type Ip, parseIp, printIp } from '#base/ip'
 import { hostPrefix, printPrefix } from '#base/prefix'
 import { reservedIdentity } from '#network/cilium/identities/identities'
 import { type Label, labelSet, printLabelSet, reservedLabel } from '#network/cilium/identities/label'
@@ -142,12 +142,21 @@ function entityIdentities(context: IdentityContext, name: string): readonly Peer
     'unmanaged',
     'kube-apiserver',
   ]
+  const managed = name === 'kube-apiserver' ? managedApiServers(context) : []
+  if (managed.length > 0) return managed.flatMap((ip) => addressIdentities(context, ip))
   if (name === 'world') return outside.map((one) => reservedPeer(one))
   if (name === 'cluster' || name === 'cluster-mesh')
     return [...inside.map((one) => reservedPeer(one)), ...allPods(context)]
   if (name === 'all') return [...outside, ...inside].map((one) => reservedPeer(one)).concat(allPods(context))
   const reserved = reservedIdentityNames.find((one) => one === name)
   return reserved === undefined ? [] : [reservedPeer(reserved)]
+}
+
+/** The addresses of an API server that runs on no node. It has their identities, so it is part of `world` and not of `remote-node`. */
+function managedApiServers({ cluster, apiServers, roles }: IdentityContext): readonly Ip[] {
+  const addresses = [...apiServers]
+  if (cluster.nodes.size === 0 || addresses.some((address) => roles.has(address))) return []
+  return addresses.flatMap((address) => parseIp(address) ?? [])
 }
 
 function allPods({ table }: IdentityContext): readonly PeerIdentity[] {

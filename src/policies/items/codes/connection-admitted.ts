@@ -18,7 +18,7 @@ import { evidenceFacts } from '../facts'
 import type { Item } from '../item'
 import { isListedHere } from '../listing'
 import { allowingRules, distinct, keyOfPart, partsOf } from '../rule-parts'
-import { wideRulesAdmitting } from '../wide-rules'
+import { type WideRule, wideRulesAdmitting } from '../wide-rules'
 
 /** `pattern` is set if the rule is that of an allowed pattern. */
 export type ConnectionAdmitted = {
@@ -52,8 +52,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
   return [...groupBy(admitted, ({ parts }) => parts.map(keyOfPart).join()).values()].map((same) => {
     const [{ need, parts }] = same
     const connections = same.map((one) => one.need)
-    // A rule for the internet or a range goes whole, and the other servers behind it become items again.
-    const wide = need.target.owner === undefined ? wideRulesAdmitting(assessed, need, laterUsesOf(need)) : []
+    const wide = rulesThatGoWhole(assessed, need)
     const isWide = wide.length > 0
     const item: Item<ConnectionAdmitted> = {
       id: idOfNeed(need, 'open'),
@@ -80,6 +79,20 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       : patternsWith(assessed, 'allow').find(({ pattern }) => overlapsNeed(assessed, pattern, need))
     return stated === undefined ? item : withWithdrawal(item, stated)
   })
+}
+
+/** The wide rules from which the need cannot be cut out. The other connections behind them become items again. */
+function rulesThatGoWhole(assessed: Assessed, need: Need): readonly WideRule[] {
+  const wide = wideRulesAdmitting(assessed, need, assessed.laterUsesOf(need))
+  if (need.target.owner === undefined) return wide
+  const isEntrance = assessed.needs.some(
+    (other) =>
+      other !== need &&
+      other.source.kind === 'guess' &&
+      other.target.key === need.target.key &&
+      other.port === need.port,
+  )
+  return isEntrance ? wide : []
 }
 
 /** No rule of a pattern can leave out one connection, so only withdrawing the pattern blocks it. */

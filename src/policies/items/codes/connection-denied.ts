@@ -36,7 +36,7 @@ import { idOfOffer } from '../offer'
 import { guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
 import { allowingAddresses, recordedOffers } from '../recorded-offer'
 import { nextRunRisks, selectorFacts } from '../selector-risks'
-import { sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effects'
+import { privateClientRisks, sharedLabelRisks, sideEffectsOf, unusualAdmitted } from '../side-effects'
 
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
 
@@ -249,7 +249,11 @@ function allowChoices(
     const effect = { kind: 'allow-connections', count: needs.length, isBlocked: blocked.length > 0 } as const
     return [{ ...choice('allow', effect, [...sideEffects, ...others]), isSuggested }]
   }
-  const risks = [...sideEffects, ...unusualAdmitted(assessed, needs, widening)]
+  const risks = [
+    ...sideEffects,
+    ...privateClientRisks(assessed, widening),
+    ...unusualAdmitted(assessed, needs, widening),
+  ]
   return widening.text === theInternet.text
     ? [choice('allow', { kind: 'allow-internet', port: needs[0].port }, [{ kind: 'data-can-leave' }, ...risks])]
     : [{ ...choice('allow', { kind: 'allow-range', admits: widening.text }, risks), isSuggested }]

@@ -1,0 +1,75 @@
+/** Situations in which the simulation has refuted a claim of the review. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Choice } from '../simulation/review-output'
+import type { Scenario } from '../simulation/scenario'
+import { defaultDenyOf, Session } from '../simulation/session'
+import { apiServer, type Call, clusterDns, daysBetween, type Host, nodes, type Workload } from '../simulation/world'
+
+const web: Workload = {
+  namespace: 'shop',
+  name: 'web',
+  kind: 'Deployment',
+  subnet: 1,
+  selector: { app: 'web' },
+  port: 8080,
+}
+const db: Workload = { ...web, name: 'db', subnet: 2, selector: { app: 'db' }, port: 5432 }
+const everyDay = daysBetween(0, 9)
+const hosts: Host[] = [
+  apiServer,
+  nodes,
+  { id: 'office', kind: 'outside', addresses: ['10.30.0.5'] },
+  { id: 'visitors', kind: 'outside', addresses: everyDay.map((day) => `8${day}.2.69.1`) },
+]
+const call = (client: string, server: string, port: number): Call => ({ client, server, ports: [port], days: everyDay })
+
+async function reviewed({ workloads = [web, db], ...given }: Partial<Scenario>): Promise<Session> {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-faults-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  const usual = { platform: 'calico', namespaces: { 'kube-system': {}, shop: {} }, hosts, days: 10, policies: [] }
+  const session = new Session({ ...usual, workloads: [clusterDns, ...workloads], ...given }, root)
+  await session.refresh()
+  return session
+}
+
+function choiceOf({ review }: Session, title: string, verb: string): Choice | undefined {
+  return review.items.find((item) => item.title === title)?.choices.find((choice) => choice.verb === verb)
+}
+
+test.each([
+  ['world', false],
+  ['kube-apiserver', false],
+  ['remote-node', true],
+])('with a Cilium rule for %s, the call to a managed API server is denied: %s', async (entity, isDenied) => {
+  const spec = { endpointSelector: {}, egress: [{ toEntities: [entity] }] }
+  const policy = { ...defaultDenyOf('shop'), apiVersion: 'cilium.io/v2', kind: 'CiliumNetworkPolicy', spec }
+  const shop = await reviewed({ platform: 'cilium', calls: [call('shop/web', 'api-server', 6443)], policies: [policy] })
+  expect(choiceOf(shop, 'shop/web → the API server:6443', 'allow') !== undefined).toBe(isDenied)
+})
+
+test.each([
+  ['cilium', ['The rule admits private addresses outside the cluster too.']],
+  ['calico', []],
+] as const)('on %s, the choice for public clients says whether it admits private ones', async (platform, warnings) => {
+  const shop = await reviewed({ platform, calls: [call('visitors', 'shop/web', 8080)] })
+  expect(choiceOf(shop, 'public clients → shop/web:8080', 'allow')).toMatchObject({ warnings })
+})
+
+test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {
+  const shop = await reviewed({
+    workloads: [{ ...web, entrance: 'load-balancer' }],
+    calls: [{ ...call('office', 'shop/web', 8080), days: [8] }],
+  })
+  const [office, anyone] = ['10.30.0.5 → shop/web:8080', 'any client → shop/web:8080']
+  const { id } = shop.review.items.flatMap((item) => item.connections).find(({ source }) => source === '10.30.0.5')
+  await shop.decide('--deny', id)
+  await shop.decide(...choiceOf(shop, anyone, 'allow').args)
+  const removal = choiceOf(shop, office, 'remove')
+  expect(removal).toMatchObject({ effect: { isUsed: true }, isSuggested: false })
+  expect(await shop.decide(...removal.args)).toBeUndefined()
+  expect(shop.attempts.filter(shop.access())).toEqual([])
+  expect(choiceOf(shop, anyone, 'allow')).toBeDefined()
+})
