@@ -127,6 +127,9 @@ spec:
       toPorts:
         - ports:
             - port: '53'
+              protocol: TCP
+        - ports:
+            - port: '53'
               protocol: UDP
     - toEndpoints:
         - matchLabels:

@@ -125,6 +125,8 @@ spec:
             matchLabels:
               k8s-app: kube-dns
       ports:
+        - protocol: TCP
+          port: 53
         - protocol: UDP
           port: 53
     - to:
