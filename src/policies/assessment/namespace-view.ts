@@ -45,7 +45,10 @@ export type NamespacePolicies = Judging &
   }
 
 /** What decides whose files a decision about a need may edit. */
-export type EditScope = Pick<ClusterAssessment, 'namespaces' | 'judged' | 'workspace' | 'today' | 'verdictOf'> & {
+export type EditScope = Pick<
+  ClusterAssessment,
+  'clusterNeeds' | 'namespaces' | 'judged' | 'workspace' | 'today' | 'verdictOf'
+> & {
   readonly namespace: string
 }
 

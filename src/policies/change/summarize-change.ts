@@ -14,7 +14,7 @@ import type { CompiledPolicy, PeerMatch, PolicyRule, PortMatch } from '#network/
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, type NamespacePolicies, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { servingRulesOf } from '#policies/assessment/stated-cuts'
-import { isSuspicious } from '#policies/items/irregularity'
+import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules, isRarelyRecorded, pathOfRule, prefixOf } from '#policies/items/rule-parts'
 import { portMatchTitle, ruleTitle, selectorText, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
 import { type WideRule, wideRulesOf } from '#policies/items/wide-rules'
@@ -165,7 +165,7 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
       .flatMap(({ policy, rule, peers, ports }) => grantsOf(policy, rule, peers, ports))
     for (const grant of grants) explained.add(textOf(view, grant))
     const isAdmitted = grants.some(isNew) && view.verdictOf(need).kind === 'allowed'
-    if (isAdmitted && need.group?.widening === undefined && !isVisitor(need) && isSuspicious(view, need))
+    if (isAdmitted && need.group?.widening === undefined && !isVisitor(need) && isUnexplained(view, need))
       suspicious.push(need)
   }
   const unmatched = added.filter(

@@ -26,7 +26,12 @@ export type Fact =
   | { readonly kind: 'undeclared' }
   /** Other workloads read the same setting, and the record shows these calling the server. */
   | { readonly kind: 'shared-setting'; readonly callers: readonly string[] }
-  | { readonly kind: 'unusual'; readonly why: Exclude<Irregularity['code'], 'only-declared' | 'inherited'> }
+  /** `quietDays` counts the days on which its client had traffic before it began. */
+  | {
+      readonly kind: 'unusual'
+      readonly quietDays?: number
+      readonly why: Exclude<Irregularity['code'], 'only-declared' | 'inherited'>
+    }
   /** Only this connection was recorded, before one of its ends was replaced. */
   | { readonly kind: 'inherited'; readonly from: string }
   | { readonly kind: 'scan'; readonly openPorts: number }

@@ -19,7 +19,7 @@ import {
 import type { PodOwner } from '#policies/record/pod-owners'
 import { anyValue } from '#policies/record/required-labels'
 import { dayMicros } from '#policies/record/traffic'
-import { isSuspicious } from './irregularity'
+import { isUnexplained } from './irregularity'
 
 export type FamilyConnection = {
   readonly key: string
@@ -173,7 +173,7 @@ function areSuspicious(assessment: ClusterAssessment, needs: readonly Need[]): b
   if (first === undefined || namespace === undefined) return false
   const view = viewOf(assessment, namespace)
   const facts = recorded.flatMap((need) => need.facts)
-  return recorded.every((need) => isSuspicious(view, need)) && isSuspicious(view, first, facts)
+  return recorded.every((need) => isUnexplained(view, need)) && isUnexplained(view, first, facts)
 }
 
 /** Leaves out a suspicious connection of a member that had done without it for days. An intruder in one member looks like that. */

@@ -1,9 +1,8 @@
 /** Groups the needs that are one decision. Each need keeps its own id. */
+
 import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
-import { microsPerSecond } from '#flows/instant'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { countUse } from '#policies/needs/count-use'
 import {
   failedPublicClients,
   type GroupName,
@@ -15,6 +14,7 @@ import {
   needTitle,
   portTitle,
 } from '#policies/needs/need'
+import { findScan } from './find-scan'
 import { minSharing } from './listing'
 
 export type Grouped = Omit<NeedGroup, 'name'> & {
@@ -25,16 +25,15 @@ export type Grouped = Omit<NeedGroup, 'name'> & {
   readonly home?: string
 }
 
-const minScanned = 10
-const scanMicros = 3600 * microsPerSecond
-
 /** `isPlain` says whether a need can join others without a closer look. */
 export function groupNeeds(
-  assessed: Pick<Assessed, 'namespace'>,
+  assessed: Assessed,
   needs: readonly Need[],
   isPlain: (need: Need) => boolean,
 ): readonly Grouped[] {
-  const groups: Grouped[] = [...groupBy(needs, ({ source }) => source.key).values()].flatMap((own) => scanOf(own) ?? [])
+  const groups: Grouped[] = [...groupBy(needs, ({ source }) => source.key).values()].flatMap(
+    (own) => scanOf(assessed, own) ?? [],
+  )
   const scanned = new Set(groups.flatMap((group) => group.needs))
   const rest = needs.filter((need) => !scanned.has(need))
   const groupOf = (need: Need): NeedGroup | undefined =>
@@ -96,37 +95,16 @@ function sharedGroup(
     : undefined
 }
 
-/** Many attempts of one client that failed within a short time, and those that succeeded among them. */
-function scanOf(needs: readonly [Need, ...Need[]]): Grouped | undefined {
-  if (needs.length < minScanned) return undefined
-  const failed = needs.filter((need) => !hasPassed(need))
-  const starts = failed.map((need) => countUse([need])?.firstSeen ?? 0).sort((a, b) => a - b)
-  const start = starts.find(
-    (time, place) => (starts[place + minScanned - 1] ?? Number.POSITIVE_INFINITY) - time < scanMicros,
-  )
-  if (start === undefined) return undefined
-  const [first, ...others] = needs.filter((need) => {
-    const use = countUse([need])
-    return (
-      use !== undefined &&
-      need.reasons.size === 0 &&
-      (!hasPassed(need) ||
-        (Math.abs(use.firstSeen - start) < scanMicros && Math.abs(use.lastSeen - start) < scanMicros))
-    )
-  })
+function scanOf(assessed: Assessed, needs: readonly Need[]): Grouped | undefined {
+  const [first, ...others] = findScan(assessed, needs)
   if (first === undefined) return undefined
-  const tried = [first, ...others]
-  const count = (pick: (need: Need) => unknown): number => new Set(tried.map(pick)).size
+  const tried = [first, ...others] as const
+  const servers = pluralize(new Set(tried.map(({ target }) => target.key)).size, 'server')
+  const ports = pluralize(new Set(tried.map(({ port }) => port)).size, 'port')
   return {
     key: `scan ${first.source.key}`,
-    title: `${first.source.title} → ${pluralize(
-      count(({ target }) => target.key),
-      'server',
-    )}, ${pluralize(
-      count(({ port }) => port),
-      'port',
-    )}`,
-    needs: [first, ...others],
+    title: `${first.source.title} → ${servers}, ${ports}`,
+    needs: tried,
     isScan: true,
   }
 }

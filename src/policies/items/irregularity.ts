@@ -1,4 +1,4 @@
-/** Tells the usual needs of a namespace from the unusual ones, and the suspicious among those. */
+/** Tells the usual needs of a namespace from the unusual ones, and the unexplained among those. */
 
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, removableObstacles } from '#policies/assessment/namespace-view'
@@ -16,14 +16,14 @@ export function irregularityOf(
   return findIrregularity(assessed, facts === need.facts ? need : { ...need, facts }, isGuest)
 }
 
-const suspiciousCodes: ReadonlySet<Irregularity['code'] | undefined> = new Set(['one-day', 'new', 'rare', 'failing'])
+const unexplainedCodes: ReadonlySet<Irregularity['code'] | undefined> = new Set(['one-day', 'new', 'rare', 'failing'])
 
-/** A recorded connection that no setting declares, and that an intruder can have made. */
-export function isSuspicious(
+/** True for a recorded connection that is new, rare or failing, and that neither a setting nor the record explains. */
+export function isUnexplained(
   assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
   need: Need,
   facts = need.facts,
 ): boolean {
   if (need.facts.length === 0 || need.reasons.size > 0 || need.group?.isStandard) return false
-  return suspiciousCodes.has(irregularityOf(assessed, need, facts)?.code)
+  return unexplainedCodes.has(irregularityOf(assessed, need, facts)?.code)
 }

@@ -18,6 +18,7 @@ import { type ConnectionUnknown, unknownItems } from './codes/connection-unknown
 import { bypassItems, type DefaultDenyBypassed } from './codes/default-deny-bypassed'
 import type { DefaultDenyMissing } from './codes/default-deny-missing'
 import { type DnsProxyOffered, dnsProxyItems } from './codes/dns-proxy-offered'
+import { type EntranceDeclared, joinEntrances } from './codes/entrance-declared'
 import { type FamilyPossible, joinPossibleFamilies } from './codes/family-possible'
 import type { NamespaceOpen } from './codes/namespace-open'
 import { joinSharedServers, type OutsideServer } from './codes/outside-server'
@@ -53,6 +54,7 @@ export type Situation =
   | DefaultDenyBypassed
   | DefaultDenyMissing
   | DnsProxyOffered
+  | EntranceDeclared
   | RuleExcept
   | RecordContradicts
   | RecordIncomplete
@@ -87,7 +89,10 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
     return items.map((item) => ({ ...item, namespace }))
   })
   // Items with one cause become one, also across namespaces.
-  const ofNeeds = joinSharedServers(assessment, joinPossibleFamilies(assessment, joinMovedServers(assessment, own)))
+  const ofNeeds = joinSharedServers(
+    assessment,
+    joinPossibleFamilies(assessment, joinMovedServers(assessment, joinEntrances(own))),
+  )
   return [
     ...joinUnusedEnds(joinFragilePeers(assessment, ofNeeds)).map((item) => withCheckedOffers(assessment, item)),
     ...baselineItems(assessment, withFiles),

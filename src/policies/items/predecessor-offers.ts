@@ -10,7 +10,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed } from '#policies/standing/judge-need'
 import { choice } from './choices'
 import { distinctValues } from './facts'
-import { isSuspicious } from './irregularity'
+import { isUnexplained } from './irregularity'
 import type { Item } from './item'
 import { patternOffer, patternsOfNeed, risksOfPattern } from './pattern-offer'
 
@@ -48,7 +48,7 @@ function isCallOfDeletedJob(view: Assessed, need: Need): boolean {
   if (need.group?.isStandard || (server !== undefined && isGone(view, server))) return false
   return (
     hasWorked(need) &&
-    (view.verdictOf(need).kind === 'allowed' || !isSuspicious(view, need)) &&
+    (view.verdictOf(need).kind === 'allowed' || !isUnexplained(view, need)) &&
     !isDeniedByUser(view, need)
   )
 }

@@ -54,10 +54,21 @@ const minRecoveryMicros = 20 * microsPerSecond
  */
 export function mostlyFails(needs: readonly Pick<Need, 'facts'>[]): boolean {
   const use = countUse(needs)
-  if (use === undefined || use.failed * 2 <= use.count) return false
+  if (use === undefined || use.failed * 2 <= use.count || needs.every(waitsForListener)) return false
   const failures = countUse(needs.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => !isAllowed) }))) ?? use
   const pause = (failures.lastSeen - failures.firstSeen) / failures.count
   return use.lastSeen - failures.lastSeen < Math.max(minRecoveryMicros, 3 * pause)
+}
+
+/** True if the server itself refused each failed attempt, and the client got through afterwards, as when it polls a new pod. */
+function waitsForListener({ facts }: Pick<Need, 'facts'>): boolean {
+  const successes = countUse([{ facts: facts.filter(({ isAllowed }) => isAllowed) }])
+  if (successes === undefined) return false
+  return facts.every(
+    ({ isAllowed, mayBeDenied, lastSeen, days }) =>
+      isAllowed ||
+      (!mayBeDenied && lastSeen <= successes.lastSeen && [...days].every((day) => successes.days.has(day))),
+  )
 }
 
 /** A call is regular if it came on this many days, over at least a week. */

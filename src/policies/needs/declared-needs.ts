@@ -13,6 +13,7 @@ import { labelsText, type RulePeer } from '#policies/rules/rule-draft'
 import {
   addNeed,
   anyAddress,
+  anyClient,
   anyNode,
   type End,
   hasPassed,
@@ -30,7 +31,6 @@ import { endOf, type NeedSources, serviceGroup } from './recorded-needs'
 type Port = Pick<EndpointPair, 'protocol' | 'port'>
 export type Place = { readonly end: End; readonly endpoint: AuditEndpoint; readonly port: number }
 
-const anyClient = 'any client'
 const daysOf = ({ facts }: Need): number => new Set(facts.flatMap(({ days }) => [...days])).size
 
 export function addDeclaredNeeds(
@@ -59,6 +59,7 @@ export function addDeclaredNeeds(
       continue
     const declare = (need: Need): void => {
       need.reasons.add(comment)
+      if (traffic.isFromApiServer) need.isFromApiServer = true
       if (lookup !== undefined) need.lookups = (need.lookups ?? new Set()).add(lookup)
       if (lookup !== undefined && host !== undefined) need.hosts = (need.hosts ?? new Set()).add(host)
     }

@@ -142,6 +142,8 @@ export type Need = {
   hasNoService?: boolean
   /** A declaration says that its end among the nodes can be any of them. */
   isForAnyNode?: boolean
+  /** It is declared for any client, because the address of the API server is not known. */
+  isFromApiServer?: boolean
   /** Set if the name of its server has moved, to these addresses. */
   presentAddresses?: readonly string[]
   /** The evidence that nothing needs it any more. */
@@ -284,6 +286,7 @@ export const privateAddresses = ['10.255.255.254', '172.31.255.254', '192.168.25
 export const theApiServer = 'the API server'
 export const apiServerEnd: End = namedEnd(theApiServer, 'moving')
 export const theNodes = 'the nodes'
+export const anyClient = 'any client'
 export const anyNode = 'any node'
 export const forwardedClients = 'clients behind a node'
 export const publicClients = 'public clients'

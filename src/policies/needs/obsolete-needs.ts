@@ -49,6 +49,7 @@ function whyObsolete(history: History, need: Need): string | undefined {
   // A blocked attempt can be that of an intruder, who does not stay.
   if (isRecent && !hasPassed(need)) return undefined
   if (source.owner && history.hasEnded(source.owner)) return `${source.title} no longer exists`
+  if (source.owner && wasDebugPod(history, source.owner)) return `${source.title} no longer exists`
   if (target.owner && history.hasEnded(target.owner) && !mayReachOtherBackend(history, need, target.owner))
     return `${target.title} no longer exists`
   const calls = need.uses.filter(({ fact }) => fact?.isEgress)
@@ -86,6 +87,21 @@ function isAbandoned(history: History, need: Need): boolean {
   if (owner.isScheduled || owner.members.size > 0 || !builtInKinds.includes(owner.kind)) return false
   if (owner.kind !== 'Pod') return history.hasEnded(owner)
   return isGone(history, owner) && wasOneVisit(history.byClient.get(key) ?? [])
+}
+
+/**
+ * True for a pod that someone ran once by hand, and that is gone. `kubectl run` gives it only the label `run`. A program gives
+ * its pods further labels, and can start them again.
+ */
+function wasDebugPod(history: History, owner: PodOwner): boolean {
+  const { kind, isScheduled, running, labelSets, namespace, key } = owner
+  if (kind !== 'Pod' || isScheduled || running.size > 0 || history.unlisted.has(namespace)) return false
+  const { pods, namespacesByName } = history.inventory.index
+  // A namespace such as default has no other pod, which would show that its pods were listed.
+  const isAbsent = isGone(history, owner) || (namespacesByName.has(namespace) && pods.some(({ isDead }) => !isDead))
+  const isByHand = [...labelSets.values()].every((labels) => Object.keys(labels).join() === 'run')
+  const isLongGone = history.until - (history.activity.get(owner)?.until ?? 0) > dayMicros
+  return isAbsent && isByHand && labelSets.size > 0 && isLongGone && wasOneVisit(history.byClient.get(key) ?? [])
 }
 
 /** A pod without an owner that was active for longer can be one that a script starts every day. */

@@ -1,15 +1,22 @@
 /** Tells the established needs from those that a person should read. */
 
-import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Period } from '#flows/directory'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
-import { countUse, longestPause, mostlyFails } from './count-use'
+import type { ClusterNeeds } from './build-needs'
+import { countUse, longestPause, mostlyFails, type UseCounts } from './count-use'
 import { type Need, ownersOf } from './need'
+import { activityOf } from './owner-activity'
 
-/** The needs of a namespace, and the times of its first and last flow. */
-type Routine = { readonly namespace: string; readonly needs: readonly Need[]; readonly period: Period | undefined }
+/** The record against which a need is measured. `period` has the first and the last flow of `namespace`. */
+export type Routine = {
+  readonly namespace: string
+  readonly period: Period | undefined
+  readonly clusterNeeds: ClusterNeeds
+  /** The namespaces whose flows were read. Of a workload elsewhere, only its calls into these are known. */
+  readonly namespaces: ReadonlySet<string>
+}
 
 /** Why a need is not usual. `days` is the number of days on which it had traffic. */
 export type Irregularity =
@@ -19,14 +26,24 @@ export type Irregularity =
   /** Only the need `from` was recorded, and one of its ends has been replaced. */
   | { readonly code: 'inherited'; readonly from: Need }
   | { readonly code: 'one-day' | 'new' | 'rare' | 'stopped'; readonly days: number }
+  /** It is new or rare, and the record explains that: it began with one of its ends, or it is between replicas. */
+  | { readonly code: 'new-client' | 'new-server' | 'replicas'; readonly days: number }
 
-const [minDays, windowDays] = [3, 14]
+/** A usual connection has this many days, and began within as many. */
+const minDays = 3
+const recentDays = 14
+
+/** A call is rare if its client had traffic on more than this many days for each day with the call. A weekly one is. */
+const maxDaysPerCall = 5
 
 export function isTooShort({ period }: Pick<Routine, 'period'>): boolean {
   return period !== undefined && period.until - period.from < (minDays - 1) * dayMicros
 }
 
-/** Returns undefined for a need that recurs through the period, or in each run of its job, or is both declared and recorded. */
+/**
+ * Returns undefined for a need that has recurred since the start of its client's record, or is in each run of its job, or is both
+ * declared and recorded. A guest is a client from another namespace.
+ */
 export function findIrregularity(routine: Routine, need: Need, isGuest: boolean): Irregularity | undefined {
   const use = countUse([need])
   const { period } = routine
@@ -34,29 +51,101 @@ export function findIrregularity(routine: Routine, need: Need, isGuest: boolean)
   if (use === undefined || period === undefined) return { code: 'only-declared' }
   if (need.inheritedFrom !== undefined) return { code: 'inherited', from: need.inheritedFrom }
   if (mostlyFails([need])) return { code: 'failing', attempts: use.count, failed: use.failed }
-  const { days, firstSeen, lastSeen } = use
-  const window = Math.min(period.until - period.from, windowDays * dayMicros)
+  const days = use.days.size
+  const window = Math.min(period.until - period.from, recentDays * dayMicros)
   // A silence before its first day that is longer than any later one is no part of its routine.
-  const isNew = firstSeen > period.until - window + Math.min(window / 3, (longestPause(days) + 1) * dayMicros)
-  // A guest is a client from another namespace. A new one can have declared the connection, or created the job, itself.
-  const isNewGuest = isGuest && isNew && !isTooShort(routine)
-  const isInEachRun = (owner: PodOwner): boolean => {
-    // A job elsewhere has runs that this namespace does not see, and a job that ran once shows no routine.
-    const least = owner.kind === 'CronJob' && owner.namespace === routine.namespace ? 1 : 2
-    return owner.isScheduled && days.size >= least && days.size >= (daysOfJobs(routine).get(owner) ?? 0) * 0.8
-  }
-  if (!isNewGuest && (need.reasons.size > 0 || ownersOf(need).some(isInEachRun))) return undefined
+  const isRecent =
+    use.firstSeen > period.until - window + Math.min(window / 3, (longestPause(use.days) + 1) * dayMicros)
+  // A new guest can have declared the connection, or created the job, itself.
+  const isNewGuest = isGuest && isRecent && !isTooShort(routine)
+  const isOfJob = ownersOf(need).some((owner) => isInEachRun(routine, owner, use) && !hasArrived(routine, owner))
+  if (!isNewGuest && (need.reasons.size > 0 || isOfJob)) return undefined
   if (isTooShort(routine)) return { code: 'short-record' }
-  if (days.size === 1) return { code: 'one-day', days: 1 }
-  if (isNew) return { code: 'new', days: days.size }
-  if (days.size < minDays) return { code: 'rare', days: days.size }
-  return lastSeen < period.until - window / 2 ? { code: 'stopped', days: days.size } : undefined
+  const code = codeOfHistory(routine, need, use, isRecent)
+  if (code !== undefined) return { code: explanationOf(routine, need, use) ?? code, days }
+  return use.lastSeen < period.until - window / 2 ? { code: 'stopped', days } : undefined
 }
 
-/** The number of days on which each job had any traffic. */
-const daysOfJobs = memoize((routine: Routine): ReadonlyMap<PodOwner, number> => {
-  const byJob = new Map<PodOwner, Need[]>()
-  for (const need of routine.needs)
-    for (const owner of ownersOf(need)) if (owner.isScheduled) addToGroup(byJob, owner, need)
-  return new Map([...byJob].map(([owner, needs]) => [owner, countUse(needs)?.days.size ?? 0]))
+function codeOfHistory(
+  routine: Routine,
+  need: Need,
+  use: UseCounts,
+  isRecent: boolean,
+): 'one-day' | 'new' | 'rare' | undefined {
+  const days = use.days.size
+  if (days === 1) return 'one-day'
+  if (isRecent || countDaysBefore(recordedDaysOf(routine.clusterNeeds), use) >= minDays) return 'new'
+  const occasions = [...daysOfClient(routine, need)].filter((day) => day * dayMicros <= use.lastSeen).length
+  return days < minDays || (days - 1) * maxDaysPerCall < occasions ? 'rare' : undefined
+}
+
+function explanationOf(
+  routine: Routine,
+  need: Need,
+  use: UseCounts,
+): 'new-client' | 'new-server' | 'replicas' | undefined {
+  const [client, server] = [need.source.owner, need.target.owner]
+  if (client !== undefined && client === server && !client.hasRuns) return 'replicas'
+  const beganWith = (owner: PodOwner | undefined): boolean => {
+    if (owner === undefined || owner.kind === 'Pod' || !hasArrived(routine, owner)) return false
+    const days = daysOfOwner(routine, owner)
+    return use.days.size > 1 && countDaysBefore(days, use) <= 1 && use.days.size * 2 >= days.size
+  }
+  if (beganWith(client)) return 'new-client'
+  return beganWith(server) ? 'new-server' : undefined
+}
+
+/** True if the record was already running before the first flow of an owner, for longer than any later pause of it. */
+function hasArrived({ clusterNeeds, namespaces }: Routine, owner: PodOwner): boolean {
+  const activity = namespaces.has(owner.namespace) ? activityOf(clusterNeeds, owner) : undefined
+  if (activity === undefined || activity.days.size < 2) return false
+  return countDaysBefore(recordedDaysOf(clusterNeeds), activity) >= Math.max(minDays, longestPause(activity.days) + 1)
+}
+
+function isInEachRun(routine: Routine, owner: PodOwner, use: UseCounts): boolean {
+  const runs = owner.isScheduled ? activityOf(routine.clusterNeeds, owner) : undefined
+  if (runs === undefined) return false
+  // A job elsewhere has runs that this namespace does not see, and a job that ran once shows no routine.
+  const least = owner.kind === 'CronJob' && owner.namespace === routine.namespace ? 1 : 2
+  const isFromFirstRuns = dayOf(use.firstSeen) - dayOf(runs.firstSeen) < minDays
+  return isFromFirstRuns && use.days.size >= Math.max(least, runs.days.size * 0.8)
+}
+
+/** The number of days on which the client of a need had traffic before it first made that call. */
+export function countQuietDays(routine: Routine, need: Need): number {
+  const use = countUse([need])
+  return use === undefined ? 0 : countDaysBefore(daysOfClient(routine, need), use)
+}
+
+/** The whole record stands for a client whose own flows were not read. */
+function daysOfClient(routine: Routine, { source: { owner } }: Need): ReadonlySet<number> {
+  return owner !== undefined && routine.namespaces.has(owner.namespace)
+    ? daysOfOwner(routine, owner)
+    : recordedDaysOf(routine.clusterNeeds)
+}
+
+function daysOfOwner({ clusterNeeds }: Routine, owner: PodOwner): ReadonlySet<number> {
+  return activityOf(clusterNeeds, owner)?.days ?? new Set()
+}
+
+/**
+ * The days on which the record ran. A long connection or an old run of a job can reach back much further, so a day counts only
+ * if it has a tenth of the connections of a typical day.
+ */
+const recordedDaysOf = memoize(({ all }: ClusterNeeds): ReadonlySet<number> => {
+  const counts = new Map<number, number>()
+  for (const { facts } of all.values())
+    for (const { days } of facts) for (const day of days) counts.set(day, (counts.get(day) ?? 0) + 1)
+  const typical =
+    [...counts.values()]
+      .sort((a, b) => b - a)
+      .slice(0, recentDays)
+      .at(-1) ?? 0
+  return new Set([...counts].flatMap(([day, count]) => (count * 10 >= typical ? day : [])))
 })
+
+const dayOf = (time: number): number => Math.floor(time / dayMicros)
+
+function countDaysBefore(days: ReadonlySet<number>, { firstSeen }: UseCounts): number {
+  return [...days].filter((day) => day < dayOf(firstSeen)).length
+}

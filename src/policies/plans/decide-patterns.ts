@@ -10,7 +10,7 @@ import { printPatternDecision, printQuestion } from '#policies/decisions/decisio
 import { idOfNeed } from '#policies/decisions/ids'
 import { guaranteeAgainst, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
-import { isSuspicious } from '#policies/items/irregularity'
+import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
@@ -167,7 +167,7 @@ function isUndecided(assessment: ClusterAssessment, namespace: string, need: Nee
   const hasRule =
     view.verdictOf(need).kind === 'allowed' &&
     allowingRules(view, need, directions).some(({ matched }) => matched.length > 0)
-  return !hasRule && !isDeniedByUser(view, need) && isSuspicious(view, need)
+  return !hasRule && !isDeniedByUser(view, need) && isUnexplained(view, need)
 }
 
 function isExact({ client, server, ports }: Pattern): boolean {

@@ -43,8 +43,6 @@ export type ObservedConnection = Traffic & {
   backend?: NonNullable<FlowDetail['backend']>
   /** Set if the Service led to this port then, and leads to another now. */
   isFormerPort?: true
-  /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
-  mayBeDenied?: boolean
   /** Set if it has succeeded, and counts as denied because a decision forbids it. */
   isBlockedOnPurpose?: true
   datagramPath?: string

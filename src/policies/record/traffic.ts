@@ -14,6 +14,8 @@ export type Traffic = {
   bytes: number
   /** When the network plugin last reported that a policy denied it, or zero. */
   lastDenied: number
+  /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
+  mayBeDenied?: boolean
   /** The UTC days with traffic, counted from 1970. */
   readonly days: Set<number>
   /** Set for a call to a server outside the cluster, if its flows count bytes. */

@@ -37,6 +37,12 @@ const keepsRule = 'Keep the rule. It goes on allowing all of that traffic.'
 const wordings: Wordings = {
   'connection-denied': () => ({ facts: [] }),
   'outside-server': () => ({ facts: [] }),
+  'entrance-declared': ({ members }) => ({
+    facts: firstLines(
+      members.map(({ id, title }) => `${id}  ${title}`),
+      3,
+    ).map((text) => ({ label: 'Includes', text })),
+  }),
   'server-moved': ({ server, from, to, idleClients }) => ({
     facts: [
       why(`${server} moved from ${joinWithLimit(from, 3)} to ${joinWithLimit(to, 3)}`),

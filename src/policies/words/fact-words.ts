@@ -25,6 +25,10 @@ export function wordFact(fact: Fact): readonly FactLine[] {
     case 'shared-setting':
       return [note(`several workloads read this setting, and only ${joinWithLimit(fact.callers, 3)} made the call`)]
     case 'unusual':
+      if (fact.why === 'new' && fact.quietDays)
+        return [
+          { label: 'Unusual', text: `it is new: it began after ${counted(fact.quietDays, 'recorded day')} without it` },
+        ]
       // The traffic says that it was seen on one day.
       return fact.why === 'one-day' ? [] : [{ label: 'Unusual', text: irregularities[fact.why] }]
     case 'inherited':
@@ -98,6 +102,9 @@ export function patternLine(text: string, pattern: string): FactLine {
 const irregularities = {
   new: 'it is new',
   rare: 'it is rare',
+  'new-client': 'its client is new, and has made this call from its start',
+  'new-server': 'it began when its server appeared',
+  replicas: 'it is between replicas, which often keep one connection open',
   stopped: 'it has stopped',
   failing: 'it mostly fails',
   'short-record': 'the record is too short to show whether it recurs',

@@ -24,8 +24,8 @@ export function reportUnusual(
   const drafted = new Set(policies.map(({ namespace, target }) => `${namespace}/${target.kind}/${target.name}`))
   const unusual = new Map<Need, string>()
   for (const namespace of new Set(policies.map((policy) => policy.namespace))) {
-    const routine = { namespace, needs: needs.byNamespace.get(namespace) ?? [], ...evidence.recordOf(namespace) }
-    for (const need of isTooShort(routine) ? [] : routine.needs) {
+    const routine = { namespace, clusterNeeds: needs, namespaces: evidence.namespaces, ...evidence.recordOf(namespace) }
+    for (const need of isTooShort(routine) ? [] : (needs.byNamespace.get(namespace) ?? [])) {
       const isDrafted = ownersOf(need).some((owner) => owner.namespace === namespace && drafted.has(owner.key))
       if (!isDrafted || !hasWorked(need) || need.uses.length === 0 || need.group?.widening) continue
       if (finder?.ofNeed(need) !== undefined) continue

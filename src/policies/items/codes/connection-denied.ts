@@ -1,5 +1,6 @@
 /** `connection-denied`: the policies deny recorded or declared connections, and the user has not decided them. */
 
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
@@ -8,11 +9,12 @@ import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
-import { countUse, mostlyFails } from '#policies/needs/count-use'
+import { mostlyFails } from '#policies/needs/count-use'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import {
   addressesOf,
   hasPassed,
+  hasWorked,
   isPing,
   type Need,
   namespacesOf,
@@ -20,7 +22,7 @@ import {
   ownersOf,
   theNodes,
 } from '#policies/needs/need'
-import type { Irregularity } from '#policies/needs/routine'
+import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import type { ReviewSection } from '#wire/review-sections'
 import { blocking, type Choice, choice, type Risk } from '../choices'
@@ -28,7 +30,7 @@ import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFac
 import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact } from '../facts'
 import { familyConnectionOf } from '../family-connections'
 import { type Grouped, groupNeeds } from '../group-needs'
-import { irregularityOf, isSuspicious } from '../irregularity'
+import { irregularityOf, isUnexplained } from '../irregularity'
 import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
 import { risksOfDenial } from '../neighbor-servers'
@@ -130,7 +132,7 @@ type Traits = {
   readonly isWide: boolean
   /** Its rule can only list the addresses that a server on the internet has had so far. */
   readonly isPinned: boolean
-  readonly isSuspicious: boolean
+  readonly isUnexplained: boolean
   /** A person must read it, because of a caution or a side effect. */
   readonly isDoubtful: boolean
   readonly blocked: readonly Blocked[]
@@ -149,27 +151,42 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
   )
   // A monitor whose targets are all blocked looks like a scan too.
   const canAllow =
-    (!isScan || !needs.some(hasPassed)) &&
+    (!isScan || !needs.some(hasPassed) || needs.every(hasPassed)) &&
     needs.some((need) => canBeAllowed(assessed, need)) &&
     !needs.some((need) => guaranteeAgainst(assessed, need))
   const isWide = widening !== undefined && !isStandard
+  const units = isWide ? unitsOfRange(needs) : undefined
+  const judged = units === undefined ? needs : [...units.keys()]
+  const factsOfUnit = (need: Need): Need['facts'] => units?.get(need) ?? need.facts
   return {
     canAllow,
     isWide,
     isPinned:
       canAllow && !isScan && !widening && needs.every((need) => isPinnedToPublicAddresses(assessed.context, need)),
-    isSuspicious: isScan || (!(isWide && recursAsGroup(needs)) && needs.some((need) => isSuspicious(assessed, need))),
+    isUnexplained: isScan || judged.some((need) => isUnexplained(assessed, need, factsOfUnit(need))),
     isDoubtful: cautions.length + sideEffects.length > 0,
     blocked: needs.flatMap((need) => blockedOf(assessed.today, need) ?? []),
-    irregularities: needs.flatMap((need) => irregularityOf(assessed, need) ?? []),
+    irregularities: judged.flatMap((need) => irregularityOf(assessed, need, factsOfUnit(need)) ?? []),
     cautions,
     sideEffects: [...sideEffects, ...nextRunRisks(assessed.inventory, inspected)],
   }
 }
 
-/** Each address or port of a changing group is new or rare by itself. */
-function recursAsGroup(needs: readonly Need[]): boolean {
-  return (countUse(needs)?.days.size ?? 0) > 2 || needs.some(({ reasons }) => reasons.size > 0)
+/**
+ * Returns one need for each workload of a range, with all of its traffic there. Each address or port of a changing group is new
+ * or rare by itself, and only their sum shows whether the workload has always made such calls.
+ */
+function unitsOfRange(needs: readonly Need[]): ReadonlyMap<Need, Need['facts']> {
+  // The pods of such a range replace each other too.
+  const isOfNamespaces = needs[0]?.group?.widening?.peer?.kind === 'pods'
+  const recorded = needs.filter(({ facts }) => facts.length > 0)
+  const units = groupBy(recorded, ({ source }) => (isOfNamespaces ? undefined : source.owner))
+  return new Map(
+    [...units.values()].map((same) => [
+      same.find(({ reasons }) => reasons.size > 0) ?? same[0],
+      same.flatMap(({ facts }) => facts),
+    ]),
+  )
 }
 
 function isPinnedToPublicAddresses(context: Context, need: Need): boolean {
@@ -186,10 +203,10 @@ function bulkWordOf({ needs, isStandard }: Grouped, traits: Traits): Item['taken
   return traits.irregularities.length === 0 && !traits.isPinned ? 'usual' : 'all'
 }
 
-function sectionOf({ blocked, isSuspicious: isSuspect }: Traits, takenBy: Item['takenBy']): ReviewSection {
+function sectionOf({ blocked, isUnexplained }: Traits, takenBy: Item['takenBy']): ReviewSection {
   if (blocked.length > 0) return 'blocked'
   if (takenBy === 'usual') return 'usual'
-  return isSuspect ? 'suspicious' : 'question'
+  return isUnexplained ? 'suspicious' : 'question'
 }
 
 /** A group of many needs states only the first few of their facts. */
@@ -201,11 +218,15 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   if (isScan) facts.push({ kind: 'scan', openPorts: needs.filter(hasPassed).length })
   if (traits.blocked.length > 0) facts.push(blockedFact(traits.blocked), ...declaredFacts(needs))
   else {
-    if (!isScan && !traits.isWide) facts.push(...traits.irregularities.flatMap(factsOfIrregularity).slice(0, 1))
+    const quietDays =
+      traits.irregularities.length === 0
+        ? 0
+        : countQuietDays(assessed, { ...needs[0], facts: needs.flatMap((need) => need.facts) })
+    if (!isScan) facts.push(...traits.irregularities.flatMap((one) => factsOfIrregularity(one, quietDays)).slice(0, 1))
     facts.push(...evidenceFacts(needs))
   }
   const isUndeclared = assessed.context.hasObjects && needs.every(({ reasons }) => reasons.size === 0)
-  if (traits.isSuspicious && !isScan && isUndeclared) facts.push({ kind: 'undeclared' })
+  if (traits.isUnexplained && !isScan && isUndeclared) facts.push({ kind: 'undeclared' })
   if (traits.isPinned && needs[0].target.kind === 'name') facts.push({ kind: 'no-name-rules' })
   if (evidence !== undefined) facts.push({ kind: 'grouped', reason: evidence })
   facts.push(
@@ -221,15 +242,15 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   return facts
 }
 
-function factsOfIrregularity(irregularity: Irregularity): readonly Fact[] {
+function factsOfIrregularity(irregularity: Irregularity, quietDays: number): readonly Fact[] {
   if (irregularity.code === 'only-declared') return []
   if (irregularity.code === 'inherited') return [{ kind: 'inherited', from: needTitle(irregularity.from) }]
-  return [{ kind: 'unusual', why: irregularity.code }]
+  return [{ kind: 'unusual', why: irregularity.code, ...(irregularity.code === 'new' && { quietDays }) }]
 }
 
-function risksOfEveryRule({ isSuspicious: isSuspect, blocked, sideEffects }: Traits): readonly Risk[] {
+function risksOfEveryRule({ isUnexplained, blocked, sideEffects }: Traits): readonly Risk[] {
   const isExpected = blocked.length > 0 && blocked.every((one) => one.isExpected)
-  return isSuspect && !isExpected ? [{ kind: 'may-be-intruder' }, ...sideEffects] : sideEffects
+  return isUnexplained && !isExpected ? [{ kind: 'may-be-intruder' }, ...sideEffects] : sideEffects
 }
 
 function allowChoices(
@@ -262,12 +283,8 @@ function allowChoices(
 function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
-  // A job can make a wanted connection in only one of its runs.
-  const isOneOff =
-    !traits.isWide &&
-    traits.irregularities.every(({ code }) => code === 'one-day') &&
-    needs.every(({ source }) => source.owner?.isScheduled !== true)
-  const isSuggested = !isBlocked && traits.isSuspicious && (isScan === true || isOneOff)
+  // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except a scan.
+  const isSuggested = !isBlocked && traits.isUnexplained && (isScan === true || !needs.some(hasWorked))
   return [
     { ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks: risksOfDenial(assessed, needs), isSuggested },
   ]

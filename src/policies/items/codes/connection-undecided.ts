@@ -10,7 +10,7 @@ import { largeTransferBytes } from '#policies/needs/large-transfers'
 import { homeOf, isOutsideCallOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
-import { isSuspicious } from '../irregularity'
+import { isUnexplained } from '../irregularity'
 import type { Item, RulePart } from '../item'
 import { distinct } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting, wideRulesOf } from '../wide-rules'
@@ -44,7 +44,7 @@ function isNewOutsideCall(view: EditScope & Pick<Assessed, 'needs' | 'period' | 
   const { group, lastSeen } = need
   if (!isOutsideCallOf(view.namespace, need)) return false
   const isNews = group?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
-  return isNews && lastSeen >= view.since && isSuspicious(view, need)
+  return isNews && lastSeen >= view.since && isUnexplained(view, need)
 }
 
 function undecidedItem(

@@ -1,0 +1,51 @@
+/** Finds a scan among the needs of one client: many failed attempts, or one short visit to each of many new servers. */
+
+import { microsPerSecond } from '#flows/instant'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { countUse } from '#policies/needs/count-use'
+import { hasPassed, type Need } from '#policies/needs/need'
+import { countQuietDays } from '#policies/needs/routine'
+import { isUnexplained } from './irregularity'
+
+const scanMicros = 3600 * microsPerSecond
+const minFailed = 10
+
+/** Blocking a sweep cuts connections that worked, so a rare report that reads several services must not look like one. */
+const sweep = { minServers: 5, minNamespaces: 3, minQuietDays: 2, maxConnections: 10, maxBytes: 100_000 }
+
+/** Returns the needs of the scan, or none. */
+export function findScan(view: Assessed, needs: readonly Need[]): readonly Need[] {
+  if (needs.length < sweep.minServers) return []
+  const start = startOfBurst(
+    needs.filter((need) => !hasPassed(need)),
+    minFailed,
+  )
+  if (start === undefined) return findSweep(view, needs)
+  return needs.filter((need) => need.reasons.size === 0 && (!hasPassed(need) || isWithinBurst(need, start)))
+}
+
+/** In an open cluster, an informed intruder finds only open ports. */
+function findSweep(view: Assessed, needs: readonly Need[]): readonly Need[] {
+  const visits = needs.filter((need) => isShortVisit(view, need))
+  const start = startOfBurst(visits, sweep.minServers)
+  const swept = start === undefined ? [] : visits.filter((need) => isWithinBurst(need, start))
+  const namespaces = new Set(swept.map(({ target }) => target.owner?.namespace))
+  return swept.length >= sweep.minServers && namespaces.size >= sweep.minNamespaces ? swept : []
+}
+
+function isShortVisit(view: Assessed, need: Need): boolean {
+  const use = need.source.owner && need.target.owner && countUse([need])
+  if (use === undefined || use.count > sweep.maxConnections || use.bytes > sweep.maxBytes) return false
+  return isUnexplained(view, need) && countQuietDays(view, need) >= sweep.minQuietDays
+}
+
+/** The first time from which `count` of the needs began within the time of a scan. */
+function startOfBurst(needs: readonly Need[], count: number): number | undefined {
+  const starts = needs.map((need) => countUse([need])?.firstSeen ?? 0).sort((a, b) => a - b)
+  return starts.find((time, place) => (starts[place + count - 1] ?? Number.POSITIVE_INFINITY) - time < scanMicros)
+}
+
+function isWithinBurst(need: Need, start: number): boolean {
+  const use = countUse([need])
+  return use !== undefined && [use.firstSeen, use.lastSeen].every((time) => Math.abs(time - start) < scanMicros)
+}
