@@ -7,7 +7,7 @@ const direction = enumSchema(
   ['ingress', 'egress', 'both'],
   'The direction to close. Defaults to what the files remember.',
 )
-const verb = enumSchema(['allow', 'deny', 'remove'], 'The flag of policy review that makes this decision')
+const verb = enumSchema(['allow', 'deny', 'remove', 'ask'], 'The flag of policy review that makes this decision')
 const texts = Type.Array(Type.String())
 
 const Decision = Type.Object(

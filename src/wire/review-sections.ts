@@ -21,7 +21,7 @@ export type ReviewSection = (typeof reviewSections)[number]
 export const sectionHeadings: Readonly<Record<ReviewSection, string>> = {
   blocked: 'Blocked now',
   guarantee: 'Guarantees',
-  suspicious: 'Suspicious',
+  suspicious: 'Unexplained',
   trial: 'On trial',
   baseline: 'Shared by most namespaces',
   question: 'Your choice',

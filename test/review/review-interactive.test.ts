@@ -1,8 +1,8 @@
 /** `policy review -i` with typed lines. test/package/interactive.test.ts runs it in a real terminal. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 import { runWords } from '../support/run-words'
 
@@ -14,9 +14,17 @@ function newDirectory(): string {
   return join(root, 'policies')
 }
 
-function type(words: readonly string[], ...lines: string[]) {
+beforeEach(() => {
+  vi.stubEnv('XDG_STATE_HOME', newDirectory())
+  return () => vi.unstubAllEnvs()
+})
+
+/** A function among the lines runs while the review waits for the next one. */
+function type(words: readonly string[], ...lines: (string | (() => void))[]) {
   const stdin = (async function* () {
-    for (const line of lines) yield new TextEncoder().encode(`${line}\n`)
+    for (const line of lines)
+      if (typeof line === 'string') yield new TextEncoder().encode(`${line}\n`)
+      else line()
   })()
   return runWords(['policy', 'review', ...words, '-i'], {
     stdin,
@@ -31,17 +39,19 @@ const filesIn = (directory: string) =>
 
 test('writes the same files as the command that it prints', async () => {
   const [asked, scripted] = [newDirectory(), newDirectory()]
-  const { code, out } = await type([asked, ...record], 'r', 'incident 7', '1', '1', '1', '')
+  const { code, out } = await type([asked, ...record], 'r', 'incident 7', 'b', 'a', '')
   expect(code).toBe(0)
   const flags =
-    /^Same as .* (--deny febf6d34 --reason 'incident 7' --deny 548c4bc7 --allow usual)$/m.exec(out)?.[1] ?? ''
+    /^Same as .* (--deny febf6d34 --reason 'incident 7' --deny 548c4bc7 --reason 'incident 7' --allow usual)$/m.exec(
+      out,
+    )?.[1] ?? ''
   const words = flags.match(/'[^']*'|\S+/g)?.map((word) => word.replaceAll("'", '')) ?? []
   await runWords(['policy', 'review', scripted, ...record, ...words])
   expect(filesIn(asked)).toEqual(filesIn(scripted))
 })
 
 test('undoes a choice, also the last one, and rejects other keys', async () => {
-  const { out } = await type([newDirectory(), ...record], '2', 'u', '9', '1', '1', 's', 'u', '1', '')
+  const { out } = await type([newDirectory(), ...record], '2', 'u', '9', '1', 's', 'u', '1', '')
   expect(out).toContain('Type one of these keys')
   expect(out).toMatch(/^Same as .* --deny febf6d34 --deny 548c4bc7 --allow usual$/m)
 })
@@ -55,7 +65,7 @@ test('q saves what was decided, and writes nothing without a decision', async ()
 })
 
 test('the usual connections can be decided one at a time', async () => {
-  const { out } = await type([newDirectory(), ...record], '1', '1', '2', '2', '1', '1', '1', '')
+  const { out } = await type([newDirectory(), ...record], '1', 'e', '', '2', '1', '1', '1', '')
   expect(out).toMatch(/^Same as .* --deny cd313370 --allow d04fb113 --allow cec54d92 --allow 52139ab5$/m)
 })
 
@@ -89,8 +99,48 @@ test.each([
 
 test('a pattern can be typed in place of a choice, and a mistake in it returns to the question', async () => {
   const pattern = 'shop/web -> 203.0.113.0/24:443'
-  const keys = ['1', 'p', 'all', 'p', 'shop/wep -> 203.0.113.0/24:443', '1', '', 'p', pattern, '', 'q']
+  const keys = ['e', '', '1', 'p', 'all', 'p', 'shop/wep -> 203.0.113.0/24:443', '1', '', 'p', pattern, '', 'q']
   const { out } = await type([newDirectory(), ...record], ...keys)
   expect(out).toMatch(/A pattern has an arrow.*^Refused .*did you mean.*web/ims)
   expect(out).toContain(`--deny febf6d34 --allow usual --allow '${pattern}'`)
+})
+
+test('one row of a table can differ, and t takes the proposal of the rest', async () => {
+  const { code, out } = await type([newDirectory(), ...record], 'e', '7', 'e', '2', 'b', 't', 't', '')
+  expect(out).toContain('The rows have the numbers 1 to 2.')
+  expect(out).toMatch(/^Same as .* --deny 548c4bc7 --ask febf6d34 --allow usual$/m)
+  expect(code).toBe(0)
+})
+
+test('a file that changes meanwhile loses no answer, and the next start continues', async () => {
+  const directory = newDirectory()
+  const decisions = join(directory, 'portolan-decisions.txt')
+  mkdirSync(directory)
+  writeFileSync(decisions, '# ours\n')
+  const failed = await type([directory, ...record], 'b', () => writeFileSync(decisions, '# pulled\n'), 'a', '')
+  expect(failed).toMatchObject({ code: 2, out: expect.stringMatching(/^Same as .* --deny febf6d34/m) })
+  expect(await type([`${directory}/`, ...record], '')).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('3 decisions'),
+  })
+  expect(readFileSync(decisions, 'utf8')).toMatch(/^# pulled.*deny febf6d34/s)
+  expect((await type([directory, ...record])).out).not.toContain('An earlier review')
+})
+
+test.each([
+  [['', 'a', ''], '--deny'],
+  [['n', 'o', 'a', ''], '--ask'],
+])('after an interruption, %j continues or discards the answers', async (keys, flag) => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', () => {
+    throw new Error('the terminal was closed')
+  })
+  expect(existsSync(directory)).toBe(false)
+  expect((await type([directory, ...record], ...keys)).out).toContain(`${flag} febf6d34 ${flag} 548c4bc7 --allow usual`)
+})
+
+test('answers that cannot be saved are printed at once', async () => {
+  writeFileSync(process.env.XDG_STATE_HOME, '')
+  const { out } = await type([newDirectory(), ...record], 'b', 'q')
+  expect(out).toMatch(/Not saved .*--deny febf6d34.*2 of 2/s)
 })

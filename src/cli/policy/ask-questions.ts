@@ -2,46 +2,70 @@
 
 import { printLabeledField } from '#base/terminal'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
-import type { Question } from '#policies/words/question-words'
+import { onlyItemOf, type Question, type QuestionRow } from '#policies/review/questions/question'
+import { splitQuestion } from '#policies/review/questions/split-question'
+import { headingOf, layOutCard } from '#policies/words/lay-out-questions'
+import { type Card, type CardAnswer, decisionsOf, wordQuestion } from '#policies/words/question-words'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { GivenDecision } from '#query/review/given-decisions'
 import { type Io, terminalStyle } from '../io'
+import type { ReadLine } from './line-reader'
 
-/** `decision` is absent for a question that was skipped. */
-export type Answered = { readonly question: Question; readonly decision?: GivenDecision }
+/** `item` is the id of the item that it answers. `title` and `text` are the words of its card. */
+export type TypedDecision = GivenDecision & {
+  readonly item?: string | undefined
+  readonly title: string
+  readonly text: string
+}
 
 export type Dialog = {
-  readonly answered: readonly Answered[]
+  readonly decisions: readonly TypedDecision[]
+  /** The number of questions that were answered or skipped. */
+  readonly done: number
   readonly open: readonly Question[]
   /** Set once the user wants no further question. */
   readonly hasQuit: boolean
 }
 
-/** Returns undefined at the end of the input. */
-export type ReadLine = (prompt: string) => Promise<string | undefined>
+/** `keep` gets all decisions of the round, whenever they change. */
+export type Terminal = {
+  readonly io: Io
+  readonly readLine: ReadLine
+  readonly keep: (decisions: readonly TypedDecision[]) => void
+}
 
-export async function askQuestions(io: Io, readLine: ReadLine, start: Dialog): Promise<Dialog> {
+export async function askQuestions(terminal: Terminal, start: Dialog): Promise<Dialog> {
   const earlier: Dialog[] = []
   let dialog = start
+  const moveTo = (next = dialog): void => {
+    dialog = next
+    terminal.keep(next.decisions)
+  }
   for (let [question] = dialog.open; question !== undefined; [question] = dialog.open) {
-    const { answered, open } = dialog
-    const heading = `${answered.length + 1} of ${answered.length + open.length}: ${question.heading}`
-    io.out(`\n${writeTerminal([{ kind: 'heading', text: heading }, ...question.blocks], terminalStyle(io))}`)
-    const reply = await readReply(io, readLine, question, earlier.length > 0)
+    const { decisions, done, open } = dialog
+    const card = wordQuestion(question)
+    const blocks = [headingOf(question, card, done + 1, done + open.length), layOutCard(question, card, keysOf)]
+    terminal.io.out(`\n${writeTerminal(blocks, terminalStyle(terminal.io))}`)
+    const reply = await readReply(terminal, question, card, earlier.length > 0)
     if (reply.kind === 'quit') return { ...dialog, hasQuit: true }
     if (reply.kind === 'undo') {
-      dialog = earlier.pop() ?? dialog
+      moveTo(earlier.pop())
       continue
     }
     earlier.push(dialog)
-    dialog =
-      reply.kind === 'more'
-        ? { ...dialog, open: [...reply.questions, ...open.slice(1)] }
-        : { ...dialog, answered: [...answered, { question, ...reply.answer }], open: open.slice(1) }
+    moveTo(
+      reply.kind === 'split'
+        ? { ...dialog, open: [...splitQuestion(question, reply.rows), ...open.slice(1)] }
+        : { ...dialog, decisions: [...decisions, ...reply.decisions], done: done + 1, open: open.slice(1) },
+    )
     // The last answer can be undone like any other.
-    if (dialog.open.length === 0 && (await wantsUndo(readLine))) dialog = earlier.pop() ?? dialog
+    if (dialog.open.length === 0 && (await wantsUndo(terminal.readLine))) moveTo(earlier.pop())
   }
   return dialog
+}
+
+function keysOf({ letter }: CardAnswer, at: number): string {
+  return `${at + 1} ${letter ?? ' '}`
 }
 
 async function wantsUndo(readLine: ReadLine): Promise<boolean> {
@@ -52,32 +76,62 @@ async function wantsUndo(readLine: ReadLine): Promise<boolean> {
 type Reply =
   | { readonly kind: 'quit' }
   | { readonly kind: 'undo' }
-  | { readonly kind: 'more'; readonly questions: readonly Question[] }
-  | { readonly kind: 'answer'; readonly answer: Pick<Answered, 'decision'> }
+  | { readonly kind: 'split'; readonly rows: readonly QuestionRow[] }
+  | { readonly kind: 'answer'; readonly decisions: readonly TypedDecision[] }
 
-async function readReply(io: Io, readLine: ReadLine, { answers }: Question, canUndo: boolean): Promise<Reply> {
-  const digits = answers.length === 1 ? '1' : `1-${answers.length}`
-  const prompt = `  ${digits} chooses, s skips, ${canUndo ? 'u undoes, ' : ''}r adds a reason, p allows a pattern, q saves and ends: `
+async function readReply(terminal: Terminal, question: Question, card: Card, canUndo: boolean): Promise<Reply> {
+  const { io, readLine } = terminal
+  const { answers, title } = card
+  const isTable = onlyItemOf(question) === undefined
+  const proposal = answers.find(({ isProposed }) => isProposed)
+  const first = [
+    'A digit or a letter chooses',
+    proposal && 't takes the proposal',
+    isTable && 'e changes rows',
+    's skips',
+  ]
+  const second = [canUndo && 'u undoes', 'r adds a reason', 'p allows a pattern', 'q saves and ends']
+  const prompt = `${[first, second].map((keys) => `  ${keys.filter(Boolean).join(', ')}`).join(',\n')}: `
   let reason: string | undefined
   for (;;) {
     const key = (await readLine(prompt))?.trim().toLowerCase()
     if (key === undefined || key === 'q') return { kind: 'quit' }
-    if (key === 's') return { kind: 'answer', answer: {} }
+    if (key === 's') return { kind: 'answer', decisions: [] }
     if (key === 'u' && canUndo) return { kind: 'undo' }
-    const answer = /^\d$/.test(key) ? answers[Number(key) - 1] : undefined
+    const answer = key === 't' ? proposal : answers.find(({ letter }, at) => key === letter || key === String(at + 1))
     if (answer !== undefined)
-      return 'more' in answer
-        ? { kind: 'more', questions: answer.more }
-        : { kind: 'answer', answer: { decision: { ...answer, reason } } }
-    const pattern = key === 'p' ? await readPattern(io, readLine) : undefined
-    if (pattern !== undefined) return { kind: 'answer', answer: { decision: { verb: 'allow', id: pattern, reason } } }
+      return {
+        kind: 'answer',
+        decisions: decisionsOf(answer).map((one) => ({ ...one, reason, title, text: answer.text })),
+      }
     if (key === 'r') reason = (await readLine('  Reason for your next choice: '))?.trim() || undefined
-    else if (key !== 'p') say(io, key === 'u' ? 'There is nothing to undo.' : 'Type one of these keys, and then Enter.')
+    else if (key === 'p') {
+      const id = await readPattern(terminal)
+      const item = question.rows[0]?.items[0].id
+      if (id !== undefined)
+        return { kind: 'answer', decisions: [{ verb: 'allow', id, reason, item, title, text: `Allow ${id}` }] }
+    } else if (key === 'e' && isTable) {
+      const rows = await readRows(terminal, question, card)
+      if (rows.length > 0) return { kind: 'split', rows }
+    } else say(io, key === 'u' ? 'There is nothing to undo.' : 'Type one of these keys, and then Enter.')
   }
 }
 
+/** Returns the rows that the user wants to decide separately, or none after a mistake. */
+async function readRows({ io, readLine }: Terminal, question: Question, card: Card): Promise<readonly QuestionRow[]> {
+  const { rows, topic } = question
+  if (topic === 'usual')
+    io.out(writeTerminal([layOutCard(question, { ...card, answers: [] }, keysOf, true)], terminalStyle(io)))
+  const line = (await readLine('  The rows to decide separately, such as 2 5, or Enter for all: '))?.trim() ?? ''
+  if (line === '') return rows
+  const chosen = line.split(/[\s,]+/).map((word) => rows[Number(word) - 1])
+  if (!chosen.includes(undefined)) return rows.filter((row) => chosen.includes(row))
+  say(io, `The rows have the numbers 1 to ${rows.length}.`)
+  return []
+}
+
 /** The proof checks its grammar and its names, and returns to the question if it has a mistake. */
-async function readPattern(io: Io, readLine: ReadLine): Promise<string | undefined> {
+async function readPattern({ io, readLine }: Terminal): Promise<string | undefined> {
   const line = (await readLine('  Allow CLIENT -> SERVER:PORTS, without quotes: '))?.trim() ?? ''
   if (looksLikePattern(line)) return line
   if (line !== '') say(io, 'A pattern has an arrow, as in shop/web -> payments/gateway:8080.')
@@ -86,27 +140,4 @@ async function readPattern(io: Io, readLine: ReadLine): Promise<string | undefin
 
 export function say(io: Io, text: string, label = '  '): void {
   io.out(`${printLabeledField(terminalStyle(io), label, [text]).join('\n')}\n`)
-}
-
-/** The terminal edits a line until Enter. Call `close` to let the process end. */
-export function openLineReader(io: Io): { readonly readLine: ReadLine; readonly close: () => Promise<void> } {
-  const chunks = io.stdin[Symbol.asyncIterator]()
-  const decoder = new TextDecoder()
-  let buffered = ''
-  return {
-    async readLine(prompt) {
-      io.out(prompt)
-      while (!buffered.includes('\n')) {
-        const { done, value } = await chunks.next()
-        if (done) return undefined
-        buffered += decoder.decode(value, { stream: true })
-      }
-      const line = buffered.slice(0, buffered.indexOf('\n'))
-      buffered = buffered.slice(line.length + 1)
-      return line
-    },
-    async close() {
-      await chunks.return?.()
-    },
-  }
 }

@@ -14,7 +14,7 @@ import { outputOption } from '../output'
 import { addEngineOptions } from './engine-options'
 import type { PrintSetting } from './print-review'
 import { addDecisionOptions } from './review-decisions'
-import { namesRecord, openRecord, openReviewInput, type ReviewFlags } from './review-input'
+import { namesRecord, openRecord, openReviewInput, type ReviewFlags, readOwnerLabel } from './review-input'
 
 /** What a caller adds to the flags. */
 type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {
@@ -33,7 +33,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .addOption(
       new Option('--base <dir>', 'Judge only the change from this checkout or render to DIR')
         .argParser(asText)
-        .conflicts(['start', 'deny', 'remove', 'failOn']),
+        .conflicts(['start', 'ask', 'owner', 'deny', 'remove', 'failOn']),
     )
     .addOption(
       new Option('--start <name|all>', 'With -A, close this namespace too; may repeat')
@@ -47,13 +47,18 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     )
   const decisions = addDecisionOptions(command)
   command
+    .option(
+      '--owner <name>',
+      "List only this team's questions and waiting connections; with -o md, a sheet to send",
+      asText,
+    )
     .addOption(
-      new Option('-i, --interactive', 'Ask about one item at a time, and write the files at the end').conflicts('base'),
+      new Option('-i, --interactive', 'Ask one question at a time, and write the files at the end').conflicts('base'),
     )
     .addOption(
       new Option('--web', 'Serve this review to a browser on loopback, which writes the files').conflicts([
         ...['base', 'interactive', 'output'],
-        ...['allow', 'deny', 'remove', 'reason'],
+        ...['owner', 'ask', 'allow', 'deny', 'remove', 'reason'],
       ]),
     )
     .addOption(
@@ -81,9 +86,10 @@ export async function runReview(
   const commandFor = (scope: string): string =>
     `${shellCommand`portolan policy review ${directory ?? 'DIR'}`} ${scope}${options}`
   const command = commandFor(namespace === undefined ? '-A' : `-n ${namespace}`)
+  const withLabel = { ...flags, ownerLabel: await readOwnerLabel(directory) }
   if (flags.web && directory !== undefined) {
     const { reviewInBrowser } = await import('./review-in-browser')
-    return reviewInBrowser(io, directory, flags, command)
+    return reviewInBrowser(io, directory, withLabel, command)
   }
   // Import lazily, because no other command needs the YAML editor.
   const [{ openPolicies }, { context, reading }] = await Promise.all([
@@ -101,13 +107,13 @@ export async function runReview(
       context,
       reading,
       choices: choicesOf(decisions),
-      openRecord: () => openRecord(io, flags),
+      openRecord: () => openRecord(io, withLabel),
     })
   }
   const files =
     directory === undefined ? undefined : { directory, store: await openPolicies(directory, reading, namespace) }
   const { reviewDirectory } = await import('./review-directory')
-  const printing = { files, flags, output, command, clusterCommand: commandFor('-A'), listsUsual, write }
+  const printing = { files, flags: withLabel, output, command, clusterCommand: commandFor('-A'), listsUsual, write }
   return reviewDirectory(io, context, decisions, printing)
 }
 
@@ -125,11 +131,13 @@ function rejectMisuse(
   decisions: readonly GivenDecision[],
 ): void {
   const { namespace, allNamespaces, start, direction, failOn, base, interactive, output, web } = flags
-  const { allow, deny, remove } = choicesOf(decisions)
-  if (namespace === undefined && !allNamespaces && base === undefined && !web)
+  const { allow, deny, remove, ask } = choicesOf(decisions)
+  if (namespace === undefined && !allNamespaces && base === undefined && !web && flags.owner === undefined)
     throw badArgument('-n NAMESPACE or -A is required')
+  if (flags.owner !== undefined && allow?.some((id) => id === 'usual' || id === 'all'))
+    throw badArgument('--allow usual and --allow all decide for every team, so they cannot be combined with --owner')
   if (
-    allNamespaces &&
+    namespace === undefined &&
     !web &&
     directory !== undefined &&
     directory !== '-' &&
@@ -146,7 +154,7 @@ function rejectMisuse(
   if (interactive && !(io.isTerminal && io.hasKeyboard?.()))
     throw badArgument('-i needs a terminal; in a script or a pipe, pass the ids to --allow and --deny')
   const [flag] =
-    Object.entries({ allow, deny, remove, start, direction, base, interactive, web, 'fail-on': failOn }).find(
+    Object.entries({ ask, allow, deny, remove, start, direction, base, interactive, web, 'fail-on': failOn }).find(
       ([, value]) => value !== undefined,
     ) ?? []
   if (directory === undefined && flag !== undefined)
@@ -159,7 +167,7 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:base|allow|deny|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(name) ||
+      /^(?:base|ask|allow|deny|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(name) ||
       // The browser can change these, and adds them itself.
       (command.getOptionValue('web') === true && /^(?:start|direction)$/.test(name))
     )

@@ -72,6 +72,8 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
     layOutReview(review, {
       ...setting,
       isWide,
+      isBrief: output === 'text' && !setting.listsUsual,
+      hasDecided: changes.length > 0,
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
       apply: planned?.plan,

@@ -2,13 +2,13 @@
 
 import { type Command, Option } from 'commander'
 import { badArgument } from '#base/failure'
-import type { ChoiceVerb } from '#policies/items/choices'
+import type { AnswerVerb } from '#policies/items/choices'
 import type { GivenDecision } from '#query/review/given-decisions'
 import { asText, repeatableOption } from '../options'
 import { patternHelp, reviewPatternHelp } from './pattern-help'
 
 /** A decision or a reason, in the order of the command line. */
-type Word = { readonly verb: ChoiceVerb | 'reason' | 'except'; readonly text: string }
+type Word = { readonly verb: AnswerVerb | 'reason' | 'except'; readonly text: string }
 
 /** Returns a function that gives the decisions once the command line is parsed. */
 export function addDecisionOptions(command: Command): () => readonly GivenDecision[] {
@@ -19,6 +19,7 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   }
   add('allow', 'id|usual|all|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
   add('deny', 'id|pattern', 'Block the connections of an item, or guarantee that a PATTERN never connects; may repeat')
+  add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
   add('except', 'pattern', 'Leave this out of the preceding --deny PATTERN, and write no rule; may repeat')
   add(
     'remove',

@@ -9,6 +9,7 @@ import type { Decide, Reviews } from '#query/inbox/prove-session'
 import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review/given-decisions'
 import { inputFindings } from '#query/review/review-files'
 import type { PolicyStore } from '#sources/policies/open-policies'
+import { openAnswerStore } from '#sources/policies/saved-answers'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
@@ -30,12 +31,14 @@ export async function reviewDirectory(
   const { findings, ...reviewer } = await openReviewer(io, context, flags, store)
   const decide = (decisions: readonly GivenDecision[], earlier?: Reviews): Reviews =>
     reviewer.decide(choicesOf(decisions), earlier)
-  const interaction = flags.interactive
-    ? await reviewInteractively(io, decide, given, flags.failOn?.includes('unused') === true)
-    : undefined
+  const answers = flags.interactive && files ? openAnswerStore(files.directory) : undefined
+  const failsOnUnused = flags.failOn?.includes('unused') === true
+  const interaction = answers && (await reviewInteractively(io, decide, { given, failsOnUnused, answers }))
   const review = interaction?.review ?? decide(given)[0]
-  await store?.write(review)
+  // The write can fail, and these commands then repeat the answers.
   if (interaction !== undefined) printEquivalent(io, interaction, setting.command)
+  await store?.write(review)
+  if (interaction !== undefined) answers?.save(interaction.unused)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
     io.err(`no file was changed, because ${whyUnchanged(review)}\n`)
   return printReview(io, review, { ...setting, cluster: context.cluster, findings })

@@ -1,6 +1,7 @@
 /** Reads the objects and the record that the flags of `policy review` name. */
 
-import { relative } from 'node:path'
+import { existsSync } from 'node:fs'
+import { dirname, join, relative, resolve } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
@@ -20,7 +21,7 @@ import type { Io } from '../io'
 
 export type ReviewFlags = FlowSourceFlags &
   ContextFlags &
-  Pick<ReviewOptions, 'failOn' | 'direction'> & {
+  Pick<ReviewOptions, 'failOn' | 'direction' | 'owner' | 'ownerLabel'> & {
     readonly namespace?: string
     readonly allNamespaces?: boolean
     readonly base?: string
@@ -75,11 +76,22 @@ export async function openRecord(
   })
   const since = flags.since === undefined ? undefined : await parseSince(flags.since, source.now ?? Date.now() * 1000)
   const now = flags.until === undefined ? source.now : undefined
-  const { start, direction, failOn, from: objectFiles } = flags
+  const { start, direction, failOn, owner, ownerLabel, from: objectFiles } = flags
   const times = { since, now, clock: Date.now() * 1000 }
   const listsAccess = output === 'markdown' || flags.web === true
-  const request = { namespace, start, direction, failOn, objectFiles, ...times, listsAccess }
+  const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, ...times, listsAccess }
   return { source, request }
+}
+
+/** Returns `ownerLabel` of the nearest settings file, in the directory or above it in its Git repository. */
+export async function readOwnerLabel(directory: string | undefined): Promise<string | undefined> {
+  if (directory === undefined || directory === '-') return undefined
+  const { readSettings, settingsFileName } = await import('#sources/repository/settings')
+  const above = (path: string): readonly string[] => (dirname(path) === path ? [path] : [path, ...above(dirname(path))])
+  const paths = above(resolve(directory))
+  const depth = paths.findIndex((path) => existsSync(join(path, '.git')))
+  const nearest = [directory, ...paths.slice(1, depth + 1)].find((path) => existsSync(join(path, settingsFileName)))
+  return nearest && (await readSettings(nearest)).ownerLabel
 }
 
 async function parseSince(since: string, now: Instant): Promise<Instant | undefined> {

@@ -44,7 +44,14 @@ import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 
 const defaultWindow = 14 * dayMicros
 
-type EvidenceScope = {
+export type TeamOptions = {
+  /** The label of a workload or a namespace that names its team. */
+  readonly ownerLabel?: string | undefined
+  /** Set if the review is for this team. */
+  readonly owner?: string | undefined
+}
+
+type EvidenceScope = TeamOptions & {
   /** Without it, the evidence is about every namespace. */
   readonly namespace?: string | undefined
   readonly deployed?: Deployed | undefined
@@ -54,18 +61,19 @@ type EvidenceScope = {
 }
 
 /** Everything that policies are compared with. */
-export type Evidence = NeedEvidence & {
-  readonly context: Context
-  readonly isFromCilium: boolean
-  readonly ends: EndpointPool
-  /** The present time, or else the end of the record. */
-  readonly now: Instant
-  /** The present time, also if the record is older. */
-  readonly clock: Instant | undefined
-  /** When each workload last recorded a flow of its own. */
-  readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
-  readonly recordOf: (namespace: string) => NamespaceRecord
-}
+export type Evidence = NeedEvidence &
+  TeamOptions & {
+    readonly context: Context
+    readonly isFromCilium: boolean
+    readonly ends: EndpointPool
+    /** The present time, or else the end of the record. */
+    readonly now: Instant
+    /** The present time, also if the record is older. */
+    readonly clock: Instant | undefined
+    /** When each workload last recorded a flow of its own. */
+    readonly lastRecorded: ReadonlyMap<PodOwner, Instant>
+    readonly recordOf: (namespace: string) => NamespaceRecord
+  }
 
 export type NamespaceRecord = {
   /** The times of the first and the last flow. A namespace without workloads has those of the whole record. */
@@ -168,6 +176,8 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         until,
         now,
         clock: scope.now ?? scope.clock,
+        ownerLabel: scope.ownerLabel,
+        owner: scope.owner,
       }
     },
   }

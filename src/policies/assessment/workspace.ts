@@ -77,6 +77,7 @@ export function decisionsOfFiles(texts: readonly NamespaceInput['decisions'][]):
     files.flatMap(({ decisions }) => decisions),
     files.flatMap(({ asked }) => asked),
     files.flatMap(({ patterns }) => patterns),
+    files.flatMap(({ waits }) => waits),
   )
 }
 

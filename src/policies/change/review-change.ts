@@ -105,6 +105,8 @@ export const noChange: ChangeReview = {
     patterns: noChangedPatterns,
     accepted: [],
     suspicious: [],
+    waiting: [],
+    answered: [],
     unmatched: [],
     hasNewRules: false,
   },

@@ -14,6 +14,7 @@ import type { CompiledPolicy, PeerMatch, PolicyRule, PortMatch } from '#network/
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, type NamespacePolicies, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { servingRulesOf } from '#policies/assessment/stated-cuts'
+import { waitOf } from '#policies/decisions/waits'
 import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules, isRarelyRecorded, pathOfRule, prefixOf } from '#policies/items/rule-parts'
 import { portMatchTitle, ruleTitle, selectorText, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
@@ -22,6 +23,7 @@ import type { Need } from '#policies/needs/need'
 import { type AcceptedRisk, describeAcceptances } from '#policies/review/accepted-risks'
 import { placeOf, type RulePlace } from '#policies/review/describe-item'
 import { type Exposure, measureExposure } from '#policies/review/exposure'
+import { listWaiting, rowOfWaiting, type WaitingRow } from '#policies/review/list-waiting'
 import {
   describeRecorded,
   findStoppingTraffic,
@@ -44,6 +46,9 @@ export type ChangeSummary = {
   readonly wide: readonly WideAccess[]
   readonly baselines: readonly string[]
   readonly accepted: readonly AcceptedRisk[]
+  /** The connections that the change allows until their owners answer, and the waits that it ends. */
+  readonly waiting: readonly WaitingRow[]
+  readonly answered: readonly WaitingRow[]
   /** The suspicious connections that a new rule allows. */
   readonly suspicious: readonly RecordedConnection[]
   /** The new rules that are not wide, and that no recorded or declared connection matches. */
@@ -73,7 +78,12 @@ export function summarizeChange(change: Change): ChangeSummary {
   const added = new Set(addedDecisions.map(({ id }) => id))
   const isClosed = (view: Pick<Assessed, 'namespace' | 'newcomer' | 'policyIndex'>): boolean =>
     closedDirections(view).length > closedDirections(viewOf(before.lasting, view.namespace)).length
+  const [waitedBefore = [], waiting = []] = [before, after].map(({ lasting }) =>
+    listWaiting({ ...lasting, judged: new Set(lasting.workspace.keys()) }).map(rowOfWaiting),
+  )
   return {
+    waiting: waiting.filter(({ id, since }) => !waitedBefore.some((one) => one.id === id && one.since === since)),
+    answered: waitedBefore.filter(({ id }) => !after.lasting.decisions.waits.some((one) => one.id === id)),
     closed: views.filter(isClosed).map(({ namespace }) => namespace),
     patterns: describeChangedPatterns(change),
     stopping: findStoppingTraffic(
@@ -165,7 +175,13 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
       .flatMap(({ policy, rule, peers, ports }) => grantsOf(policy, rule, peers, ports))
     for (const grant of grants) explained.add(textOf(view, grant))
     const isAdmitted = grants.some(isNew) && view.verdictOf(need).kind === 'allowed'
-    if (isAdmitted && need.group?.widening === undefined && !isVisitor(need) && isUnexplained(view, need))
+    if (
+      isAdmitted &&
+      need.group?.widening === undefined &&
+      !isVisitor(need) &&
+      isUnexplained(view, need) &&
+      !waitOf(view.decisions, need)
+    )
       suspicious.push(need)
   }
   const unmatched = added.filter(

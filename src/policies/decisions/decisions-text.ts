@@ -1,6 +1,7 @@
 /**
  * The text of the decisions file. A line is `VERB ID [TIME] SUBJECT [| KEY=VALUE ...] [# REMARK]`, or
- * `direction NAMESPACE ingress|egress`, or `ask ID CONNECTION`, or `allow|deny|except PATTERN [| KEY=VALUE ...] [# REMARK]`.
+ * `direction NAMESPACE ingress|egress`, or `ask ID CONNECTION`, or `wait ID CONNECTION | since=DATE`, or
+ * `allow|deny|except PATTERN [| KEY=VALUE ...] [# REMARK]`.
  * The order of the lines has no meaning. Releases before patterns refuse such a line, so none can ignore a guarantee.
  */
 
@@ -9,12 +10,12 @@ import { getOrAdd } from '#base/get-or-add'
 import { addToGroup } from '#base/group-by'
 import { escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
-import { parseInstant, printInstant } from '#flows/instant'
+import { parseInstant, printDay, printInstant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
 import { printPattern } from '#policies/patterns/pattern'
 import { hasArrow, withoutQuotes, withPlainArrows } from '#policies/patterns/typed-text'
-import { type Decision, decisionsFile, type StoredDecision, titleOfDecision } from './decisions'
+import { type Decision, decisionsFile, type StoredDecision, titleOfDecision, type Wait } from './decisions'
 import { parseSubject } from './parse-subject'
 import { type PatternDecision, type StatedPattern, statePattern } from './stated-patterns'
 
@@ -25,12 +26,13 @@ export type DecisionsFile = {
   /** The ids of the `ask` lines. */
   readonly asked: readonly string[]
   readonly patterns: readonly StatedPattern[]
+  readonly waits: readonly Wait[]
 }
 
 const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
 /** No argument of a command is this long. A far longer reason would overflow the stack of a regular expression. */
 const maxLineLength = 1_000_000
-const verbs = ['allow', 'deny', 'except', 'accept', 'retire', 'ask', 'direction']
+const verbs = ['allow', 'deny', 'except', 'accept', 'retire', 'ask', 'wait', 'direction']
 const undeclared = ' (not declared)'
 
 /** `path` names the file in errors. */
@@ -40,6 +42,7 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
   const directions = new Map<string, Direction[]>()
   const asked: string[] = []
   const patterns: StatedPattern[] = []
+  const waits: Wait[] = []
   const earlier = new Map<string, { readonly verb: string; readonly line: number }>()
   for (const [index, row] of text.split(/\r\n?|\n/).entries()) {
     const { verb, rest } = splitVerb(row)
@@ -58,6 +61,10 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
       asked.push(id)
       continue
     }
+    if (verb === 'wait') {
+      waits.push(parseWait(rest, place))
+      continue
+    }
     const stated = parsePatternLine(row, place)
     if (stated !== undefined) {
       patterns.push(stated)
@@ -71,7 +78,7 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
         `${place}: "${verb} ${id}" conflicts with "${first.verb} ${id}" in line ${first.line}; delete one of them`,
       )
   }
-  return { decisions, directions, asked, patterns }
+  return { decisions, directions, asked, patterns, waits }
 }
 
 /** Returns the first word in lowercase, and the rest. The review prints a guarantee with `never`, so that means `deny`. */
@@ -79,6 +86,23 @@ function splitVerb(row: string): { readonly verb: string; readonly rest: string 
   const [, word = '', rest = ''] = /^(\S*)\s*(.*)/s.exec(row.trim()) ?? []
   const verb = word.toLowerCase()
   return { verb: verb === 'never' ? 'deny' : verb, rest }
+}
+
+function parseWait(text: string, place: string): Wait {
+  const fieldsAt = startOfFields(text)
+  const [id = '', ...words] = text.slice(0, Math.max(fieldsAt, 0)).trim().split(/\s+/)
+  const values = readFields(text.slice(fieldsAt + 1), ['since', 'reason'])
+  const since = parseInstant(`${values?.get('since')}T00:00:00Z`)
+  const connection = withPlainArrows(words.join(' '))
+  if (!isId(id) || since === undefined || !hasArrow(connection))
+    throw badRequest(`${place}: expected "wait ID CONNECTION | since=DATE", with a date such as 2026-12-01`)
+  return {
+    id: id.toLowerCase(),
+    subject: parseSubject('deny', connection, place),
+    since,
+    reason: values?.get('reason'),
+    place,
+  }
 }
 
 function parseDirection(text: string, place: string): Direction {
@@ -170,6 +194,10 @@ function readFields(text: string, keys: readonly string[]): ReadonlyMap<string, 
 
 function parseFields(text: string, place: string): Pick<Decision, 'period' | 'digest' | 'reason'> {
   const values = readFields(text, ['from', 'until', 'digest', 'reason'])
+  if (values === undefined && /\bsince\s*=/.test(text))
+    throw badRequest(
+      `${place}: only a wait line has since=DATE; delete that field, or restore the line and pass its id to --allow or --deny`,
+    )
   if (values === undefined)
     throw badRequest(`${place}: expected from=TIME, until=TIME, digest=HEX or reason="TEXT" after the bar`)
   const [from, until] = ['from', 'until'].map((key) => parseInstant(values.get(key) ?? ''))
@@ -181,11 +209,7 @@ function parseFields(text: string, place: string): Pick<Decision, 'period' | 'di
 
 export function printDecision(decision: Decision): string {
   const { verb, id, subject, time, isUndeclared, period, digest, reason } = decision
-  const addresses = typeof subject === 'string' ? [] : subject.addresses
-  const title =
-    titleOfDecision(decision).replaceAll(/(?<=\s)[|#]/g, '?') +
-    (addresses.length === 0 ? '' : ` (at ${addresses.join(' ')})`) +
-    (isUndeclared ? undeclared : '')
+  const title = printSubject(subject) + (isUndeclared ? undeclared : '')
   const fields = [
     period && `from=${printInstant(period.from)} until=${printInstant(period.until)}`,
     digest && `digest=${digest}`,
@@ -193,6 +217,12 @@ export function printDecision(decision: Decision): string {
   ].filter(Boolean)
   const words = [verb, id, ...(time === undefined ? [] : [printInstant(time)]), title]
   return escapeControlCharacters([...words, ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '))
+}
+
+function printSubject(subject: Decision['subject']): string {
+  const addresses = typeof subject === 'string' ? [] : subject.addresses
+  const title = titleOfDecision({ subject }).replaceAll(/(?<=\s)[|#]/g, '?')
+  return addresses.length === 0 ? title : `${title} (at ${addresses.join(' ')})`
 }
 
 function printReason(reason: string): string {
@@ -208,6 +238,20 @@ export function printPatternDecision({ verb, pattern, guarantee, reason, replace
   return escapeControlCharacters(
     [verb, printPattern(pattern), ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '),
   )
+}
+
+export function printWait({ id, subject, since, reason }: Omit<Wait, 'place'>): string {
+  const fields = [`since=${printDay(since)}`, ...(reason ? [printReason(reason)] : [])]
+  return escapeControlCharacters(['wait', id, printSubject(subject), '|', ...fields].join(' '))
+}
+
+/** `connections` are as `titleOfDecision` prints them. */
+export function removeWaitLines(text: string, connections: readonly string[]): string {
+  const isAnswered = ({ verb, rest }: ReturnType<typeof splitVerb>): boolean =>
+    verb === 'wait' && connections.includes(titleOfDecision(parseWait(rest, decisionsFile)))
+  return rowsOf(text)
+    .filter((row) => !isAnswered(splitVerb(row)))
+    .join('')
 }
 
 export function printQuestion(id: string, connection: string): string {
@@ -253,6 +297,8 @@ function rowsOf(text: string): readonly string[] {
 
 function idOf(row: string): string {
   const { verb, rest } = splitVerb(row)
-  const id = ['deny', 'accept', 'retire', 'ask'].includes(verb) ? /^\w+/.exec(rest)?.[0].toLowerCase() : undefined
+  const id = ['deny', 'accept', 'retire', 'ask', 'wait'].includes(verb)
+    ? /^\w+/.exec(rest)?.[0].toLowerCase()
+    : undefined
   return parsePatternLine(row, decisionsFile)?.id ?? id ?? ''
 }

@@ -59,6 +59,9 @@ export type StoredDecision = Decision & {
 
 export type Denial = DecidedConnection & { readonly id: string }
 
+/** A connection that keeps its rule while its owner is asked. The connections of one item share its id. */
+export type Wait = Pick<StoredDecision, 'id' | 'subject' | 'reason' | 'place'> & { readonly since: Instant }
+
 export type Decisions = {
   readonly all: readonly StoredDecision[]
   /** The decision that counts for each id. */
@@ -69,6 +72,7 @@ export type Decisions = {
   /** The ids of the connections that a wider rule has admitted before the user decided them. */
   readonly asked: ReadonlySet<string>
   readonly patterns: readonly StatedPattern[]
+  readonly waits: readonly Wait[]
 }
 
 const precedence = { retire: 0, accept: 1, deny: 2 } as const
@@ -77,11 +81,13 @@ export function indexDecisions(
   all: readonly StoredDecision[],
   asked: readonly string[] = [],
   patterns: readonly StatedPattern[] = [],
+  waits: readonly Wait[] = [],
 ): Decisions {
   const sorted = all.toSorted((a, b) => precedence[a.verb] - precedence[b.verb] || (a.time ?? 0) - (b.time ?? 0))
   return {
     all,
     asked: new Set(asked),
+    waits,
     patterns: joinPatterns(patterns),
     byId: new Map(sorted.map((decision) => [decision.id, decision])),
     acceptances: groupBy(

@@ -3,6 +3,10 @@
 export const choiceVerbs = ['allow', 'deny', 'remove'] as const
 export type ChoiceVerb = (typeof choiceVerbs)[number]
 
+/** `ask` writes the rules of `allow`, and a line that lists the connection for its owner. */
+export const answerVerbs = [...choiceVerbs, 'ask'] as const
+export type AnswerVerb = (typeof answerVerbs)[number]
+
 export type Choice = {
   readonly verb: ChoiceVerb
   readonly effect: Effect
@@ -20,6 +24,8 @@ export type Effect =
   /** `admits` names the range of peers or ports that the rule has in place of the recorded ones. */
   | { readonly kind: 'allow-range'; readonly admits: string; readonly exceptPorts?: readonly number[] }
   | { readonly kind: 'allow-name' }
+  /** `widerRule` names what the rule admits meanwhile, if no narrow one keeps the connection working. */
+  | { readonly kind: 'ask-owner'; readonly owner: string; readonly days: number; readonly widerRule: string | null }
   /** One end of the rule, or both, has the labels that the next member of a family has too. */
   | { readonly kind: 'allow-family'; readonly client: FamilyEnd; readonly server: FamilyEnd; readonly ports: string }
   /** A workload without a record gets its declared connections. `hasLabelRules` is set if rules for its labels allow it more. */

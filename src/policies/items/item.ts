@@ -56,6 +56,8 @@ type DecisionScope = {
   readonly patterns?: readonly string[]
   /** Set if a decision is stored for each of `connections`, and not for the item. */
   readonly isDecidedByNeed?: boolean
+  /** Set if that decision is stored only in the item's own namespace. */
+  readonly isStoredAtOneEnd?: boolean
   /** Set if a denial is stored once, for all clients of this kind. */
   readonly crowd?: string
   /** Set if an acceptance is stored for each of these, so that the item returns for any other. */
@@ -86,6 +88,12 @@ export function withOnlyId(id: string): Required<Pick<Item, 'id' | 'formerIds' |
 /** The item itself, and each of its choices that has another id. */
 export function offersOf(item: Item): readonly Item[] {
   return [item, ...(item.alternative === undefined ? [] : [item.alternative]), ...(item.furtherOffers ?? [])]
+}
+
+/** True if `--ask` takes this id: its rules are for its own connections, and not for a pattern or for every pod. */
+export function canWait({ kind, situation, connections, patterns, offer }: Item): boolean {
+  const isAboutConnections = kind === 'denied' || situation.kind === 'connection-undecided'
+  return isAboutConnections && connections.length > 0 && patterns === undefined && offer === undefined
 }
 
 export function hasId(item: Item, id: string): boolean {

@@ -93,8 +93,9 @@ function addBlocked(a: BlockedFact, b: BlockedFact): BlockedFact {
 
 /** The choice that blocks every member, with their risks. */
 export function joinedDenial(members: Members, count: number, isBlocked: boolean): Choice {
-  const risks = members.flatMap(({ choices }) => choices.flatMap((own) => (own.verb === 'deny' ? own.risks : [])))
-  return { ...blocking(count, isBlocked), risks: distinctValues(risks) }
+  const denials = members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'deny'))
+  const risks = distinctValues(denials.flatMap((denial) => denial.risks))
+  return { ...blocking(count, isBlocked), risks, isSuggested: denials.every(({ isSuggested }) => isSuggested) }
 }
 
 /** Names the ends at one side of these needs. */

@@ -15,6 +15,7 @@ import { admittedItems, type ConnectionAdmitted } from './codes/connection-admit
 import type { ConnectionDenied } from './codes/connection-denied'
 import { type ConnectionUndecided, undecidedItems } from './codes/connection-undecided'
 import { type ConnectionUnknown, unknownItems } from './codes/connection-unknown'
+import { type ConnectionWaiting, waitingItems } from './codes/connection-waiting'
 import { bypassItems, type DefaultDenyBypassed } from './codes/default-deny-bypassed'
 import type { DefaultDenyMissing } from './codes/default-deny-missing'
 import { type DnsProxyOffered, dnsProxyItems } from './codes/dns-proxy-offered'
@@ -51,6 +52,7 @@ export type Situation =
   | ConnectionDenied
   | ConnectionUndecided
   | ConnectionUnknown
+  | ConnectionWaiting
   | DefaultDenyBypassed
   | DefaultDenyMissing
   | DnsProxyOffered
@@ -95,6 +97,9 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
   )
   return [
     ...joinUnusedEnds(joinFragilePeers(assessment, ofNeeds)).map((item) => withCheckedOffers(assessment, item)),
+    ...waitingItems(assessment)
+      .filter(({ namespace }) => closed.has(namespace))
+      .map((item) => withCheckedOffers(assessment, item)),
     ...baselineItems(assessment, withFiles),
     ...dnsProxyItems(withFiles),
     ...forgottenTrialItems(views),

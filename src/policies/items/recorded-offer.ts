@@ -4,7 +4,9 @@ import { idOfDeclinedRange } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { homeOf, isGuessed, isPrediction, knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
 import { type Choice, choice, type Risk } from './choices'
-import { type Item, withOnlyId } from './item'
+import { distinctValues } from './facts'
+import { type Item, type ListedItem, withOnlyId } from './item'
+import { idOfAllOffers } from './join-items'
 import { idOfOffer, type Offering } from './offer'
 
 /** A longer list is no rule that anyone can review. */
@@ -31,6 +33,18 @@ export function recordedOffers(offering: Offering, item: Item, risks: readonly R
       ],
     },
   ]
+}
+
+/** Returns the offer of the recorded addresses for an item that joins `members`, if each of them has one. */
+export function joinedAddressOffers(joined: Item, members: readonly ListedItem[]): readonly Item[] {
+  const offers = members.flatMap(({ furtherOffers = [], widening, namespace }) =>
+    widening?.ports === undefined ? furtherOffers.map((offer) => ({ ...offer, namespace })) : [],
+  )
+  if (offers.length < members.length) return []
+  const needs = offers.flatMap(({ connections }) => connections)
+  const risks = offers.flatMap(({ choices }) => choices.flatMap((own) => own.risks))
+  const choices = [{ ...allowingAddresses(needs, []), risks: distinctValues(risks) }]
+  return [{ ...joined, ...withOnlyId(idOfAllOffers(offers)), members: offers, choices }]
 }
 
 function choiceOfRecorded({ widening }: Item, needs: readonly Need[], risks: readonly Risk[]): Choice | undefined {

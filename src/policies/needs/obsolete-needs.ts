@@ -90,18 +90,17 @@ function isAbandoned(history: History, need: Need): boolean {
 }
 
 /**
- * True for a pod that someone ran once by hand, and that is gone. `kubectl run` gives it only the label `run`. A program gives
- * its pods further labels, and can start them again.
+ * True for a pod that someone ran once by hand, and that is gone. `kubectl run` puts its name into the label `run`.
+ * A program can start any other pod again.
  */
 function wasDebugPod(history: History, owner: PodOwner): boolean {
-  const { kind, isScheduled, running, labelSets, namespace, key } = owner
+  const { kind, isScheduled, running, labelSets, namespace } = owner
   if (kind !== 'Pod' || isScheduled || running.size > 0 || history.unlisted.has(namespace)) return false
-  const { pods, namespacesByName } = history.inventory.index
-  // A namespace such as default has no other pod, which would show that its pods were listed.
-  const isAbsent = isGone(history, owner) || (namespacesByName.has(namespace) && pods.some(({ isDead }) => !isDead))
-  const isByHand = [...labelSets.values()].every((labels) => Object.keys(labels).join() === 'run')
-  const isLongGone = history.until - (history.activity.get(owner)?.until ?? 0) > dayMicros
-  return isAbsent && isByHand && labelSets.size > 0 && isLongGone && wasOneVisit(history.byClient.get(key) ?? [])
+  // A namespace such as default has no other pod, so any running pod shows that the objects list pods.
+  const isAbsent = history.inventory.index.pods.some(({ isDead }) => !isDead)
+  const isByHand = [...labelSets.values()].every((labels) => labels.run === owner.name)
+  const { from = 0, until = 0 } = history.activity.get(owner) ?? {}
+  return isAbsent && isByHand && labelSets.size > 0 && until - from < dayMicros && history.until - until > dayMicros
 }
 
 /** A pod without an owner that was active for longer can be one that a script starts every day. */

@@ -60,7 +60,8 @@ export function findIrregularity(routine: Routine, need: Need, isGuest: boolean)
   const isNewGuest = isGuest && isRecent && !isTooShort(routine)
   const isOfJob = ownersOf(need).some((owner) => isInEachRun(routine, owner, use) && !hasArrived(routine, owner))
   if (!isNewGuest && (need.reasons.size > 0 || isOfJob)) return undefined
-  if (isTooShort(routine)) return { code: 'short-record' }
+  // A namespace whose only flows are those of one night is no short record.
+  if (isTooShort(routine) && recordedDaysOf(routine.clusterNeeds).size <= minDays) return { code: 'short-record' }
   const code = codeOfHistory(routine, need, use, isRecent)
   if (code !== undefined) return { code: explanationOf(routine, need, use) ?? code, days }
   return use.lastSeen < period.until - window / 2 ? { code: 'stopped', days } : undefined

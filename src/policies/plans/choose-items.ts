@@ -5,19 +5,18 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf } from '#policies/decisions/decided-needs'
 import type { StoredDecision } from '#policies/decisions/decisions'
-import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
+import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
 import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
 import { type ListedItem, verbsOf } from '#policies/items/item'
-import type { ClosedDirections } from '#policies/items/list-items'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
-import { findAllowedItem, findOpenItem, isDeniedGroup, needOfId } from './find-item'
+import { findAllowedItem, findDecidedItem, isDeniedGroup, type Listing, needOfId } from './find-item'
 import { isRewrite } from './rewrite-excepts'
 
 /** The ids for each verb. `allow` also takes `all` and `usual`, and `remove` takes `gone`. */
-export type Choices = Readonly<Partial<Record<ChoiceVerb, readonly string[] | undefined>>> & {
+export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | undefined>>> & {
   /** Stored with each id that has no reason of its own. `all` and `usual` get it only if no id stands beside them. */
   readonly reason?: string | undefined
   /** The exceptions that write no rule, by the pattern of `deny` to which they belong. */
@@ -40,11 +39,7 @@ export function reasonsOf(choices: Choices): ReadonlyMap<string, string> {
   )
 }
 
-export type Review = {
-  readonly assessment: ClusterAssessment
-  readonly closed: ClosedDirections
-  readonly items: readonly ListedItem[]
-}
+export type Review = Listing
 
 export type ChosenItem = ListedItem & { readonly reason?: string | undefined }
 
@@ -67,7 +62,7 @@ export function chooseItems(review: Review, choices: Choices): Chosen {
   rejectConflicts(found, ({ item }) => item.id)
   const distinct = [...new Map(found.map((one) => [one.item.id, one])).values()]
   // A decision about one connection takes it out of its group.
-  const listed = new Set(review.items)
+  const listed = new Set([...review.items, ...(review.shown?.listing.items ?? [])])
   const single = new Set(distinct.flatMap(({ item }) => (listed.has(item) ? [] : item.connections)))
   const reasons = reasonsOf(choices)
   const rest = (item: ListedItem, id: string): readonly ChosenItem[] =>
@@ -79,12 +74,15 @@ export function chooseItems(review: Review, choices: Choices): Chosen {
     }))
   const itemsOf = (verb: ChoiceVerb): readonly ChosenItem[] =>
     distinct.flatMap((one) => (one.verb === verb && verbsOf(one.item).includes(verb) ? rest(one.item, one.id) : []))
+  const decided = new Set(distinct.map(({ item }) => item.id))
   const takenInBulk = (item: ListedItem): readonly ChosenItem[] => {
-    if (distinct.some((one) => one.item === item)) return []
+    if (decided.has(item.id)) return []
+    // The recorded clients of an entrance are usual, whatever the user decides about all others.
+    if (item.situation.kind === 'entrance-declared')
+      return (item.members ?? []).flatMap((member) => takenInBulk({ namespace: item.namespace, ...member }))
     if (item.takenBy === 'usual' && choices.allow?.includes('usual')) return rest(item, 'usual')
     return item.takenBy !== undefined && choices.allow?.includes('all') ? rest(item, 'all') : []
   }
-  const decided = new Set(distinct.map(({ item }) => item.id))
   const isUndecided = (item: ListedItem): boolean => [item, ...(item.members ?? [])].every(({ id }) => !decided.has(id))
   const gone = choices.remove?.includes('gone')
     ? review.items.filter((item) => isAboutGoneEnd(item) && verbsOf(item).includes('remove') && isUndecided(item))
@@ -111,7 +109,10 @@ function rejectConflicts<Named extends Choice>(choices: readonly Named[], keyOf:
 /** Returns undefined for a decision that was made before. `removesRules` is set if the same command removes any. */
 function itemToDecide(review: Review, { verb, id }: Choice, removesRules: boolean): ListedItem | undefined {
   const earlier = earlierDecision(review.assessment, id)
-  const listed = findOpenItem(review, id)
+  const listed = findDecidedItem(review, id)
+  // Only as the item of a connection does its removal have to leave all other access as it is.
+  if (listed?.situation.kind === 'connection-waiting' && verb === 'deny' && verbsOf(listed).includes(verb))
+    return { ...listed, kind: 'denied' }
   const item =
     (listed && !countsAsAllowed(listed, verb, removesRules) ? listed : undefined) ??
     (earlier && earlier.verb !== 'accept' ? undefined : findAllowedItem(review, id))

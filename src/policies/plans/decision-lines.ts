@@ -75,16 +75,19 @@ function retirementOf(item: ListedItem, need: Need): Placed {
 function denialsOfItem(item: ListedItem): readonly Placed[] {
   if (item.crowd !== undefined || item.widening?.peer?.kind === 'world') return [ofItem('deny', item)]
   if (!item.isDecidedByNeed) return [ofItem('deny', item), ...item.connections.map((need) => retirementOf(item, need))]
-  return item.connections.map((need) => {
-    const { namespaces, subject } = atBothEnds(item, need)
-    const addresses = need.target.kind === 'name' ? addressesOf(need).slice(0, maxAddresses) : []
-    return {
-      verb: 'deny',
-      id: idOfNeed(need),
-      namespaces,
-      subject: typeof subject === 'string' ? subject : { ...subject, addresses },
-    }
-  })
+  return item.connections.map((need) => ({
+    verb: 'deny',
+    id: idOfNeed(need),
+    namespaces: item.isStoredAtOneEnd ? [item.namespace] : atBothEnds(item, need).namespaces,
+    subject: subjectOfNeed(need),
+  }))
+}
+
+/** Returns the connection with the addresses of its name, so that its line can be tested after its flows have left the record. */
+export function subjectOfNeed(need: Need): Decision['subject'] {
+  const subject = connectionOf(need)
+  const addresses = need.target.kind === 'name' ? addressesOf(need).slice(0, maxAddresses) : []
+  return typeof subject === 'string' ? subject : { ...subject, addresses }
 }
 
 function acceptancesOf(after: Pick<ClusterAssessment, 'verdictOf'>, item: ListedItem): readonly Placed[] {

@@ -2,13 +2,13 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { addressBitsOf, containsPrefix, printPrefix } from '#base/prefix'
+import { printPrefix } from '#base/prefix'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idsOfNeed, itemId } from '#policies/decisions/ids'
+import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
 import { baselineItems } from '#policies/items/codes/baseline-offered'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
@@ -21,22 +21,32 @@ import {
 import { unknownItem } from '#policies/items/codes/connection-unknown'
 import { familyConnectionOf } from '#policies/items/family-connections'
 import { alone } from '#policies/items/group-needs'
-import { hasId, type Item, type ListedItem, offersOf, type RulePart } from '#policies/items/item'
+import { hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { joinedFields } from '#policies/items/join-items'
 import { idOfLastingRule, type LastingRule, lastingRuleOf } from '#policies/items/lasting-offer'
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf, prefixOf } from '#policies/items/rule-parts'
-import { theInternet } from '#policies/needs/address-ranges'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { isGuessed, type Need, ownersOf } from '#policies/needs/need'
-import type { Judging } from '#policies/standing/judging'
 
-type Listing = {
+export type Listing = {
   readonly assessment: ClusterAssessment
   readonly closed: ClosedDirections
   readonly items: readonly ListedItem[]
+  /** The review that the user read, if the patterns and baselines of the same command have changed the items since. */
+  readonly shown?: Shown | undefined
+}
+
+/** `ids` are those that the user gave. */
+export type Shown = { readonly listing: Listing; readonly ids: ReadonlySet<string> }
+
+/** Returns the item of an id as the user saw it. One that points into the files is taken from their present version. */
+export function findDecidedItem(listing: Listing, id: string): ListedItem | undefined {
+  const seen = listing.shown?.ids.has(id) ? findOpenItem(listing.shown.listing, id) : undefined
+  if (seen === undefined || seen.parts.length > 0) return findOpenItem(listing, id)
+  return seen.kind === 'denied' ? seen : (findOpenItem(listing, id) ?? seen)
 }
 
 const needsById = memoize(
@@ -213,27 +223,6 @@ function isOfLastingRule({ widening }: LastingRule, peer: PeerMatch): boolean {
   const prefix = prefixOf(peer)
   if (widening?.peer?.kind !== 'ranges') return prefix === undefined
   return prefix !== undefined && widening.peer.blocks.some(({ cidr }) => printPrefix(cidr) === printPrefix(prefix))
-}
-
-/** A wide rule has a range for each IP family, or several, of which the recorded connections match only some. */
-function partsOfAllowed(view: Judging & EditScope, { connections, widening }: Item): readonly RulePart[] {
-  const wide = widening?.peer?.kind === 'world' ? theInternet.peer : widening?.peer
-  const blocks = wide?.kind === 'ranges' ? wide.blocks : []
-  const isOfItem = (peer: PeerMatch): boolean => {
-    const prefix = prefixOf(peer)
-    if (prefix === undefined || prefix.length === addressBitsOf(prefix.ip.family)) return false
-    return blocks.some(
-      ({ cidr, except }) => containsPrefix(cidr, prefix) && !except.some((one) => containsPrefix(one, prefix)),
-    )
-  }
-  const matched = connections
-    .flatMap((need) => allowingRules(view, need, editableDirections(view, need)))
-    .flatMap((one) => one.matched)
-  return narrowestOf(
-    matched.map((one) =>
-      one.rule.peers === 'any' ? one : { ...one, peers: [...one.peers, ...one.rule.peers.filter(isOfItem)] },
-    ),
-  )
 }
 
 export function isDeniedGroup(listing: Listing, id: string): boolean {

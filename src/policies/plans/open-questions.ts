@@ -10,12 +10,13 @@ import {
   removeQuestionLines,
 } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
+import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import type { Choices, Review } from './choose-items'
 import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
-import { findOpenItem } from './find-item'
+import { findDecidedItem } from './find-item'
 
 /** `before` is the review on which the user decided, and `taken` are the items that `--allow all` took. */
 export function updateQuestions(
@@ -25,12 +26,15 @@ export function updateQuestions(
   taken: readonly ListedItem[],
 ): Edited {
   const named = (choices.allow ?? []).flatMap((id) =>
-    id === 'usual' || id === 'all' ? [] : (findOpenItem(before, id) ?? []),
+    id === 'usual' || id === 'all' ? [] : (findDecidedItem(before, id) ?? []),
   )
   const wanted = new Set([...named, ...taken].flatMap(({ connections }) => connections))
   const isAdmitted = (need: Need): boolean => after.verdictOf(need).kind === 'allowed' && !isDeniedByUser(after, need)
   const isOpen = (need: Need): boolean =>
-    isAdmitted(need) && !wanted.has(need) && !after.decisions.acceptances.has(idOfWideAcceptance(need))
+    isAdmitted(need) &&
+    !wanted.has(need) &&
+    waitOf(after.decisions, need) === undefined &&
+    !after.decisions.acceptances.has(idOfWideAcceptance(need))
   const ended = [...after.clusterNeeds.all.values()].flatMap((need) => {
     if (!hasLine(after, need) || isOpen(need)) return []
     return namespacesOf(need).map((namespace) => ({ namespace, need }))
@@ -53,11 +57,12 @@ export function updateQuestions(
   const questions = suspicious
     .filter((need) => need.source.kind !== 'public' && isOpen(need))
     .flatMap((need) => questionLines(after, need))
+  const waited = [...wanted].filter((need) => waitOf(before.assessment.decisions, need))
   const added = editDecisions(removed.workspace, [
     ...questions,
     ...acceptanceLines(
       after,
-      suspicious.filter((need) => wanted.has(need)),
+      [...suspicious, ...waited].filter((need) => wanted.has(need)),
     ),
   ])
   return { workspace: added.workspace, paths: joinPaths(removed.paths, added.paths) }
@@ -70,9 +75,9 @@ function hasLine({ decisions }: Pick<ClusterAssessment, 'decisions'>, need: Need
   )
 }
 
-function mayBeOfIntruder({ section, facts }: ListedItem): boolean {
+function mayBeOfIntruder({ section, kind, facts }: ListedItem): boolean {
   return (
-    section === 'suspicious' ||
+    (section === 'suspicious' && kind !== 'fragile') ||
     (section === 'blocked' && facts.some(({ kind }) => kind === 'undeclared' || kind === 'scan'))
   )
 }

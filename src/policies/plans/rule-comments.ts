@@ -7,9 +7,6 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { countUse } from '#policies/needs/count-use'
 import type { Need } from '#policies/needs/need'
 
-/** Follows the id in the comment of a rule that `--allow usual` or `--allow all` wrote. */
-export const bulkNote = 'taken in bulk'
-
 const maxDeclarations = 3
 
 /** The first element is about the record, and the others name the declarations. */

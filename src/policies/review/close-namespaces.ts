@@ -7,6 +7,7 @@ import type { Instant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
+import type { TeamOptions } from '#policies/assessment/collect-evidence'
 import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import { rememberedDirections, type Workspace } from '#policies/assessment/workspace'
@@ -26,13 +27,14 @@ import { decidePatterns, rejectBrokenGuarantees, writeStoredPatterns } from '#po
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
 import { findOpenItem, only } from '#policies/plans/find-item'
 import { updateQuestions } from '#policies/plans/open-questions'
+import { askedItem, updateWaits } from '#policies/plans/update-waits'
 import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
 import { type Offer, writeOffers } from '#policies/plans/write-baselines'
 import { writeDefaultDeny } from '#policies/plans/write-rules'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
 
-export type ReviewOptions = {
+export type ReviewOptions = TeamOptions & {
   readonly direction?: Direction | undefined
   /** Defaults to 14 days before `now`, or else before the last flow. Pass older flows too, because scheduled jobs need them. */
   readonly since?: Instant | undefined
@@ -62,7 +64,9 @@ export type Outcome = Omit<Review, 'items'> &
     readonly allowedNow?: readonly StatedPattern[]
   }
 
-type Setting = ReviewOptions & Choices & { readonly assess: Assessor; readonly namespace?: string | undefined }
+type Setting = ReviewOptions &
+  Choices &
+  Pick<Review, 'shown'> & { readonly assess: Assessor; readonly namespace?: string | undefined }
 
 export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<string>, options: Setting): Outcome {
   // The steps below take ids out of the choices, which must not move a reason to `usual`.
@@ -115,10 +119,13 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
   }
   let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
+  const seen = setting.shown ?? { listing: before, ids: new Set(choiceVerbs.flatMap((verb) => setting[verb] ?? [])) }
+  before = { ...before, shown: setting.shown }
+  for (const id of setting.ask ?? []) askedItem(before, id)
   const families = before.items
     .flatMap(offersOf)
     .filter((offer) => offer.patterns !== undefined && setting.allow?.some((id) => hasId(offer, id)))
-  if (families.length > 0) return decideFamilies(given, judged, setting, families)
+  if (families.length > 0) return decideFamilies(given, judged, { ...setting, shown: seen }, families)
   if (isRepair(before, setting)) return repair(given, closing, judged, setting)
   const shown = before
   // A baseline comes first, so that no rule is written which it covers.
@@ -129,7 +136,7 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
       offered.flatMap(({ offer }) => offer ?? []),
       [...judged],
     )
-    before = undecided(assess(closing.workspace, judged), closing, given.workspace)
+    before = { ...undecided(assess(closing.workspace, judged), closing, given.workspace), shown: seen }
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
   const notes =
@@ -137,7 +144,7 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
       ? []
       : [...judged].map((namespace) => ({ namespace, line: `direction ${namespace} ${direction}` }))
   const { taken, settled, leftOut, ...decided } = applyDecisions(before, { ...setting, allow }, assess, notes)
-  const { workspace, paths } = updateQuestions(shown, assess(decided.workspace, judged), setting, taken)
+  const { workspace, paths } = updateOpenLines(shown, assess(decided.workspace, judged), setting, taken)
   // The default deny of a template is written by hand.
   const isWritten = (namespace: string): boolean => viewOf(given, namespace).parsed.templated.length === 0
   const assumed = new Map([...closing.assumed].filter(([namespace]) => !isWritten(namespace)))
@@ -152,6 +159,19 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
     repeatable: repeatableOf(shown, setting),
     edited: { workspace, paths: joinPaths(written, decided.paths, paths) },
   }
+}
+
+/** Updates the lines of the connections that work without a decision: those that wait, and those behind a wider rule. */
+function updateOpenLines(
+  before: Review,
+  after: ClusterAssessment,
+  setting: Setting,
+  taken: readonly ListedItem[],
+): Edited {
+  const waits = updateWaits(before, after, setting)
+  const between = waits.paths.size === 0 ? after : setting.assess(waits.workspace, after.judged)
+  const { workspace, paths } = updateQuestions(before, between, setting, taken)
+  return { workspace, paths: joinPaths(waits.paths, paths) }
 }
 
 /** Stores the pattern of each family, and then allows its members, whom the user has seen. */
@@ -200,8 +220,9 @@ function decideFamilies(
 }
 
 /** A setting declares its connection in every cluster, so only the others need a pattern there. */
-function repeatableOf(review: Review, { allow = [] }: Choices): readonly string[] {
+function repeatableOf(review: Review, { allow = [], ask = [] }: Choices): readonly string[] {
   const patterns = allow
+    .filter((id) => !ask.includes(id))
     .flatMap((id) => (id === 'all' || id === 'usual' ? [] : (findOpenItem(review, id) ?? [])))
     .filter(({ kind, widening }) => kind === 'denied' && widening === undefined)
     .flatMap(({ connections }) => connections)
@@ -226,7 +247,7 @@ function repair(
   const judged = new Set([...started].filter((namespace) => !closing.assumed.has(namespace)))
   const before = undecided(setting.assess(given.workspace, judged), closing, given.workspace)
   const decided = applyDecisions(before, setting, setting.assess, [])
-  const { workspace, paths } = updateQuestions(before, setting.assess(decided.workspace, judged), setting, [])
+  const { workspace, paths } = updateOpenLines(before, setting.assess(decided.workspace, judged), setting, [])
   const after = undecided(setting.assess(workspace, judged), closing, workspace)
   rejectBrokenGuarantees(before.assessment, after.assessment)
   return {

@@ -4,11 +4,13 @@ import { printRef } from '#base/finding'
 import { parseIp } from '#base/ip'
 import { type Assessed, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { type ItemKind, idOfNeed } from '#policies/decisions/ids'
+import { waitDays } from '#policies/decisions/waits'
 import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
-import type { Choice } from '#policies/items/choices'
+import type { AnswerVerb, Choice } from '#policies/items/choices'
 import { type Fact, type RecordedTraffic, recordedTrafficOf } from '#policies/items/facts'
-import type { AnySituation, Item, RulePart } from '#policies/items/item'
+import { type AnySituation, canWait, type Item, type RulePart } from '#policies/items/item'
 import { admittedBy } from '#policies/items/offer'
+import { teamsOf } from '#policies/items/teams'
 import type { End, Need } from '#policies/needs/need'
 import type { ReviewSection } from '#wire/review-sections'
 
@@ -20,6 +22,10 @@ export type ReviewItem<Situation extends AnySituation> = {
   readonly kind: ItemKind
   readonly section: ReviewSection
   readonly title: string
+  /** The teams that can answer for it. */
+  readonly owners: readonly string[]
+  /** Whether `--ask` takes its id, also if its choices do not list that. */
+  readonly canWait: boolean
   /** The first fact has the item's code as its kind. */
   readonly facts: readonly [Situation, ...Fact[]]
   readonly choices: readonly ReviewChoice[]
@@ -32,7 +38,8 @@ export type ReviewItem<Situation extends AnySituation> = {
 }
 
 /** `args` are the words of `policy review` that make this choice. */
-export type ReviewChoice = Required<Choice> & {
+export type ReviewChoice = Omit<Required<Choice>, 'verb'> & {
+  readonly verb: AnswerVerb
   readonly id: string
   readonly args: readonly string[]
   /** What its new rules admit, each as a pattern where the grammar has words for it. */
@@ -73,8 +80,10 @@ export function describeItem<Situation extends AnySituation>(
   const wider = [...allowing, ...furtherOffers.flatMap((offer) => choicesOf(view, offer))]
   const own = choicesOf(view, item)
   const recorded = recordedTrafficOf(item.connections)
-  return {
+  return withAskingChoice({
     id,
+    owners: teamsOf(view, item.connections, view.namespace),
+    canWait: !view.input.isApplied && canWait(item),
     ...(item.offerId !== undefined && { offerId: item.offerId }),
     code: situation.kind,
     kind,
@@ -86,6 +95,43 @@ export function describeItem<Situation extends AnySituation>(
     connections: item.connections.slice(0, maxConnections).map(describeConnection),
     ...(recorded && { recorded }),
     rules: item.parts.map((part) => placeOf(view, part)),
+  })
+}
+
+/** Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's. */
+function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described): Described {
+  const [, ...facts] = item.facts
+  const isDoubtful =
+    item.section === 'question' &&
+    item.code === 'connection-denied' &&
+    facts.some((fact) => fact.kind === 'unusual' && (fact.why === 'new-client' || fact.why === 'stopped')) &&
+    !facts.some(({ kind }) => kind === 'declared')
+  const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
+  if (asking === undefined) return item
+  const isSuggested =
+    !item.choices.some((own) => own.isSuggested) &&
+    !asking.risks.some(({ kind }) => kind === 'admits-denied' || kind === 'moved-to-internet')
+  return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
+}
+
+/** Returns the choice that writes the item's own rule, or its addresses if that would undo a denial, and asks its owner. */
+export function askingChoiceOf(item: ReviewItem<AnySituation>): ReviewChoice | undefined {
+  const narrow = item.choices.filter(
+    ({ verb, id, effect }) =>
+      verb === 'allow' && (id === (item.offerId ?? item.id) || effect.kind === 'allow-addresses'),
+  )
+  const allowing = narrow.find(({ risks }) => !risks.some(({ kind }) => kind === 'admits-denied')) ?? narrow[0]
+  if (!item.canWait || allowing === undefined) return undefined
+  const { id, effect, risks } = allowing
+  const range = effect.kind === 'allow-range' ? effect.admits : null
+  const widerRule = effect.kind === 'allow-internet' ? `the internet on port ${effect.port}` : range
+  return {
+    ...allowing,
+    verb: 'ask',
+    args: ['--ask', id],
+    effect: { kind: 'ask-owner', owner: item.owners.join(', '), days: waitDays, widerRule },
+    risks: risks.filter(({ kind }) => kind !== 'may-be-intruder'),
+    isSuggested: false,
   }
 }
 

@@ -19,6 +19,7 @@ import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
+import { isWaitingInTime } from '#policies/items/codes/connection-waiting'
 import { isViolatedBesideFiles } from '#policies/items/codes/guarantee-violated'
 import { trialsOf } from '#policies/items/codes/trial-forgotten'
 import { type Item, type ListedItem, namespacesOfItem } from '#policies/items/item'
@@ -134,7 +135,9 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     period: period ?? null,
     ...(covered && { covered }),
     needs: { ...countNeeds(view.needs.map((need) => view.verdictOf(need).kind)), decided, obsolete },
-    items: items.flatMap((item) => (item.namespace === namespace ? describeItem(view, item) : [])),
+    items: items.flatMap((item) =>
+      item.namespace === namespace && !isWaitingInTime(item) ? describeItem(view, item) : [],
+    ),
     sharedItems: items.flatMap((item) => (item.namespace !== namespace && isBlocking(item) ? item.id : [])),
     findings: [
       ...blind,

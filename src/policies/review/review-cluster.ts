@@ -21,13 +21,17 @@ import { podEndsOf } from '#policies/patterns/pattern'
 import type { Choices } from '#policies/plans/choose-items'
 import { namespacesInChoices } from '#policies/plans/choose-patterns'
 import type { Edited } from '#policies/plans/edit-workspace'
+import { withAskedAllowed } from '#policies/plans/update-waits'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
 import { directions } from '#policies/standing/judge-need'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { keepClusterClosed } from './keep-cluster-closed'
 import { namespacesToStart } from './namespaces-to-start'
+import { expandAnswers, hasTableIds } from './questions/expand-answers'
+import { listQuestions } from './questions/list-questions'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
+import { rejectUnknownTeam } from './team-sheet'
 
 export type ClusterRequest = ReviewOptions & {
   /** Reviews only this namespace, and starts it. */
@@ -66,13 +70,26 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
     finish(findings) {
       const evidence = collection.finish(findings)
       const assess = createAssessor(evidence)
+      rejectUnknownTeam(evidence)
       return (choices, earlier) => {
         const filesOf = (name: string): NamespaceInput => earlier?.get(name) ?? inputOf(name)
-        const setting = { ...request, ...choices, inputOf: filesOf, assess, findings, applied: context }
-        return namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
+        const given = { ...request, ...choices, inputOf: filesOf, assess, findings, applied: context }
+        const review = (setting: Setting): ClusterReview =>
+          namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
+        if (!hasTableIds(given)) return review(withAskedAllowed(given))
+        const shown = review({ ...given, allow: [], deny: [], remove: [], ask: [], except: undefined })
+        return review(withAskedAllowed(expandAnswers(given, listQuestions(shown.outcome, shownReportsOf(shown)))))
       }
     },
   }
+}
+
+/** The reports whose items the review lists. Those of a namespace that stays open are only a preview. */
+export function shownReportsOf({
+  reports,
+  isCluster,
+}: Pick<ClusterReview, 'reports' | 'isCluster'>): readonly NamespaceReport[] {
+  return reports.filter(({ affectsStatus, written }) => !isCluster || affectsStatus || written.length > 0)
 }
 
 type Setting = ClusterRequest & Choices & Pick<ReportSetting, 'findings' | 'applied'> & { readonly assess: Assessor }

@@ -11,10 +11,14 @@ import { isWorseVerdict } from '#policies/standing/judge-need'
 import { type AcceptedRisk, describeAcceptances } from './accepted-risks'
 import { type CheckedDenial, checkDenials } from './checked-denials'
 import { type Exposure, measureExposure } from './exposure'
+import { listWaiting, type Waiting } from './list-waiting'
 import { type PatternSummary, summarizePatterns } from './pattern-summary'
+import { listQuestions } from './questions/list-questions'
+import type { Question } from './questions/question'
 import type { NamespaceReport, ReviewStatus } from './report-namespace'
-import type { ClusterReview } from './review-cluster'
+import { type ClusterReview, shownReportsOf } from './review-cluster'
 import { findStoppingTraffic, type StoppingTraffic } from './stopping-traffic'
+import { describeTeam, type TeamSheet } from './team-sheet'
 import { describeWideAccess, titleOfBaseline, type WideAccess } from './wide-access'
 
 export type Review = {
@@ -27,6 +31,11 @@ export type Review = {
   readonly reports: readonly NamespaceReport[]
   readonly exposure: { readonly applied: Exposure; readonly files: Exposure }
   readonly summary: Summary
+  /** Those with the topic `optional` do not affect the status. */
+  readonly questions: readonly Question[]
+  readonly waiting: readonly Waiting[]
+  /** Set if the review is for one team. */
+  readonly sheet?: TeamSheet
 }
 
 export type Summary = {
@@ -54,6 +63,9 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
     isCluster,
     hasFiles: [...assessment.workspace.values()].some(({ isApplied }) => !isApplied),
     reports,
+    questions: listQuestions(outcome, shownReportsOf({ reports, isCluster })),
+    waiting: listWaiting(assessment),
+    ...(assessment.owner !== undefined && { sheet: describeTeam(assessment, assessment.owner) }),
     exposure: { applied: today.policyIndex === assessment.policyIndex ? files : measureExposure(today, scope), files },
     summary: {
       stopping: findStoppingTraffic(

@@ -28,6 +28,10 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
       return `Allow every server on the internet, on port ${effect.port}.`
     case 'allow-range':
       return `Allow ${effect.admits}, which is more than the record shows.${wordExceptedPorts(effect.exceptPorts)}`
+    case 'ask-owner': {
+      const rule = effect.widerRule === null ? '' : ` through a rule for ${effect.widerRule}`
+      return `Ask team ${effect.owner}. It is allowed meanwhile${rule}, and the answer is due in ${effect.days} days.`
+    }
     case 'allow-name':
       return 'Add a rule for the name, which holds when its address changes.'
     case 'allow-family':

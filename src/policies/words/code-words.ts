@@ -79,15 +79,25 @@ const wordings: Wordings = {
     ],
     accepting: 'Keep the rule. What you blocked goes on working.',
   }),
-  'connection-undecided': ({ wasListed }) => ({
+  'connection-undecided': ({ wasListed, wasTakenInBulk }) => ({
     facts: [
       why(
         wasListed
           ? 'a wider rule that you allowed lets it through, and you have not decided it'
-          : 'it is new or rare, and a rule for the internet lets it through',
+          : `it is new or rare, and ${wasTakenInBulk ? 'its rule was taken in bulk, so it does not affect the verdict' : 'a rule for the internet lets it through'}`,
       ),
     ],
     accepting: 'Allow it. It keeps working through that rule.',
+  }),
+  'connection-waiting': ({ owner, since, dueOn, daysLeft, places }) => ({
+    facts: [
+      why(
+        `team ${owner} was asked about it on ${since}, and the answer ${daysLeft < 0 ? 'was' : 'is'} due on ${dueOn}`,
+      ),
+      note(daysLeft < 0 ? 'it still works' : 'it works meanwhile, and after that date the review fails'),
+      { label: 'Line', text: `deleting ${joinWithLimit(places, 3)} also keeps it for good` },
+    ],
+    accepting: 'Allow it for good. It keeps its present rule.',
   }),
   'connection-unknown': ({ reason }) => ({
     facts: [why('Portolan cannot tell whether the policies allow it'), note(reason)],

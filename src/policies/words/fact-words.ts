@@ -115,7 +115,7 @@ const purposes = {
   'delete-policy': 'delete it from the cluster:',
 } as const
 
-function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }: RecordedTraffic): string {
+export function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }: RecordedTraffic): string {
   const when =
     days.length === 1
       ? `on only one day, from ${minuteOf(firstSeen)}`

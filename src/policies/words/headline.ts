@@ -23,7 +23,7 @@ export function wordHeadline(review: Review, items: readonly AnyItem[]): readonl
       : [...outage, wordReadyCluster(review), ...wordOpenDirections(review)]
   if (status === 'not-started') return [...outage, wordProgress(reports)]
   const shared = only?.sharedItems.length ? [`Another namespace lists ${joinWithLimit(only.sharedItems, 5)}.`] : []
-  const causes = [...countItems(items), ...shared]
+  const causes = [...countItems(review, items), ...shared]
   const [first = '', ...others] = causes.length > 0 ? causes : [reasonOfStatus(review, items)]
   return only === undefined
     ? [...outage, first, ...others, wordProgress(reports)]
@@ -34,7 +34,10 @@ function scopeOf({ namespace, directions }: NamespaceReport): string {
   return directions.length === 1 ? `${namespace}, ${directions[0]} only` : namespace
 }
 
-function countItems(items: readonly AnyItem[]): readonly string[] {
+/** With more items than this, a review speaks of its questions, and prints only the first ones. */
+export const maxListedItems = 20
+
+function countItems(review: Review, items: readonly AnyItem[]): readonly string[] {
   const inSection = (section: AnyItem['section']): readonly AnyItem[] =>
     items.filter((item) => item.section === section)
   const blocked = inSection('blocked').reduce(
@@ -52,16 +55,19 @@ function countItems(items: readonly AnyItem[]): readonly string[] {
   const sentences = [
     ...(blocked > 0 ? [`${counted(blocked, 'connection is', 'connections are')} blocked.`] : []),
     ...(violated > 0 ? [`${counted(violated, 'guarantee is', 'guarantees are')} violated.`] : []),
-    ...(questions > 0 ? [wordQuestions(questions, inSection('suspicious').length)] : []),
+    ...(questions > 0 ? [wordQuestions(questions, inSection('suspicious').filter(isBlocking).length)] : []),
     ...(usual > 0 ? [`${counted(usual, 'usual connection has', 'usual connections have')} no rule yet.`] : []),
+    ...(questions > maxListedItems
+      ? [`They make ${counted(review.questions.filter(({ topic }) => topic !== 'optional').length, 'question')}.`]
+      : []),
   ]
   return sentences.length > 0 ? sentences : ['The default deny is missing.']
 }
 
 function wordQuestions(questions: number, suspicious: number): string {
   if (suspicious === 0) return `${counted(questions, 'item')} to decide.`
-  if (suspicious === questions) return `${counted(suspicious, 'suspicious item')} to decide.`
-  return `${counted(questions, 'item')} to decide, ${printCount(suspicious)} of them suspicious.`
+  if (suspicious === questions) return `${counted(suspicious, 'unexplained item')} to decide.`
+  return `${counted(questions, 'item')} to decide, ${printCount(suspicious)} of them unexplained.`
 }
 
 /** The reason for a status that no blocking item explains. */

@@ -38,10 +38,12 @@ function wordSharedFacts({ facts: [, ...facts] }: AnyItem, days: string | undefi
   )
 }
 
-/** The suggested choice comes first. For a suspicious connection, no choice that allows it does. */
+/** The suggested choice comes first, and Block for an unexplained connection. Ask comes last, so that it shifts no digit. */
 export function orderedChoices({ choices, section }: AnyItem): readonly ReviewChoice[] {
-  const rankOf = ({ isSuggested, verb }: ReviewChoice): number =>
-    isSuggested ? 0 : section === 'suspicious' && verb === 'allow' ? 2 : 1
+  const rankOf = ({ isSuggested, verb }: ReviewChoice): number => {
+    if (verb === 'ask') return 3
+    return isSuggested ? 0 : section === 'suspicious' && verb === 'allow' ? 2 : 1
+  }
   return choices.toSorted((a, b) => rankOf(a) - rankOf(b))
 }
 
@@ -68,7 +70,7 @@ export function wordPlaces(rules: readonly RulePlace[]): string {
 
 const [minDays, maxDays] = [3, 21]
 
-function markDays({ days }: RecordedTraffic, { from, until }: Period): string | undefined {
+export function markDays({ days }: RecordedTraffic, { from, until }: Period): string | undefined {
   const [first, last] = [Math.floor(from / dayMicros), Math.floor(until / dayMicros)]
   const length = Math.min(maxDays, last - first + 1)
   if (length < minDays) return undefined

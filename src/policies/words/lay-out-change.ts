@@ -22,6 +22,7 @@ import {
   wordBlocked,
   wordConnections,
   wordFinding,
+  wordWaiting,
   wordWideAccess,
   wordWritten,
 } from './summary-words'
@@ -130,6 +131,11 @@ function layOutSummary(
     ...field(
       'Suspicious',
       wordConnections(summary.suspicious, () => ' is new or rare, and a new rule allows it'),
+    ),
+    ...field('Waiting', summary.waiting.map(wordWaiting)),
+    ...field(
+      'Answered',
+      summary.answered.map(({ title, owner }) => `${title} no longer waits for team ${owner}`),
     ),
     ...field('Wide', [...wordWideAccess(summary.wide, all), ...wordBaselines(summary.baselines)]),
     ...field(

@@ -96,7 +96,7 @@ function foldEqualItems(same: readonly [PlacedItem, ...PlacedItem[]]): readonly 
 }
 
 /** More usual items than this are summarized. */
-export const maxUsual = 12
+const maxUsual = 12
 
 function layOutUsual(items: readonly AnyItem[], { isWide, listsUsual }: ItemOptions): readonly Block[] {
   if (isWide) return items.map((item) => layOutItem({ item, period: null }, true))
@@ -107,7 +107,7 @@ function layOutUsual(items: readonly AnyItem[], { isWide, listsUsual }: ItemOpti
   return [{ kind: 'rows', rows: [...summarizeUsual(items), ...selectors, caution].map((text) => ({ text })) }]
 }
 
-export const usualCaution = 'An intruder who was there from the start looks usual too.'
+export const usualCaution = 'An intruder who was there in the first three days of the record looks usual too.'
 
 /** The rows without their ids. */
 export function wordUsualRows(items: readonly AnyItem[]): readonly string[] {

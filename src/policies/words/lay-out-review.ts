@@ -6,14 +6,18 @@ import { compareText, joinWithLimit } from '#base/text'
 import { printLength } from '#flows/recorded-period'
 import { coveredPart, printCoveredPeriod } from '#policies/coverage/covered-time'
 import type { ApplyPlan } from '#policies/review/apply-plan'
+import { rowOfWaiting } from '#policies/review/list-waiting'
 import type { NamespaceReport, StatedDecision } from '#policies/review/report-namespace'
+import { shownReportsOf } from '#policies/review/review-cluster'
 import type { StoppingTraffic } from '#policies/review/stopping-traffic'
 import type { Review } from '#policies/review/summarize-review'
-import { isBlocking } from '#wire/review-sections'
+import { isBlocking, sectionHeadings } from '#wire/review-sections'
 import { layOutApplyPlan } from './apply-words'
 import { denialResults, layOutDenials } from './denial-words'
-import { isOnTrial, wordHeadline } from './headline'
+import { isOnTrial, maxListedItems, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
+import { layOutQuestions } from './lay-out-questions'
+import { layOutSheet } from './lay-out-sheet'
 import { type Block, countLines, field, gap } from './layout'
 import { type Commands, layOutNextStep } from './next-step'
 import { lacksDefaultDeny, layOutPatternSummary, layOutTrialWarning } from './pattern-words'
@@ -26,6 +30,7 @@ import {
   wordBaselines,
   wordBlocked,
   wordFinding,
+  wordWaiting,
   wordWideAccess,
   wordWritten,
 } from './summary-words'
@@ -35,6 +40,10 @@ export type ReviewLayout = ItemOptions &
   Commands & {
     readonly written: readonly string[]
     readonly deleted: readonly string[]
+    /** Set for a terminal, which gets only the first questions of a long review. */
+    readonly isBrief?: boolean
+    /** Set if this command has made decisions. */
+    readonly hasDecided?: boolean
     /** Absent without files. */
     readonly apply?: ApplyPlan | undefined
     /** Replaces the next decision if nothing was recorded. */
@@ -45,6 +54,7 @@ export type ReviewLayout = ItemOptions &
 const maxLinesBeforeSummary = 16
 
 export function layOutReview(review: Review, layout: ReviewLayout): readonly Block[] {
+  if (review.sheet !== undefined) return layOutSheet(review, review.sheet, layout)
   const placed = listedItems(review)
   const items = placed.map(({ item }) => item)
   const verdict = verdictBlock(review.status, wordHeadline(review, items))
@@ -52,7 +62,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...field('Wrote', wordWritten(layout.written)),
     ...field('Deleted', layout.deleted),
     ...(review.isCluster && (layout.isWide || !review.hasFiles) ? [namespaceTable(review.reports, layout.isWide)] : []),
-    ...layOutItems(placed, layout),
+    ...(layout.isBrief ? layOutBriefly(review, placed, layout) : layOutItems(placed, layout)),
     gap,
     ...layOutFindings(review, layout.isWide),
   ]
@@ -77,13 +87,34 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
   ]
 }
 
-function shownReports({ reports, isCluster }: Review): readonly NamespaceReport[] {
-  return reports.filter(({ affectsStatus, written }) => !isCluster || affectsStatus || written.length > 0)
+const firstQuestions = 3
+
+/** A long review has its first questions. After a decision, the optional items are only counted, because they are no news. */
+function layOutBriefly(review: Review, placed: readonly PlacedItem[], layout: ReviewLayout): readonly Block[] {
+  const isOptional = ({ item }: PlacedItem): boolean => !isBlocking(item) && item.section !== 'baseline'
+  const [optional, required] = [placed.filter(isOptional), placed.filter((one) => !isOptional(one))]
+  const unusual = required.filter(({ item }) => item.section !== 'usual').length
+  const listsOptional =
+    unusual + optional.length <= maxListedItems && (!layout.hasDecided || optional.length <= firstQuestions)
+  // With --fail-on unused, they are the cause of the verdict.
+  if (listsOptional || (required.length === 0 && review.status === 'not-ready')) return layOutItems(placed, layout)
+  const questions = review.questions.filter(({ topic }) => topic !== 'optional')
+  const counts = [...groupBy(optional, ({ item }) => item.section)].map(
+    ([section, own]) => `${sectionHeadings[section]}: ${printCount(own.length)}`,
+  )
+  return [
+    ...(unusual > maxListedItems ? layOutQuestions(questions, firstQuestions) : layOutItems(required, layout)),
+    gap,
+    ...field(
+      'Optional',
+      counts.length === 0 ? [] : [...counts, 'These do not affect the verdict. -o wide lists them.'],
+    ),
+  ]
 }
 
 /** The items that the user is asked about, the most urgent first. */
 export function listedItems(review: Review): readonly PlacedItem[] {
-  return sortItems(shownReports(review).flatMap(({ items, period }) => items.map((item) => ({ item, period }))))
+  return sortItems(shownReportsOf(review).flatMap(({ items, period }) => items.map((item) => ({ item, period }))))
 }
 
 /** An item or the summary states these too. */
@@ -96,7 +127,7 @@ const repeatedFindings: ReadonlySet<string> = new Set([
 
 /** Each warning once, with its namespaces unless it concerns all of them. */
 export function layOutFindings(review: Review, isWide: boolean): readonly Block[] {
-  const reports = shownReports(review)
+  const reports = shownReportsOf(review)
   const isShown = ({ code }: Finding): boolean =>
     !repeatedFindings.has(code) || (isWide && code === 'review.open-accepted')
   const all = reports.flatMap(({ namespace, findings }) =>
@@ -153,6 +184,7 @@ export function layOutSummaryFields(
     ),
     ...field('Will stop', compares ? wordStopping(summary.stopping, maxLines) : []),
     ...layOutDenials(summary.denials, maxLines),
+    ...field('Waiting', wordWaits(review, maxLines, namesFlags)),
     ...field('Still wide', [
       ...firstLines(wide, maxLines + 2),
       ...(open.length === 0
@@ -162,6 +194,13 @@ export function layOutSummaryFields(
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
     ...layOutPatternSummary(summary.patterns, maxLines, lacksDefaultDeny(review)),
   ]
+}
+
+function wordWaits({ waiting }: Review, maxLines: number, namesFlags: boolean): readonly string[] {
+  const rows = waiting.map(rowOfWaiting)
+  const teams = [...groupBy(rows, ({ owner }) => owner)].map(([owner, own]) => `${owner} (${own.length})`)
+  const advice = `--owner NAME -o md prints the sheet to send to ${joinWithLimit(teams, 12)}`
+  return [...firstLines(rows.map(wordWaiting), maxLines), ...(namesFlags && rows.length > 0 ? [advice] : [])]
 }
 
 function wordRecord({ reports, isCluster }: Review): readonly string[] {
@@ -219,7 +258,7 @@ function cellsOf(report: NamespaceReport): readonly string[] {
 
 /** The reports have these only if the review was asked to list them. */
 function layOutAudit(review: Review): readonly Block[] {
-  const reports = shownReports(review)
+  const reports = shownReportsOf(review)
   const table = (text: string, columns: readonly string[], all: readonly (readonly string[])[]): readonly Block[] => {
     const rows = [...new Map(all.map((row) => [row.join('\n'), row])).values()]
     return rows.length === 0
@@ -251,6 +290,13 @@ function layOutAudit(review: Review): readonly Block[] {
   return [
     ...table('Denied, but not shown to fail', ['Connection', 'With these policies'], denied(false)),
     ...table('Blocked on purpose', ['Connection', 'With these policies'], denied(true)),
+    ...table(
+      'Waiting for an owner',
+      ['Connection', 'Owner', 'Asked on', 'Due on'],
+      (isAudit ? review.waiting : [])
+        .map(rowOfWaiting)
+        .map(({ title, owner, since, dueOn }) => [title, owner, since, dueOn]),
+    ),
     ...table('Accepted risks', ['Item'], decided('accept')),
     ...table(
       'Who may reach whom, besides cluster DNS',

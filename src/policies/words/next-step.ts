@@ -50,7 +50,7 @@ export function layOutNextStep(items: readonly AnyItem[], { command, clusterComm
     return offersUsual ? [next('Next', 'Write the usual rules and the default deny:', `${command} --allow usual`)] : []
   if (question === undefined && !offersUsual) return []
   return [
-    next('Next', 'Decide one item at a time:', `${command} -i`),
+    next('Next', 'Answer one question at a time, here or with --web in a browser:', `${command} -i`),
     {
       kind: 'field',
       label: '',

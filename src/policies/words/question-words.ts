@@ -1,89 +1,232 @@
-/** The questions of an interactive review: one for each item that takes a decision, and one for all usual connections. */
+/** Puts a question into words: its title, a line for each row, and its answers. Every front end shows this card. */
 
-import type { ChoiceVerb } from '#policies/items/choices'
-import type { Review } from '#policies/review/summarize-review'
-import { isBlocking, sectionHeadings } from '#wire/review-sections'
-import { type AnyItem, orderedChoices, wordItem } from './item-words'
-import { layOutItems, maxUsual, type PlacedItem } from './lay-out-items'
-import { listedItems } from './lay-out-review'
-import type { Block } from './layout'
+import { joinWithLimit } from '#base/text'
+import { waitDays } from '#policies/decisions/waits'
+import type { ReviewChoice } from '#policies/review/describe-item'
+import {
+  type Answer,
+  type AnswerKind,
+  answerKinds,
+  answersOf,
+  clientsOf,
+  idOfQuestion,
+  itemsOf,
+  onlyItemOf,
+  type Question,
+  type QuestionItem,
+  usualId,
+} from '#policies/review/questions/question'
+import { wordRisk } from './choice-words'
+import { note } from './fact-words'
+import { orderedChoices, wordChoice, wordItem } from './item-words'
+import { usualCaution } from './lay-out-items'
+import type { FactLine } from './layout'
 import { counted } from './phrases'
+import { isGeneralRisk, type RowWords, wordOtherCalls, wordRow, wordSigns } from './row-words'
 
-export type Question = {
-  /** The id of its item, or `usual`. */
+export type Card = {
   readonly id: string
-  readonly heading: string
-  /** Its choices are numbered from 1, in the order of `answers`. */
-  readonly blocks: readonly Block[]
-  readonly answers: readonly Answer[]
+  readonly title: string
+  readonly owners: readonly string[]
+  /** Empty for a question about one item, which `facts` describes. */
+  readonly rows: readonly RowWords[]
+  readonly facts: readonly FactLine[]
+  readonly answers: readonly CardAnswer[]
 }
 
-/** `more` replaces the question by those about its members. */
-export type Answer = { readonly verb: ChoiceVerb; readonly id: string } | { readonly more: readonly Question[] }
+/** A letter means the same on every card. A second way to allow an item has only its digit. */
+export type CardAnswer = Omit<Answer, 'kind'> & {
+  readonly letter: (typeof letters)[Answer['kind']] | null
+  readonly text: string
+  readonly risks: readonly string[]
+}
 
-/** The riskiest come first. Items that do not block READY are asked only with `includesHarmless`. */
-export function questionsOf(review: Review, includesHarmless: boolean): readonly Question[] {
-  const asked = listedItems(review).filter(
-    ({ item }) => item.choices.length > 0 && (includesHarmless || isBlocking(item) || item.section === 'baseline'),
-  )
-  const usual = asked.filter(({ item }) => item.section === 'usual')
-  return asked.flatMap((placed) => {
-    if (placed.item.section !== 'usual') return questionOfItem(placed)
-    return placed === usual[0] ? questionOfUsual(usual) : []
+const letters = { allow: 'a', block: 'b', ask: 'o', mixed: 't' } as const
+
+export function wordQuestion(question: Question): Card {
+  const items = itemsOf(question)
+  const owners = [...new Set(items.flatMap((item) => item.owners))].sort()
+  const item = onlyItemOf(question)
+  const common = { id: idOfQuestion(question), owners }
+  if (item === undefined)
+    return {
+      ...common,
+      title: titleOf(question),
+      rows: question.rows.map((row) => wordRow(question, row)),
+      facts: [...wordOtherCalls(question), ...notesOf(question)],
+      answers: answersOf(question).map((answer) => wordAnswer(question, answer, owners)),
+    }
+  const signs = wordSigns(question.rows.flatMap((row) => row.signs)).map(note)
+  const facts = [...wordItem(item, question.period).facts, ...signs, ...wordOtherCalls(question)]
+  return { ...common, title: item.title, rows: [], facts, answers: answersOfItem(question, item) }
+}
+
+/** Returns the decisions of an answer, each with the id of its item. */
+export function decisionsOf({
+  id,
+  verb,
+  picks,
+}: CardAnswer): readonly (Pick<ReviewChoice, 'verb' | 'id'> & { readonly item: string })[] {
+  if (id === usualId) return [{ verb, id, item: usualId }]
+  return picks.map(({ item, choice }) => ({ verb: choice.verb, id: choice.id, item: item.id }))
+}
+
+function answersOfItem({ rows: [row] }: Question, item: QuestionItem): readonly CardAnswer[] {
+  const choiceOf = (kind: AnswerKind): ReviewChoice | undefined => row?.choices[kind]?.[0]
+  return [...new Set([...orderedChoices(item), choiceOf('ask') ?? []].flat())].map((choice) => {
+    const kind = answerKinds.find((one) => choiceOf(one) === choice)
+    const { text, risks } = wordChoice(item, { ...choice, isSuggested: false })
+    const isProposed = kind !== undefined && kind === row?.proposed
+    return {
+      verb: choice.verb,
+      id: choice.id,
+      letter: kind ? letters[kind] : null,
+      text,
+      risks,
+      isProposed,
+      picks: [{ item, choice }],
+    }
   })
 }
 
-function questionOfItem({ item, period }: PlacedItem): Question {
-  const block = wordItem(item, period)
-  return {
-    id: item.id,
-    heading: sectionHeadings[item.section],
-    blocks: [{ ...block, choices: block.choices.map((choice, at) => ({ ...choice, flags: String(at + 1) })) }],
-    answers: orderedChoices(item).map(({ verb, id }) => ({ verb, id })),
+function titleOf({ topic, rows }: Question): string {
+  const asked = itemsOf({ rows: rows.filter(({ isNeighbor }) => !isNeighbor) })
+  const clients = clientsOf(asked)
+  const connections = asked.flatMap((item) => item.connections)
+  switch (topic) {
+    case 'blocked':
+      return `${counted(asked.length, 'client')} of one server were blocked on the same day`
+    case 'overdue':
+      return `${counted(asked.length, 'connection')} have waited for their owner for more than ${waitDays} days`
+    case 'unexplained':
+      if (asked.length === 1) return asked.map(({ title }) => title).join()
+      if (clients.length === 1) return `${clients[0]} made ${counted(connections.length, 'call')} that nothing explains`
+      return `${counted(asked.length, 'call')} to one server that nothing explains`
+    case 'less-unusual':
+      return `${counted(asked.length, 'more call')} that nothing explains, and that look less unusual`
+    case 'new-workloads':
+      return `${joinWithLimit(clients, 3)} appeared during the record, with ${counted(asked.length, 'call')}`
+    case 'groups':
+      return `${counted(rows.length, 'connection')} of pods that belong together, and that more can join`
+    case 'outside-servers':
+      return `${counted(clients.length, 'workload calls', 'workloads call')} ${counted(new Set(connections.map((one) => one.destination)).size, 'outside server')}`
+    case 'entrances':
+      return `${counted(rows.length, 'port')} for webhooks and for clients outside the pods`
+    case 'shared-peers':
+      return `${counted(rows.length, 'rule')} could be shared by every pod`
+    case 'open-rules':
+      return `${counted(rows.length, 'rule')} are open to everyone`
+    case 'unseen':
+      return `The record lacks ${counted(rows.length, 'thing')}`
+    case 'usual':
+      return titleOfUsual(asked)
+    default:
+      return `${counted(asked.length, 'more connection')} have no rule yet`
   }
 }
 
-function questionOfUsual(usual: readonly PlacedItem[], listsUsual = false): Question {
-  const connections = usual.filter(({ item }) => item.kind === 'denied')
-  const rows = layOutItems(usual, { isWide: false, listsUsual }).filter(({ kind }) => kind === 'rows')
-  const { title, allowing } = wordUsualQuestion(usual.map(({ item }) => item))
-  const isSummarized = !listsUsual && usual.length > maxUsual
-  const choices = [
-    allowing,
-    ...(connections.length === 0 ? [] : ['Decide them one at a time.']),
-    ...(isSummarized ? ['List them all, and ask again.'] : []),
-  ]
+function titleOfUsual(items: readonly QuestionItem[]): string {
+  const count = items.filter(({ kind }) => kind === 'denied').length
+  if (count === 0) return 'No connection is left to decide.'
+  return `${counted(count, 'connection recurs, or a setting declares it', 'connections recur, or a setting declares them')}.`
+}
+
+function notesOf(question: Question): readonly FactLine[] {
+  const items = itemsOf(question)
+  if (question.topic === 'usual') return items.some(({ recorded }) => recorded) ? [note(usualCaution)] : []
+  const hasNameWithoutRule = items.some(
+    ({ choices, connections }) =>
+      connections[0]?.destinationKind === 'name' && choices.some(({ effect }) => effect.kind === 'allow-addresses'),
+  )
+  return question.topic === 'outside-servers' && hasNameWithoutRule
+    ? [note('the network plugin cannot filter by name, so a rule has addresses or the whole internet')]
+    : []
+}
+
+function wordAnswer(question: Question, { kind, ...answer }: Answer, owners: readonly string[]): CardAnswer {
+  const risks = answer.picks.flatMap(({ choice }) => choice.risks)
+  // The rows have the particular risks of their proposals.
+  const shown = answer.isProposed
+    ? risks.filter(isGeneralRisk)
+    : risks.filter((risk) => risk.kind !== 'undone-by-wide-rule' && risk.kind !== 'admits-unusual')
+  const firstOfEachKind = shown.filter((risk, at) => shown.findIndex((other) => other.kind === risk.kind) === at)
   return {
-    id: 'usual',
-    heading: sectionHeadings.usual,
-    blocks: [
-      ...rows,
-      {
-        kind: 'item',
-        title,
-        facts: [],
-        choices: choices.map((text, at) => ({ flags: String(at + 1), text, risks: [] })),
-      },
-    ],
-    answers: [
-      { verb: 'allow', id: 'usual' },
-      ...(connections.length === 0 ? [] : [{ more: connections.map(questionOfItem) }]),
-      ...(isSummarized ? [{ more: [questionOfUsual(usual, true)] }] : []),
-    ],
+    ...answer,
+    letter: letters[kind],
+    text: textOf(question, { ...answer, kind }, owners),
+    risks: firstOfEachKind.map(wordRisk),
   }
 }
 
-export function wordUsualQuestion(usual: readonly AnyItem[]): {
-  readonly title: string
-  readonly allowing: string
-  readonly connections: number
-} {
-  const connections = usual.filter(({ kind }) => kind === 'denied').length
-  if (connections === 0)
-    return { title: 'No connection is left to decide.', allowing: 'Write the default deny.', connections }
-  return {
-    title: `${counted(connections, 'connection recurs, or a setting declares it', 'connections recur, or a setting declares them')}.`,
-    allowing: 'Allow them all, so that they keep working.',
-    connections,
+function textOf(question: Question, answer: Answer, owners: readonly string[]): string {
+  const { rows } = question
+  const asked = rows.filter(({ isNeighbor }) => !isNeighbor).length
+  const subject = asked === rows.length ? 'them all' : asked === 1 ? 'row 1' : `rows 1 to ${asked}`
+  const rest = asked === rows.length ? '' : ' The wanted servers get the rules shown.'
+  switch (answer.kind) {
+    case 'mixed':
+      return `Take the proposal of each row: ${wordProposals(rows)}.`
+    case 'ask':
+      return `Ask ${owners.length === 1 ? `team ${owners[0]}` : 'their owners'} about ${subject}. Nothing is blocked, and the answer is due in ${waitDays} days.${rest}`
+    case 'allow':
+      return wordAllowing(question, answer)
+    default:
+      return wordBlocking(question, answer, subject)
   }
+}
+
+const proposalVerbs = { block: 'block', allow: 'allow', ask: 'ask the owner about' } as const
+
+function wordProposals(rows: Question['rows']): string {
+  const parts = answerKinds.flatMap((kind) => {
+    const count = rows.filter(({ proposed, isNeighbor }) => (isNeighbor ? 'allow' : proposed) === kind).length
+    return count === 0 ? [] : `${proposalVerbs[kind]} ${counted(count, 'row')}`
+  })
+  return joinWithLimit(parts, answerKinds.length)
+}
+
+function wordAllowing({ topic }: Question, { picks }: Answer): string {
+  if (topic === 'usual')
+    return picks.some(({ item }) => item.kind === 'denied')
+      ? 'Allow them all, so that they keep working.'
+      : 'Write the default deny.'
+  if (topic === 'unseen') return 'Go on without them. A call that is neither recorded nor declared will fail.'
+  if (topic === 'open-rules') return 'Keep these rules. They go on allowing all of that traffic.'
+  if (topic === 'shared-peers') return 'Write each rule for every pod of every namespace that has a default deny.'
+  const open = clientsOf(picks.flatMap(({ item, choice }) => (choice.effect.kind === 'allow-internet' ? item : [])))
+  const wide =
+    open.length === 0 ? '' : ` ${counted(open.length, 'workload gets', 'workloads get')} the whole internet on a port.`
+  return `Allow them all, so that they keep working.${wide}`
+}
+
+function wordBlocking({ topic, rows }: Question, { picks }: Answer, subject: string): string {
+  if (topic === 'open-rules')
+    return 'Delete these rules. You are then asked about each recorded connection that depended on one.'
+  if (topic === 'shared-peers')
+    return 'Do not share them. This blocks nothing: each recorded connection gets its own rule.'
+  if (topic === 'unseen') return 'Mark them all as unwanted, and add no rule for them.'
+  if (topic === 'blocked') return 'Keep them all blocked.'
+  const neighbors = rows.flatMap((row) => (row.isNeighbor ? (row.choices.block ?? []) : []))
+  const separated = new Set(
+    picks
+      .filter(({ choice }) => choice.verb === 'deny' || choice.effect.kind === 'allow-addresses')
+      .flatMap(({ item }) => item.connections.map(({ destination }) => destination)),
+  )
+  const undone = picks.filter(
+    ({ choice: { effect, risks } }) =>
+      effect.kind === 'mark-unwanted' ||
+      risks.some((risk) => 'servers' in risk && !risk.servers.every((server) => separated.has(server))),
+  )
+  if (undone.length > 0) {
+    const titles = joinWithLimit(
+      undone.map(({ item }) => item.title),
+      3,
+    )
+    const others =
+      picks.filter(({ choice }) => choice.verb === 'deny').length > undone.length ? ' The others fail.' : ''
+    return `Mark ${subject} as unwanted. The rule for a wanted server still lets ${titles} through, so the review asks again.${others}`
+  }
+  return neighbors.length === 0
+    ? 'Block them all. They fail once the policies are enforced.'
+    : `Block ${subject}. The network plugin cannot filter by name, so the wanted servers then get only their recorded addresses.`
 }

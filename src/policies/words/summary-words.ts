@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { AcceptedRisk, RiskKind } from '#policies/review/accepted-risks'
 import type { Exposure } from '#policies/review/exposure'
+import type { WaitingRow } from '#policies/review/list-waiting'
 import type { ReviewStatus } from '#policies/review/report-namespace'
 import type { RecordedConnection } from '#policies/review/stopping-traffic'
 import type { WideAccess } from '#policies/review/wide-access'
@@ -145,4 +146,8 @@ const maxWritten = 8
 
 export function wordWritten(written: readonly string[]): readonly string[] {
   return written.length > maxWritten ? [...written.slice(0, 3), `and ${written.length - 3} more`] : written
+}
+
+export function wordWaiting({ title, owner, daysLeft }: WaitingRow): string {
+  return `${title} is allowed until team ${owner} answers (${daysLeft < 0 ? 'overdue' : `${counted(daysLeft, 'day')} left`})`
 }

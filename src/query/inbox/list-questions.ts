@@ -1,17 +1,18 @@
 /** The inbox of a review: one question for each item, and one for all usual connections. */
 
-import type { ChoiceVerb } from '#policies/items/choices'
+import type { AnswerVerb } from '#policies/items/choices'
 import type { ReviewConnection } from '#policies/review/describe-item'
+import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
 import { type AnyItem, orderedChoices, wordItem } from '#policies/words/item-words'
-import { type PlacedItem, usualCaution, wordUsualRows } from '#policies/words/lay-out-items'
+import { type PlacedItem, wordUsualRows } from '#policies/words/lay-out-items'
 import { listedItems } from '#policies/words/lay-out-review'
 import type { FactLine } from '#policies/words/layout'
-import { wordUsualQuestion } from '#policies/words/question-words'
+import { wordQuestion } from '#policies/words/question-words'
 import { isBlocking, type ReviewSection } from '#wire/review-sections'
 import { createNeighborFinder, type Neighbors } from './find-neighbors'
-import { digestsOf, usualId } from './prove-session'
+import { digestsOf } from './prove-session'
 
 export type InboxQuestion = {
   /** The id of its item, or `usual`. */
@@ -32,7 +33,7 @@ export type InboxQuestion = {
 }
 
 export type InboxChoice = {
-  readonly verb: ChoiceVerb
+  readonly verb: AnswerVerb
   readonly id: string
   readonly text: string
   readonly risks: readonly string[]
@@ -72,24 +73,24 @@ export function listQuestions(decided: ClusterReview, review: Review, listsUsual
   return placed.flatMap((one) => {
     if (one.item.section !== 'usual') return questionOf(one)
     return [
-      ...(one.item === usual[0] ? [questionOfUsual(usual, digests.get(usualId) ?? '')] : []),
+      ...(one.item === usual[0] ? [questionOfUsual(review, usual, digests.get(usualId) ?? '')] : []),
       ...(listsUsual && one.item.kind === 'denied' ? [questionOf(one)] : []),
     ]
   })
 }
 
-function questionOfUsual(usual: readonly AnyItem[], digest: string): InboxQuestion {
-  const { title, allowing, connections } = wordUsualQuestion(usual)
+function questionOfUsual({ questions }: Review, usual: readonly AnyItem[], digest: string): InboxQuestion {
+  const [card] = questions.filter(({ topic }) => topic === 'usual').map(wordQuestion)
   return {
     id: usualId,
     digest,
     section: 'usual',
-    title,
+    title: card?.title ?? '',
     isOptional: false,
     namespaces: [],
-    facts: connections === 0 ? [] : [{ label: 'Note', text: usualCaution }],
+    facts: card?.facts ?? [],
     rows: wordUsualRows(usual),
-    choices: [{ verb: 'allow', id: usualId, text: allowing, risks: [], isSuggested: false }],
+    choices: [{ verb: 'allow', id: usualId, text: card?.answers[0]?.text ?? '', risks: [], isSuggested: false }],
     neighbors: null,
     connections: [],
   }

@@ -5,6 +5,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { digestOf } from '#policies/decisions/ids'
 import type { Choices } from '#policies/plans/choose-items'
 import { joinPaths } from '#policies/plans/edit-workspace'
+import { usualId } from '#policies/review/questions/question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { choicesOf, type GivenDecision, proveBatch } from '#query/review/given-decisions'
 
@@ -101,9 +102,6 @@ function proveRound(
   const [review] = proof.result
   return { review: { ...review, paths: joinPaths(earlier.review.paths, review.paths) }, reviews: proof.result, scope }
 }
-
-/** The id of the question about all usual connections. */
-export const usualId = 'usual'
 
 /** What each question covers, by its id. A decision holds only while that stays the same. */
 export function digestsOf({

@@ -4,24 +4,24 @@ import { groupBy } from '#base/group-by'
 import { invariant } from '#base/invariant'
 import { shellCommand } from '#base/shell-command'
 import { QueryError } from '#diagnosis/context/query-error'
-import type { ChoiceVerb } from '#policies/items/choices'
+import type { AnswerVerb } from '#policies/items/choices'
 
 /** `id` is that of an item, `usual`, `all` or a pattern. */
 export type GivenDecision = {
-  readonly verb: ChoiceVerb
+  readonly verb: AnswerVerb
   readonly id: string
   readonly reason?: string | undefined
   /** For a guarantee: the patterns of its `--except`. */
   readonly except?: readonly string[]
 }
 
-type Choices = Readonly<Record<ChoiceVerb, readonly string[] | undefined>> & {
+type Choices = Readonly<Record<AnswerVerb, readonly string[] | undefined>> & {
   readonly except: Readonly<Record<string, readonly string[]>>
   readonly reasons: ReadonlyMap<string, string>
 }
 
 export function choicesOf(decisions: readonly GivenDecision[]): Choices {
-  const idsOf = (verb: ChoiceVerb): readonly string[] | undefined => {
+  const idsOf = (verb: AnswerVerb): readonly string[] | undefined => {
     const ids = decisions.flatMap((decision) => (decision.verb === verb ? decision.id : []))
     return ids.length === 0 ? undefined : ids
   }
@@ -31,7 +31,7 @@ export function choicesOf(decisions: readonly GivenDecision[]): Choices {
     ({ id }) => id,
   )
   const except = Object.fromEntries([...excepting].map(([id, same]) => [id, same.flatMap((one) => one.except ?? [])]))
-  return { allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), except, reasons }
+  return { allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), ask: idsOf('ask'), except, reasons }
 }
 
 /** The decisions without a reason come last, so that no reason reaches them. */

@@ -4,20 +4,22 @@ import type { Context, TextInput } from '#diagnosis/context/context'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Directory } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { choiceVerbs } from '#policies/items/choices'
+import type { TeamOptions } from '#policies/assessment/collect-evidence'
+import { answerVerbs } from '#policies/items/choices'
 import type { Choices } from '#policies/plans/choose-items'
 import type { FlowQuery } from '#policies/record/flow-query'
 import { queryFilesReview } from './review-files'
 import { type ClusterResult, type ReviewResult, resultOfReview } from './review-result'
 
-export type ReviewInputs = Omit<Choices, 'reasons'> & {
-  /** The files of one plain directory, with `portolan-decisions.txt` among them. Without any, the directory is new. */
-  readonly files?: readonly TextInput[] | undefined
-  /** Without it, the review is of every namespace. */
-  readonly namespace?: string | undefined
-  readonly start?: readonly string[] | undefined
-  readonly direction?: Direction | undefined
-}
+export type ReviewInputs = Omit<Choices, 'reasons'> &
+  TeamOptions & {
+    /** The files of one plain directory, with `portolan-decisions.txt` among them. Without any, the directory is new. */
+    readonly files?: readonly TextInput[] | undefined
+    /** Without it, the review is of every namespace. */
+    readonly namespace?: string | undefined
+    readonly start?: readonly string[] | undefined
+    readonly direction?: Direction | undefined
+  }
 
 /** `changed` has the new text of each file that the decisions change or create. That of a deleted file is empty. */
 export type ReviewOutput = (ReviewResult | ClusterResult) & { readonly changed: readonly TextInput[] }
@@ -28,11 +30,24 @@ export function queryLibraryReview(
   directory: Directory | undefined,
 ): FlowQuery<ReviewOutput> {
   rejectBadInputs(inputs)
-  const { files = [], namespace, start, direction, allow, deny, remove, except, reason } = inputs
+  const {
+    files = [],
+    namespace,
+    start,
+    direction,
+    allow,
+    deny,
+    remove,
+    ask,
+    except,
+    reason,
+    owner,
+    ownerLabel,
+  } = inputs
   const texts = new Map(files.map(({ name, text }) => [name, text]))
   const query = queryFilesReview(
     context,
-    { files: texts, namespace, start, direction, allow, deny, remove, except, reason },
+    { files: texts, namespace, start, direction, allow, deny, remove, ask, except, reason, owner, ownerLabel },
     directory,
   )
   return {
@@ -49,7 +64,7 @@ function rejectBadInputs(inputs: ReviewInputs): void {
   const { files = [], direction } = inputs
   if (!Array.isArray(files) || files.some((file) => typeof file?.name !== 'string' || typeof file.text !== 'string'))
     throw badRequest('files must be an array of { name, text }')
-  for (const field of [...choiceVerbs, 'start'] as const) {
+  for (const field of [...answerVerbs, 'start'] as const) {
     const words = inputs[field] ?? []
     if (!Array.isArray(words) || words.some((word) => typeof word !== 'string'))
       throw badRequest(`${field} must be an array of strings`)

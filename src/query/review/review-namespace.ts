@@ -16,7 +16,7 @@ export type ReviewRequest = FilesRequest & { readonly namespace: string }
 /** `changed` has the text of each file in `written`. */
 export type NamespaceReview = {
   /** `everyPod` says in which order to apply files that are ready. */
-  readonly result: ReviewResult & Partial<Pick<RolloutOrder, 'everyPod'>>
+  readonly result: Omit<ReviewResult, 'questions' | 'waiting'> & Partial<Pick<RolloutOrder, 'everyPod'>>
   readonly changed: PolicyFiles
   readonly findings: readonly Finding[]
 }
@@ -38,9 +38,14 @@ export function queryReview(
       } = review
       invariant(report !== undefined, 'a review of one namespace has one report')
       const written = [...changed.keys()].sort().map((path) => rootOf(request) + path)
+      // This request has no `ask`, and the verbs of its response are a closed list.
+      const items = report.items.map((item) => ({
+        ...item,
+        choices: item.choices.filter(({ verb }) => verb !== 'ask'),
+      }))
       return {
         result: {
-          ...resultOfNamespace(report),
+          ...resultOfNamespace({ ...report, items }),
           written,
           exposure,
           summary,

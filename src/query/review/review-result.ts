@@ -5,13 +5,15 @@ import type { ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChoiceVerb } from '#policies/items/choices'
 import type { Deployment } from '#policies/review/apply-plan'
 import type { ReviewChoice } from '#policies/review/describe-item'
+import { rowOfWaiting, type WaitingRow } from '#policies/review/list-waiting'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { type AnyItem, orderedChoices, wordChoice, wordItem } from '#policies/words/item-words'
 import type { FactLine } from '#policies/words/layout'
+import { type QuestionResult, resultOfQuestion } from './question-result'
 
-export type ItemResult = Omit<AnyItem, 'choices' | 'takenBy'> & {
-  /** The suggested one comes first. */
+export type ItemResult = Omit<AnyItem, 'choices' | 'takenBy' | 'canWait'> & {
+  /** The suggested one comes first, unless it asks the owner. */
   readonly choices: readonly ChoiceResult[]
   /** The facts as sentences, for a person. Their wording can change. */
   readonly evidence: readonly string[]
@@ -49,7 +51,10 @@ export type NamespaceResult = Pick<
   readonly deployment?: Deployment
 }
 
-type Overview = Pick<Review, 'exposure' | 'summary'>
+type Overview = Pick<Review, 'exposure' | 'summary'> & {
+  readonly questions: readonly QuestionResult[]
+  readonly waiting: readonly WaitingRow[]
+}
 
 /** The review of one namespace. */
 export type ReviewResult = NamespaceResult & Overview
@@ -69,13 +74,15 @@ export type FileFields = (report: NamespaceReport) => Partial<Pick<NamespaceResu
 export function resultOfReview(review: Review, fieldsOf: FileFields = () => ({})): ReviewResult | ClusterResult {
   const { status, isCluster, reports, exposure, summary } = review
   const resultOf = (report: NamespaceReport): NamespaceResult => ({ ...resultOfNamespace(report), ...fieldsOf(report) })
+  const questions = review.questions.filter(({ topic }) => topic !== 'optional').map(resultOfQuestion)
+  const overview = { exposure, summary, questions, waiting: review.waiting.map(rowOfWaiting) }
   const [first] = reports
-  if (!isCluster && first !== undefined) return { ...resultOf(first), exposure, summary }
+  if (!isCluster && first !== undefined) return { ...resultOf(first), ...overview }
   const namespaces = reports.map((report) => ({
     ...resultOf(report),
     status: report.affectsStatus ? report.status : ('not-started' as const),
   }))
-  return { status, namespaces, exposure, summary }
+  return { status, namespaces, ...overview }
 }
 
 export function resultOfNamespace(report: NamespaceReport): NamespaceResult {
@@ -122,10 +129,11 @@ function resultOfItem(item: AnyItem): ItemResult {
     kind,
     section,
     title,
+    owners: item.owners,
     facts,
     choices,
     evidence: wordItem({ ...item, rules: [], choices: [] }, null).facts.map((line) => wordEvidence(line, command)),
-    decisions: item.choices.flatMap((choice) => (choice.id === offerId ? choice.verb : [])),
+    decisions: item.choices.flatMap((choice) => (choice.id === offerId && choice.verb !== 'ask' ? choice.verb : [])),
     isRoutine: takenBy !== null,
     isUsual: takenBy === 'usual',
     isBlocked: section === 'blocked',

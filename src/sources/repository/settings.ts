@@ -34,6 +34,8 @@ export type Settings = {
   readonly downloadTimeoutSeconds: number
   /** In the form of `--ignore`. */
   readonly ignore: readonly string[]
+  /** The label of a workload or a namespace that names its team, for `policy review`. */
+  readonly ownerLabel: string | undefined
   /** Whether a path that names nothing is an error. A change can remove a path that the settings of its base name. */
   readonly isStrict?: boolean
 }
@@ -46,6 +48,7 @@ export const defaultSettings: Settings = {
   allowedHosts: undefined,
   downloadTimeoutSeconds: 60,
   ignore: [],
+  ownerLabel: undefined,
 }
 
 export async function readSettings(directory: string): Promise<Settings> {
@@ -91,6 +94,7 @@ function parseSettings(document: unknown, reject: (problem: string) => never): S
   return {
     paths: listOf(own.paths, 'paths', pathOf),
     exclude: listOf(own.exclude, 'exclude', pathOf),
+    ownerLabel: optional(own.ownerLabel, 'ownerLabel'),
     apiVersions: listOf(own.apiVersions, 'apiVersions', textOf),
     allowedHosts: own.allowedHosts === undefined ? undefined : hosts,
     downloadTimeoutSeconds:

@@ -107,7 +107,10 @@ function withWithdrawal(item: Item<ConnectionAdmitted>, { id, text }: StatedPatt
 }
 
 /** A denial is tested against the files even if the record has no such flow any more. */
-function needsOfDenial(assessed: Assessed, { source, target, port, protocol, addresses }: Denial): readonly Need[] {
+export function needsOfDenial(
+  assessed: Assessed,
+  { source, target, port, protocol, addresses }: Denial,
+): readonly Need[] {
   if (!hasPortNumbers(protocol)) return []
   const placesOf = (title: string): ReturnType<typeof declaredPlaces> =>
     endsOfTitle(assessed, title, addresses).flatMap((end) => declaredPlaces(assessed, end, { protocol, port }))

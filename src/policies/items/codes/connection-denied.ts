@@ -5,7 +5,7 @@ import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { canAllowNames } from '#diagnosis/context/platform/plugin-view'
 import { classifyAddress } from '#flows/address'
-import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -189,7 +189,7 @@ function unitsOfRange(needs: readonly Need[]): ReadonlyMap<Need, Need['facts']> 
   )
 }
 
-function isPinnedToPublicAddresses(context: Context, need: Need): boolean {
+export function isPinnedToPublicAddresses(context: Context, need: Need): boolean {
   const { kind } = need.target
   if (kind !== 'public' && (kind !== 'name' || canAllowNames(context))) return false
   // An address in a setting changes only with that setting.
@@ -253,11 +253,7 @@ function risksOfEveryRule({ isUnexplained, blocked, sideEffects }: Traits): read
   return isUnexplained && !isExpected ? [{ kind: 'may-be-intruder' }, ...sideEffects] : sideEffects
 }
 
-function allowChoices(
-  assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
-  { needs, widening }: Grouped,
-  traits: Traits,
-): readonly Choice[] {
+function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: Traits): readonly Choice[] {
   const { blocked } = traits
   const sideEffects = risksOfEveryRule(traits)
   if (!traits.canAllow) return []
@@ -283,9 +279,9 @@ function allowChoices(
 function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
+  const risks = risksOfDenial(assessed, needs)
   // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except a scan.
-  const isSuggested = !isBlocked && traits.isUnexplained && (isScan === true || !needs.some(hasWorked))
-  return [
-    { ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks: risksOfDenial(assessed, needs), isSuggested },
-  ]
+  const isSuggested =
+    !isBlocked && traits.isUnexplained && (isScan === true || (!needs.some(hasWorked) && risks.length === 0))
+  return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
 }

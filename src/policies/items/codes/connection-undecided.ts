@@ -1,32 +1,42 @@
-/** `connection-undecided`: a suspicious connection works only because of a wider rule, and the user has not decided it. */
+/** `connection-undecided`: an unexplained connection works through a wider rule or one that was taken in bulk, and the user has not decided it. */
 
 import { parseIp } from '#base/ip'
+import { printDay } from '#flows/instant'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
+import { waitOf } from '#policies/decisions/waits'
+import { firstDaysOfBulkRules } from '#policies/files/bulk-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { largeTransferBytes } from '#policies/needs/large-transfers'
 import { homeOf, isOutsideCallOf, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
-import { isUnexplained } from '../irregularity'
+import { irregularityOf, isUnexplained } from '../irregularity'
 import type { Item, RulePart } from '../item'
 import { distinct } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting, wideRulesOf } from '../wide-rules'
 
 /** If it `wasListed` when the user took the wider rule, it blocks READY. One that has appeared since is only listed. */
-export type ConnectionUndecided = { readonly kind: 'connection-undecided'; readonly wasListed: boolean }
+export type ConnectionUndecided = {
+  readonly kind: 'connection-undecided'
+  readonly wasListed: boolean
+  readonly wasTakenInBulk?: true
+}
 
 export function undecidedItems(view: Assessed): readonly Item<ConnectionUndecided>[] {
   const { decisions, judged, namespace } = view
-  if (decisions.asked.size === 0 && wideRulesOf(view).length === 0) return []
+  const hasWideRules = wideRulesOf(view).length > 0
   return view.needs.flatMap((need) => {
     const wasListed = decisions.asked.size > 0 && decisions.asked.has(idOfNeed(need))
-    if (!wasListed && !isNewOutsideCall(view, need)) return []
+    const wasUsual = !wasListed && wasTakenAsUsual(view, need)
+    if (!wasListed && !wasUsual && !(hasWideRules && isNewOutsideCall(view, need))) return []
     const isListedHere = (namespacesOf(need).find((name) => judged.has(name)) ?? homeOf(need)) === namespace
-    const isDecided = isDeniedByUser(view, need) || decisions.acceptances.has(idOfWideAcceptance(need))
+    const isDecided =
+      isDeniedByUser(view, need) || decisions.acceptances.has(idOfWideAcceptance(need)) || waitOf(decisions, need)
     if (!isListedHere || isDecided || view.verdictOf(need).kind !== 'allowed') return []
+    if (wasUsual) return bulkItem(namespace, need)
     const admitting = wideRulesAdmitting(view, need)
     return wasListed || admitting.some(({ breadth }) => breadth === 'crowd')
       ? undecidedItem(namespace, need, admitting, wasListed)
@@ -45,6 +55,27 @@ function isNewOutsideCall(view: EditScope & Pick<Assessed, 'needs' | 'period' | 
   if (!isOutsideCallOf(view.namespace, need)) return false
   const isNews = group?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
   return isNews && lastSeen >= view.since && isUnexplained(view, need)
+}
+
+/**
+ * True if its rule was taken in bulk, although it began late or is rare. Releases up to 0.9.0 took that as usual. Only a record
+ * that still has its first day can show it.
+ */
+function wasTakenAsUsual(view: Assessed, need: Need): boolean {
+  const firstDays = firstDaysOfBulkRules(view.files)
+  const use = firstDays.size === 0 || need.reasons.size > 0 ? undefined : countUse([need])
+  if (use === undefined || use.days.size < 3) return false
+  const code = irregularityOf(view, need)?.code
+  return (code === 'new' || code === 'rare') && firstDays.get(idOfNeed(need)) === printDay(use.firstSeen)
+}
+
+function bulkItem(namespace: string, need: Need): Item<ConnectionUndecided> {
+  return {
+    ...undecidedItem(namespace, need, [], false),
+    section: 'suspicious',
+    situation: { kind: 'connection-undecided', wasListed: false, wasTakenInBulk: true },
+    choices: [acceptance, blocking(1, false)],
+  }
 }
 
 function undecidedItem(

@@ -2,9 +2,10 @@
 
 import { groupBy } from '#base/group-by'
 import { anyClient, hasWorked, type Need, portTitle, publicClients, theApiServer } from '#policies/needs/need'
+import { blocking } from '../choices'
 import { evidenceFacts } from '../facts'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
-import { joinedDenial, joinedFields, joinItems, type Members } from '../join-items'
+import { joinedFields, joinItems, type Members } from '../join-items'
 
 /** `members` are the declaration and the recorded clients. The id of each decides it alone. */
 export type EntranceDeclared = {
@@ -59,6 +60,6 @@ function entranceItem(members: Members): ListedItem<EntranceDeclared> | undefine
     title: `${client} → ${declared.target.title}${portTitle(declared)}`,
     situation: { kind: 'entrance-declared', members: members.map(({ id, title }) => ({ id, title })) },
     facts: evidenceFacts(fields.connections),
-    choices: [...declaration.choices.filter(({ verb }) => verb === 'allow'), joinedDenial(members, 1, false)],
+    choices: [...declaration.choices.filter(({ verb }) => verb === 'allow'), blocking(1, false)],
   }
 }

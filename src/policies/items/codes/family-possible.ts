@@ -18,6 +18,7 @@ import { type FamilyConnection, familyConnectionOf } from '../family-connections
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { joinedDenial, joinedFacts, joinedFields, joinItems, listEnds, type Members } from '../join-items'
 import { familyOffers, patternsOfNeed } from '../pattern-offer'
+import { joinedAddressOffers } from '../recorded-offer'
 import { sharedLabelRisks } from '../side-effects'
 import { internetChoiceOf } from './connection-denied'
 
@@ -91,7 +92,7 @@ function familyItem(
     ...(internet.length === members.length && {
       alternative: { ...internetChoiceOf(item, internetRisks), members: internet },
     }),
-    furtherOffers: offers,
+    furtherOffers: [...offers, ...joinedAddressOffers(item, members)],
   }
 }
 

@@ -19,6 +19,7 @@ import {
   type Members,
 } from '../join-items'
 import { minSharing } from '../listing'
+import { joinedAddressOffers } from '../recorded-offer'
 
 export type OutsideServer = { readonly kind: 'outside-server' }
 
@@ -42,7 +43,7 @@ function sharedServerItem(members: Members, server: string | undefined): ListedI
   const fields = joinedFields(members)
   const allowing = members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'allow'))
   const risks = distinctValues(allowing.flatMap((own) => own.risks))
-  return {
+  const item: ListedItem<OutsideServer> = {
     ...fields,
     id: itemId('denied', fields.namespace, members.map(({ id, connectionId = id }) => connectionId).join()),
     offerId: idOfAllOffers(members),
@@ -52,6 +53,7 @@ function sharedServerItem(members: Members, server: string | undefined): ListedI
     facts: joinedFacts(members),
     choices: [...allowing.slice(0, 1).map((own) => ({ ...own, risks })), joinedDenial(members, members.length, false)],
   }
+  return { ...item, furtherOffers: joinedAddressOffers(item, members) }
 }
 
 /** Undefined if the item needs a closer look than its range. */

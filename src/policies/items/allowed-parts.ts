@@ -1,0 +1,33 @@
+/** Finds the parts of the rules that were written for an item, so that a decision can take them away again. */
+
+import { addressBitsOf, containsPrefix } from '#base/prefix'
+import type { PeerMatch } from '#network/policy/rules/policy-rule'
+import { type EditScope, editableDirections } from '#policies/assessment/namespace-view'
+import { theInternet } from '#policies/needs/address-ranges'
+import type { Judging } from '#policies/standing/judging'
+import type { Item, RulePart } from './item'
+import { allowingRules, narrowestOf, prefixOf } from './rule-parts'
+
+/** A wide rule has a range for each IP family, or several, of which the recorded connections match only some. */
+export function partsOfAllowed(
+  view: Judging & EditScope,
+  { connections, widening }: Pick<Item, 'connections' | 'widening'>,
+): readonly RulePart[] {
+  const wide = widening?.peer?.kind === 'world' ? theInternet.peer : widening?.peer
+  const blocks = wide?.kind === 'ranges' ? wide.blocks : []
+  const isOfItem = (peer: PeerMatch): boolean => {
+    const prefix = prefixOf(peer)
+    if (prefix === undefined || prefix.length === addressBitsOf(prefix.ip.family)) return false
+    return blocks.some(
+      ({ cidr, except }) => containsPrefix(cidr, prefix) && !except.some((one) => containsPrefix(one, prefix)),
+    )
+  }
+  const matched = connections
+    .flatMap((need) => allowingRules(view, need, editableDirections(view, need)))
+    .flatMap((one) => one.matched)
+  return narrowestOf(
+    matched.map((one) =>
+      one.rule.peers === 'any' ? one : { ...one, peers: [...one.peers, ...one.rule.peers.filter(isOfItem)] },
+    ),
+  )
+}

@@ -1,0 +1,90 @@
+/** `--ask` allows an item and stores a dated line for it. Any other decision about it ends that wait. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isHeld } from '#policies/assessment/namespace-view'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { printWait, removeDecisionLines, removeWaitLines } from '#policies/decisions/decisions-text'
+import { idOfNeed } from '#policies/decisions/ids'
+import { presentTimeOf, waitOf } from '#policies/decisions/waits'
+import { choiceVerbs } from '#policies/items/choices'
+import { canWait, type ListedItem } from '#policies/items/item'
+import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
+import { type Choices, type Review, reasonsOf } from './choose-items'
+import { subjectOfNeed } from './decision-lines'
+import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
+import { findAllowedItem, findDecidedItem, needOfId } from './find-item'
+
+/** Returns choices in which each asked id is allowed too, because its rules are the same. */
+export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
+  const { ask = [], allow = [] } = choices
+  for (const id of ask) {
+    if (!/^[\da-f]{8}$/.test(id)) throw badRequest(`--ask ${id}: expected the id of an item or of a question`)
+    const other = choiceVerbs.find((verb) => choices[verb]?.includes(id))
+    if (other !== undefined) throw badRequest(`--ask ${id} conflicts with --${other} ${id}; remove one of them`)
+  }
+  return ask.length === 0 ? choices : { ...choices, allow: [...allow, ...ask] }
+}
+
+/** Returns the item of an id that was given to `--ask`. It throws if that cannot wait. */
+export function askedItem(review: Review, id: string): ListedItem {
+  const item = findDecidedItem(review, id) ?? findAllowedItem(review, id)
+  if (item === undefined)
+    throw badRequest(`--ask ${id}: no item has this id; run the review without decisions to list them`)
+  if (canWait(item) || item.situation.kind === 'connection-waiting') return item
+  throw badRequest(
+    `--ask ${id}: only the narrow rule of a connection can wait for its owner, so ${item.title} takes its listed flags`,
+  )
+}
+
+/** `before` is the review on which the user decided. */
+export function updateWaits(before: Review, after: ClusterAssessment, choices: Choices): Edited {
+  const ended = endWaits(before, after, choices)
+  const reasons = reasonsOf(choices)
+  const lines = (choices.ask ?? []).flatMap((id) => waitLines(after, askedItem(before, id), id, reasons.get(id)))
+  const added = editDecisions(ended.workspace, lines)
+  return { workspace: added.workspace, paths: joinPaths(ended.paths, added.paths) }
+}
+
+/** A line is only in the client's namespace, whose team answers. Asking again does not extend a wait. */
+function waitLines(
+  after: ClusterAssessment,
+  item: ListedItem,
+  id: string,
+  reason: string | undefined,
+): readonly DecisionLine[] {
+  return item.connections
+    .filter((need) => !isPrediction(need) && waitOf(after.decisions, need) === undefined)
+    .map((need) => ({
+      namespace: namespacesOf(need).find((name) => isHeld(after, name)) ?? item.namespace,
+      line: printWait({ id, subject: subjectOfNeed(need), since: presentTimeOf(after), reason }),
+    }))
+}
+
+function endWaits(before: Review, after: ClusterAssessment, choices: Choices): Edited {
+  const { decisions, workspace } = after
+  if (decisions.waits.length === 0) return { workspace, paths: new Map() }
+  const ids = choiceVerbs.flatMap((verb) => choices[verb] ?? []).filter((id) => !choices.ask?.includes(id))
+  const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(decisions, need) !== undefined)
+  const answered = [
+    ...decisions.waits.filter(({ id }) => ids.includes(id)),
+    ...needs.flatMap((need) => waitOf(decisions, need) ?? []),
+  ].map(titleOfDecision)
+  // The risk that its server moves was accepted with its rule.
+  const acceptances = needs.flatMap((need) =>
+    after.verdictOf(need).kind === 'denied' ? idOfNeed(need, 'fragile') : [],
+  )
+  return editDecisionFiles(
+    workspace,
+    answered.length === 0 ? [] : [...workspace.keys()].map((namespace) => ({ namespace })),
+    (text) => text && removeDecisionLines(removeWaitLines(text, answered), acceptances),
+  )
+}
+
+/** Only a decision about the connection itself answers for it, and not one about a rule that it shares with others. */
+function answeredNeeds({ items, assessment }: Review, id: string): readonly Need[] {
+  const waiting = items.find(
+    (item) => item.situation.kind === 'connection-waiting' && (item.id === id || item.alternative?.id === id),
+  )
+  return waiting?.connections ?? [needOfId(assessment, id) ?? []].flat()
+}

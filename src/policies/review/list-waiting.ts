@@ -1,0 +1,32 @@
+/** The connections that wait for their owners, as plain data. */
+
+import { compareText } from '#base/text'
+import type { Period } from '#flows/directory'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { withCheckedOffers } from '#policies/items/check-offers'
+import { type ConnectionWaiting, waitingItems } from '#policies/items/codes/connection-waiting'
+import { describeItem, type ReviewItem } from './describe-item'
+
+export type Waiting = { readonly item: ReviewItem<ConnectionWaiting>; readonly period: Period | null }
+
+/** The oldest comes first. With `--owner`, it has only those of that team. */
+export function listWaiting(assessment: ClusterAssessment): readonly Waiting[] {
+  return waitingItems(assessment)
+    .toSorted((a, b) => compareText(a.situation.since, b.situation.since) || compareText(a.title, b.title))
+    .map((item) => {
+      const view = viewOf(assessment, item.namespace)
+      return { item: describeItem(view, withCheckedOffers(assessment, item)), period: view.period ?? null }
+    })
+    .filter(({ item }) => assessment.owner === undefined || item.owners.includes(assessment.owner))
+}
+
+export type WaitingRow = Pick<ConnectionWaiting, 'owner' | 'since' | 'dueOn' | 'daysLeft'> & {
+  readonly id: string
+  readonly title: string
+}
+
+export function rowOfWaiting({ item: { id, title, facts } }: Waiting): WaitingRow {
+  const [{ owner, since, dueOn, daysLeft }] = facts
+  return { id, title, owner, since, dueOn, daysLeft }
+}

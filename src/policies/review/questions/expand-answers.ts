@@ -1,0 +1,37 @@
+/** Replaces the id of a table by the choices of its rows. A flag for one of its items makes that row differ. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import { type AnswerVerb, answerVerbs } from '#policies/items/choices'
+import type { Choices } from '#policies/plans/choose-items'
+import { answersOf, isTableId, type Question, type QuestionItem } from './question'
+
+export function hasTableIds(choices: Choices): boolean {
+  return answerVerbs.some((verb) => choices[verb]?.some(isTableId))
+}
+
+/** `questions` are those of the review without any of the choices. */
+export function expandAnswers<Given extends Choices>(choices: Given, questions: readonly Question[]): Given {
+  const answers = questions.flatMap(answersOf)
+  const given = answerVerbs.flatMap((verb) => (choices[verb] ?? []).map((id) => ({ verb, id })))
+  const named = new Set(given.map(({ id }) => id))
+  const hasOwnFlag = (item: QuestionItem): boolean => [item, ...item.choices].some(({ id }) => named.has(id))
+  const reasons = new Map(choices.reasons)
+  const expanded = given.flatMap(({ verb, id }): readonly { readonly verb: AnswerVerb; readonly id: string }[] => {
+    if (!isTableId(id)) return [{ verb, id }]
+    const possible = answers.filter((answer) => answer.id === id)
+    const answer = possible.find((one) => one.verb === verb)
+    if (answer === undefined) throw badRequest(`--${verb} ${id}: ${whyRefused(possible.map((one) => one.verb))}`)
+    const taken = answer.picks.flatMap(({ item, choice }) => (hasOwnFlag(item) ? [] : choice))
+    const reason = reasons.get(id)
+    if (reason !== undefined) for (const choice of taken) reasons.set(choice.id, reason)
+    return taken
+  })
+  const idsOf = (verb: AnswerVerb): readonly string[] => expanded.flatMap((one) => (one.verb === verb ? one.id : []))
+  return { ...choices, allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), ask: idsOf('ask'), reasons }
+}
+
+function whyRefused(verbs: readonly AnswerVerb[]): string {
+  return verbs.length === 0
+    ? 'no question has this id, because it was answered or its rows have changed; run the review without decisions to list them'
+    : `this id takes ${verbs.map((verb) => `--${verb}`).join(' or ')}`
+}

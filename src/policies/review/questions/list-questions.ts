@@ -1,0 +1,116 @@
+/** Sorts the items of a review into a few questions. Each item that the review lists is in exactly one. */
+
+import { groupBy } from '#base/group-by'
+import { compareText } from '#base/text'
+import { isBlocking, reviewSections } from '#wire/review-sections'
+import type { Outcome } from '../close-namespaces'
+import type { NamespaceReport } from '../report-namespace'
+import { clientTables, type Table } from './client-questions'
+import { rowOf } from './propose-answers'
+import { itemsOf, type Question, type QuestionItem, type QuestionRow, type Topic, topics } from './question'
+
+/** With `--owner`, it has only the items of that team, and not the usual ones. */
+export function listQuestions(outcome: Outcome, reports: readonly NamespaceReport[]): readonly Question[] {
+  const { owner } = outcome.assessment
+  const periods = new Map(reports.flatMap(({ items, period }) => items.map((item) => [item, period] as const)))
+  const items = [...periods.keys()]
+    .filter((item) => owner === undefined || (item.owners.includes(owner) && item.section !== 'usual'))
+    .sort(compareItems)
+  const units = joinEvents(items)
+  const ofClients = clientTables(
+    outcome,
+    units.filter((unit) => topicOf(unit) === 'unexplained'),
+    units.filter((unit) => unit.length === 1 && ['groups', 'outside-servers'].includes(topicOf(unit))).flat(),
+  )
+  const taken = new Set(ofClients.flatMap(itemsOf))
+  const others = groupBy(
+    units.filter(([item]) => !taken.has(item)),
+    topicOf,
+  )
+  return [...ofClients, ...[...others].flatMap(([topic, own]) => tablesOf(topic, own))]
+    .sort((a, b) => topics.indexOf(a.topic) - topics.indexOf(b.topic))
+    .flatMap((table) => {
+      const [first] = itemsOf(table)
+      return first === undefined
+        ? []
+        : { otherCalls: [], ...table, section: first.section, period: periods.get(first) ?? null }
+    })
+}
+
+/** A blocked connection that is probably wanted is an outage. */
+function compareItems(a: QuestionItem, b: QuestionItem): number {
+  const rankOf = ({ section, choices, code }: QuestionItem): number =>
+    section === 'blocked' && choices.some(({ isSuggested }) => isSuggested)
+      ? -1
+      : Number(code === 'default-deny-missing')
+  return (
+    reviewSections.indexOf(a.section) - reviewSections.indexOf(b.section) ||
+    rankOf(a) - rankOf(b) ||
+    compareText(a.title, b.title)
+  )
+}
+
+type Unit = QuestionRow['items']
+
+const minClientsOfEvent = 3
+
+/** Joins the items of clients whose calls to one server all began, stopped or were blocked on the same day. */
+function joinEvents(items: readonly QuestionItem[]): readonly Unit[] {
+  return [...groupBy(items, (item) => keyOfEvent(item) ?? item).values()].flatMap((same): readonly Unit[] =>
+    same.length >= minClientsOfEvent ? [same] : same.map((item) => [item]),
+  )
+}
+
+function keyOfEvent({
+  code,
+  section,
+  facts,
+  recorded,
+  choices,
+  connections: [first, second],
+}: QuestionItem): string | undefined {
+  if (code !== 'connection-denied' || first === undefined || second !== undefined || recorded === undefined)
+    return undefined
+  const why = facts.find((fact) => fact.kind === 'unusual')?.why
+  const blockedSince = facts.find((fact) => fact.kind === 'blocked')?.since
+  if (blockedSince === undefined && (why === undefined || why === 'short-record')) return undefined
+  const day = (blockedSince ?? (why === 'stopped' ? recorded.lastSeen : recorded.firstSeen)).slice(0, 10)
+  return [section, why, day, first.destination, first.port, choices.find(({ isSuggested }) => isSuggested)?.verb].join(
+    ' ',
+  )
+}
+
+function topicOf([item, second]: Unit): Topic {
+  const { section, code, kind, facts, choices, connections } = item
+  if (section === 'baseline') return 'shared-peers'
+  if (!isBlocking(item)) return 'optional'
+  if (section === 'blocked' || section === 'guarantee' || section === 'trial' || section === 'usual') return section
+  if (code === 'connection-waiting') return 'overdue'
+  if (section === 'suspicious') return 'unexplained'
+  // An item that only a person can decide is not hidden in a table.
+  if (rowOf([item]).proposed === null) return 'single'
+  if (kind !== 'denied') return kind === 'unseen' ? 'unseen' : code === 'rule-open' ? 'open-rules' : 'single'
+  if (facts.some((fact) => fact.kind === 'unusual' && fact.why === 'new-client') && code !== 'family-possible')
+    return 'new-workloads'
+  if (choices.some(({ effect }) => effect.kind === 'allow-family')) return 'groups'
+  if (second !== undefined || connections.length === 0) return 'other-connections'
+  if (connections.every(({ sourceKind }) => sourceKind !== 'workload' && sourceKind !== 'pod')) return 'entrances'
+  const isOutside = connections.some(
+    ({ destinationKind }) => destinationKind === 'name' || destinationKind === 'address',
+  )
+  return isOutside ? 'outside-servers' : 'other-connections'
+}
+
+const askedOneByOne: readonly Topic[] = ['blocked', 'guarantee', 'trial', 'single', 'optional']
+
+function tablesOf(topic: Topic, units: readonly Unit[]): readonly Table[] {
+  if (askedOneByOne.includes(topic)) return units.map((unit) => ({ topic, rows: [rowOf(unit)] }))
+  const joined = topic === 'outside-servers' ? [...groupBy(units.flat(), keyOfOutsideRule).values()] : units
+  return [{ topic, rows: joined.map((unit) => rowOf(unit)) }]
+}
+
+/** The first answer about one name of a client settles its others on that port, so they are one row. */
+function keyOfOutsideRule(item: QuestionItem): string {
+  const clients = new Set(item.connections.map(({ source, port, protocol }) => `${source} ${port}/${protocol}`))
+  return [rowOf([item]).proposed, ...clients].join()
+}

@@ -1,0 +1,83 @@
+/** Lays out the cards of questions for a terminal or Markdown. */
+
+import { joinWithLimit } from '#base/text'
+import { itemsOf, type Question } from '#policies/review/questions/question'
+import { sectionHeadings } from '#wire/review-sections'
+import { wordUsualRows } from './lay-out-items'
+import type { Block, ChoiceLine, FactLine, ItemBlock } from './layout'
+import { counted } from './phrases'
+import { type Card, type CardAnswer, wordQuestion } from './question-words'
+import type { RowWords } from './row-words'
+
+export function headingOf({ section }: Question, { owners }: Card, place: number, total: number): Block {
+  const hint =
+    owners.length > 2
+      ? counted(owners.length, 'team')
+      : `${owners.length === 1 ? 'team' : 'teams'} ${joinWithLimit(owners, 2)}`
+  return { kind: 'heading', text: `${place} of ${total}: ${sectionHeadings[section]}`, hint }
+}
+
+/** `keysOf` gives the flags or the keys of an answer. Without `listsUsual`, many usual rows are summarized. */
+export function layOutCard(
+  question: Question,
+  card: Card,
+  keysOf: (answer: CardAnswer, at: number) => string,
+  listsUsual = false,
+): ItemBlock {
+  const rows =
+    question.topic === 'usual' && !listsUsual
+      ? wordUsualRows(itemsOf(question)).map((text) => ({ label: 'Usual', text }))
+      : card.rows.flatMap((row, at) => linesOfRow(question, row, at))
+  const choices = card.answers.map(
+    (answer, at): ChoiceLine => ({
+      flags: keysOf(answer, at),
+      text: answer.isProposed ? `${answer.text} (proposed)` : answer.text,
+      risks: answer.risks,
+    }),
+  )
+  return { kind: 'item', title: card.title, facts: [...rows, ...card.facts], choices }
+}
+
+/** The days and the amounts matter where a connection can be an intruder's. */
+function linesOfRow({ section, topic }: Question, row: RowWords, at: number): readonly FactLine[] {
+  const label = `Row ${at + 1}`
+  const { title, seen, days, notes, proposal, risks } = row
+  const showsTraffic = seen !== null && (section === 'suspicious' || topic === 'new-workloads' || topic === 'overdue')
+  const details = [
+    ...notes,
+    ...(proposal === null || topic === 'usual' ? [] : [`Proposed: ${proposal}`]),
+    ...risks.map((risk) => `Risk: ${risk}`),
+  ]
+  return [
+    { label, text: title },
+    ...(showsTraffic ? [{ label, text: seen, ...(days && { days }) }] : []),
+    ...details.map((text) => ({ label, text })),
+  ]
+}
+
+/** The first `limit` questions with their flags, and the titles of the others. */
+export function layOutQuestions(questions: readonly Question[], limit: number): readonly Block[] {
+  const cards = questions.slice(0, limit).flatMap((question, at) => {
+    const card = wordQuestion(question)
+    return [
+      headingOf(question, card, at + 1, questions.length),
+      layOutCard(question, card, ({ verb, id }) => `--${verb} ${id}`),
+    ]
+  })
+  const later = questions.slice(limit)
+  if (later.length === 0) return cards
+  const rows = later.slice(0, maxTitles).map((question, at) => ({
+    id: String(limit + at + 1).padStart(2),
+    text: `${sectionHeadings[question.section]}: ${wordQuestion(question).title}`,
+  }))
+  return [
+    ...cards,
+    { kind: 'heading', text: counted(later.length, 'more question'), hint: '-o wide lists every item with its flags' },
+    {
+      kind: 'rows',
+      rows: later.length > maxTitles ? [...rows, { text: `and ${later.length - maxTitles} more` }] : rows,
+    },
+  ]
+}
+
+const maxTitles = 30
