@@ -73,3 +73,19 @@ test('the rule of a load balancer that admits a denied client can be removed, wh
   expect(shop.attempts.filter(shop.access())).toEqual([])
   expect(choiceOf(shop, anyone, 'allow')).toBeDefined()
 })
+
+test('--remove keeps a rule that also admits the pods of future namespaces, and closes the other end', async () => {
+  const from = [{ namespaceSelector: {}, podSelector: { matchLabels: web.selector } }]
+  const spec = { podSelector: { matchLabels: db.selector }, ingress: [{ from, ports: [{ port: 5432 }] }] }
+  const shop = await reviewed({
+    calls: [call('shop/web', 'shop/db', 5432)],
+    policies: [{ ...defaultDenyOf('shop'), spec }],
+  })
+  await shop.decide('--allow', 'usual')
+  expect(await shop.decide('--remove', 'shop/web -> shop/db:5432')).toBeUndefined()
+  const clients = shop.probes
+    .filter(shop.access())
+    .filter(({ server }) => server.id === 'shop/db')
+    .map(({ client }) => client.id)
+  expect(new Set(clients)).toEqual(new Set(['later/stranger']))
+})

@@ -1,6 +1,6 @@
 /** The first invariant: a choice does what its typed effect says, and nothing else. */
 import { type Allows, isOutsideCluster } from './evaluator'
-import { isLookup, isPublic, matcherOf } from './patterns'
+import { isLookup, isPublic, ruleMatcherOf } from './patterns'
 import { type Choice, hasEnds, type Item, isNamedBy, namesEnd, type ReviewConnection } from './review-output'
 import { refute, type Session } from './session'
 import { type Connection, type End, existsOn } from './world'
@@ -50,6 +50,16 @@ export async function makeDecisions(
     claim,
     closed.find((probe) => !decisions.some((decision) => mayClose(decision, probe))),
   )
+  if (seenUntil === session.day)
+    refute(
+      'offer-omits-access',
+      claim,
+      opened.find(
+        (probe) =>
+          !isStated(probe) &&
+          !decisions.some((decision) => mayOpen(decision, probe) && isOffered(session, decision.choice, probe)),
+      ),
+    )
   for (const decision of decisions) remember(session, decision)
   if (seenUntil === session.day) for (const decision of decisions) checkPromise(session, decision, decisions)
   return undefined
@@ -66,8 +76,8 @@ export function differenceOf(
 }
 
 /** Tests for the connections of the stored patterns. Any decision can write their rules, when it starts a namespace. */
-export function statedMatcherOf({ review, world }: Session): Allows {
-  const matchers = review.summary.patterns.allowed.map(({ pattern }) => matcherOf(pattern, world.platform))
+export function statedMatcherOf({ review, world }: Session, meaningOf = ruleMatcherOf): Allows {
+  const matchers = review.summary.patterns.allowed.map(({ pattern }) => meaningOf(pattern, world.platform))
   return (connection) => matchers.some((matches) => matches(connection))
 }
 
@@ -128,6 +138,12 @@ function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
     const ranges = [effect.admits, ...risks.map((risk) => risk.peers)].filter(Boolean)
     return ranges.some((range) => isInAddressRange(range, other))
   })
+}
+
+/** Whether the `admits` of a choice has the connection. A description, or a risk of admitting more, is taken to have it. */
+function isOffered({ world }: Session, { admits, risks }: Choice, probe: Connection): boolean {
+  if (admits === undefined || risks.some(({ kind }) => kind.startsWith('admits-every'))) return true
+  return admits.some((text) => !/^\S+ -> \S+$/.test(text) || ruleMatcherOf(text, world.platform)(probe))
 }
 
 function isInPortRange(admits: string, port: number): boolean {

@@ -31,7 +31,7 @@ export function checkClaims(session: Session): void {
   const isCut = (connection: Connection): boolean => !allows(connection) && !isGivenUp(session, connection)
   refute('ready-cuts-recorded', 'READY', recordedConnections(session).find(isCut))
   refute('ready-cuts-declared', 'READY', declaredConnections(session).find(isCut))
-  refute('ready-cuts-stated', 'READY', probes.filter(statedMatcherOf(session)).find(isCut))
+  refute('ready-cuts-stated', 'READY', probes.filter(statedMatcherOf(session, matcherOf)).find(isCut))
   refute('ready-admits-denied', 'READY', deniedConnections(session).find(allows))
 }
 

@@ -1,6 +1,6 @@
 /** What a pattern means according to the manual, without the product's parser. */
 import { isInside } from '../support/plain-network-policy'
-import { hasName } from './evaluator'
+import { hasName, isOutsideCluster } from './evaluator'
 import { type Connection, clusterDns, type End, idOf, type Platform } from './world'
 
 const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16']
@@ -23,6 +23,13 @@ export function matcherOf(pattern: string, platform: Platform): (connection: Con
     hasClient(connection.client) &&
     hasServer(connection.server) &&
     (namesDns || !isLookup(connection))
+}
+
+/** Returns a test of what the rules of a pattern may admit. Under Cilium, the client `internet` is the entity `world`. */
+export function ruleMatcherOf(pattern: string, platform: Platform): (connection: Connection) => boolean {
+  if (platform !== 'cilium' || !pattern.startsWith('internet ')) return matcherOf(pattern, platform)
+  const matches = matcherOf(pattern.replace('internet', '0.0.0.0/0'), platform)
+  return (connection) => isOutsideCluster(connection.client) && matches(connection)
 }
 
 function portMatcherOf(text: string): (connection: Connection) => boolean {

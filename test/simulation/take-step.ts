@@ -5,7 +5,7 @@ import { type Decision, differenceOf, makeDecisions, statedMatcherOf } from './c
 import { checkReport, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
 import { finishReview } from './finish-review'
-import { isLookup, matcherOf } from './patterns'
+import { isLookup, matcherOf, ruleMatcherOf } from './patterns'
 import { openPullRequest } from './pull-request'
 import { proposalOf } from './review-output'
 import type { Step } from './scenario'
@@ -133,7 +133,7 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   if (pattern === undefined || (await session.decide('--remove', pattern)) !== undefined) return
   const after = session.closedAccess()
   const { opened, closed } = differenceOf(session, before, after)
-  const matches = matcherOf(pattern, session.world.platform)
+  const matches = ruleMatcherOf(pattern, session.world.platform)
   const isStated = statedMatcherOf(session)
   refute(
     'removal-opens',

@@ -12,7 +12,7 @@ import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisi
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import { narrowestOf } from '#policies/items/rule-parts'
 import { needTitle } from '#policies/needs/need'
-import { isPods, type Pattern } from '#policies/patterns/pattern'
+import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { rulesServing } from '#policies/reach/find-cuts'
 import { findExample } from '#policies/reach/find-example'
 import type { Example } from '#policies/reach/find-possible'
@@ -95,14 +95,20 @@ function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, p
 
 const everyAddress = ['0.0.0.0/0', '::/0'].flatMap((text) => parsePrefixOrIp(text) ?? [])
 
-/** Returns a connection beside the pattern that was lost, because a deleted rule had more addresses or names. */
+const everythingOutside: readonly PatternEnd[] = [
+  { kind: 'internet' },
+  ...everyAddress.map((prefix) => ({ kind: 'range', prefix }) as const),
+]
+const everyPod: PatternEnd = { kind: 'labels', namespace: '*', labels: {} }
+
+/** Returns a connection beside the pattern that was lost, because a deleted rule had more addresses, names or future pods. */
 function lostOutside(before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): Example | undefined {
-  if (isPods(pattern.client) && isPods(pattern.server)) return undefined
-  const side = isPods(pattern.client) ? 'server' : 'client'
-  const ends = [{ kind: 'internet' } as const, ...everyAddress.map((prefix) => ({ kind: 'range', prefix }) as const)]
+  const wider = (['client', 'server'] as const).flatMap((side) =>
+    (isPods(pattern[side]) ? [everyPod] : everythingOutside).map((end) => ({ ...pattern, [side]: end })),
+  )
   // What the removal loses is what its undoing would add.
   const undoing = { exceptions: [pattern], earlier: { population: populationOf(after), exceptions: [] } }
-  return ends
-    .map((end) => findExample(populationOf(before), { ...undoing, pattern: { ...pattern, [side]: end } }))
+  return wider
+    .map((one) => findExample(populationOf(before), { ...undoing, pattern: one }))
     .find((found) => found.kind === 'allowed')?.example
 }
