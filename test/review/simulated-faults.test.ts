@@ -89,3 +89,12 @@ test('--remove keeps a rule that also admits the pods of future namespaces, and 
     .map(({ client }) => client.id)
   expect(new Set(clients)).toEqual(new Set(['later/stranger']))
 })
+
+test('on GKE, the rule for clients on the internet admits no private address through ::/0', async () => {
+  const shop = await reviewed({ platform: 'gke', calls: [call('shop/web', 'shop/db', 5432)] })
+  await shop.decide('--allow', 'internet -> shop/web:8080')
+  const from = ['--from', './objects.json', '--from', './policies']
+  const statusOf = async (client: string) =>
+    (await shop.run('policy', 'eval', client, 'shop/deployment/web:8080', ...from)).code
+  expect([await statusOf('81.2.69.1'), await statusOf('10.30.0.5')]).toEqual([0, 1])
+})

@@ -1,7 +1,15 @@
 /** The first invariant: a choice does what its typed effect says, and nothing else. */
 import { type Allows, isOutsideCluster } from './evaluator'
 import { isLookup, isPublic, ruleMatcherOf } from './patterns'
-import { type Choice, hasEnds, type Item, isNamedBy, namesEnd, type ReviewConnection } from './review-output'
+import {
+  type Choice,
+  hasEnds,
+  type Item,
+  isNamedBy,
+  namesEnd,
+  type Review,
+  type ReviewConnection,
+} from './review-output'
 import { refute, type Session } from './session'
 import { type Connection, type End, existsOn } from './world'
 
@@ -65,6 +73,17 @@ export async function makeDecisions(
   return undefined
 }
 
+/** The choices of items that these flags make. `--ask` also takes the id of a choice that allows. */
+export function decisionsOf({ items }: Review, args: readonly string[]): Decision[] {
+  const text = args.join(' ')
+  return items.flatMap((item) => {
+    if (item.isUsual && text.includes('--allow usual')) return { item, choice: item.choices[0] }
+    const made = item.choices.filter((choice) => text.includes(choice.args.join(' ')))
+    const asked = item.choices.filter(({ verb, args: [, id] }) => verb === 'allow' && text.includes(`--ask ${id}`))
+    return (made.length > 0 ? made : asked).map((choice) => ({ item, choice }))
+  })
+}
+
 /** The probes whose verdict changes. The default deny brings the rule for cluster DNS, so that gain does not count. */
 export function differenceOf(
   { probes }: Session,
@@ -124,9 +143,10 @@ function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
   if (verb === 'deny' || verb === 'remove' || effect.kind === 'accept') return false
   const hasRisk = (...kinds: string[]): boolean => risks.some(({ kind }) => kinds.includes(kind))
   const { client, server, port } = probe
+  const wider = effect.admits ?? effect.widerRule ?? ''
   return item.connections.some((listed) => {
     const [hasClient, hasServer] = [namesEnd(listed.source, client), namesEnd(listed.destination, server)]
-    if (effect.kind === 'allow-range' && hasEnds(listed, probe) && isInPortRange(effect.admits, port)) return true
+    if (hasEnds(listed, probe) && isInPortRange(wider, port)) return true
     if (listed.port !== port) return false
     if (hasClient && hasServer) return true
     if (effect.kind === 'allow-family') return isInFamily(effect.client, client) && isInFamily(effect.server, server)
@@ -135,7 +155,7 @@ function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
     if (hasRisk('admits-everyone-for-nodes', hasClient ? 'admits-every-address' : 'admits-every-client')) return true
     if (effect.kind === 'share-rule') return other.kind === 'pod'
     if (effect.kind === 'allow-internet') return isPublic(other)
-    const ranges = [effect.admits, ...risks.map((risk) => risk.peers)].filter(Boolean)
+    const ranges = [wider, ...risks.map((risk) => risk.peers)].filter(Boolean)
     return ranges.some((range) => isInAddressRange(range, other))
   })
 }
@@ -177,6 +197,6 @@ function remember(session: Session, { item, choice }: Decision): void {
   if (verb === 'deny' || (effect.kind === 'accept' && item.code === 'connection-unknown'))
     session.givenUp.push(isListed)
   if (verb === 'deny' && effect.kind !== 'block-declared') session.denied = [...session.denied, ...item.connections]
-  if (verb === 'allow')
+  if (verb === 'allow' || verb === 'ask')
     session.denied = session.denied.filter(({ id }) => !item.connections.some((listed) => listed.id === id))
 }

@@ -1,20 +1,23 @@
 /** The fourth invariant: following the suggested choices ends in READY, and every other status has a way forward. */
-import { makeDecisions } from './check-choices'
+import { decisionsOf, makeDecisions } from './check-choices'
 import { checkClaims } from './check-claims'
 import { isBlocking, proposalOf } from './review-output'
 import { type Session, Violation } from './session'
 
 const maxRounds = 8
 
-export async function finishReview(session: Session): Promise<void> {
+export async function finishReview(session: Session, by: 'questions' | 'items'): Promise<void> {
   for (let round = 0; session.review.status !== 'ready'; round++) {
     const blocking = session.review.items.filter(isBlocking)
     const left = blocking.map(({ code, title }) => `${code} ${title}`).join('\n')
     if (round === maxRounds) throw new Violation('suggestions-never-end', left)
-    const decisions = blocking.flatMap((item) => (item.choices.length > 0 ? { item, choice: proposalOf(item) } : []))
+    const questions = session.review.questions.filter(({ items }) => blocking.some(({ id }) => items.includes(id)))
+    const args = (by === 'questions' && questions.length > 0 ? questions : blocking).flatMap(
+      (one) => proposalOf(one)?.args ?? [],
+    )
     if (liftGuarantees(session)) await session.refresh()
-    else if (decisions.length > 0) {
-      const refusal = await makeDecisions(session, decisions)
+    else if (args.length > 0) {
+      const refusal = await makeDecisions(session, decisionsOf(session.review, args), { args })
       if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
     } else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)
     checkClaims(session)

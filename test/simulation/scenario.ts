@@ -62,7 +62,7 @@ export function scenarioOf(seed: number): Scenario {
   const world = randomWorld(random, days)
   const policies = times(random.pick([0, 0, 1, 2]), (at) => randomPolicies(random, world, `old-${at}`)).flat()
   const steps = (count: number): Step[] => times(count, () => randomStep(random, world))
-  const finish: Step = { kind: 'finish', pick: 0 }
+  const finish: Step = { kind: 'finish', pick: seed }
   return {
     ...world,
     days,

@@ -1,7 +1,7 @@
 /** What the simulated user does in each kind of step. */
 import { appendFileSync } from 'node:fs'
 import { type Random, randomOf } from '../random/random'
-import { type Decision, differenceOf, makeDecisions, statedMatcherOf } from './check-choices'
+import { type Decision, decisionsOf, differenceOf, makeDecisions, statedMatcherOf } from './check-choices'
 import { checkReport, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
 import { finishReview } from './finish-review'
@@ -49,7 +49,7 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
     case 'pull-request':
       return openPullRequest(session, step.change, random)
     case 'finish':
-      await finishReview(session)
+      await finishReview(session, random.pick(['questions', 'questions', 'items']))
       if (session.givenUp.length > 0) await checkReport(session)
   }
 }
@@ -77,14 +77,11 @@ async function chooseLate(session: Session, decisions: readonly Decision[], days
 }
 
 async function answerQuestion(session: Session, random: Random): Promise<void> {
-  const { questions, items } = session.review
+  const { questions } = session.review
   const question = random.pickFrom(questions.filter(({ choices }) => choices.length > 0))
   if (question === undefined) return
   const { args } = random.pick([proposalOf(question), random.pickFrom(question.choices)])
-  const decisions = items.flatMap((item) =>
-    item.choices.flatMap((choice) => (args.join(' ').includes(choice.args.join(' ')) ? { item, choice } : [])),
-  )
-  await decideListed(session, decisions, args)
+  await decideListed(session, decisionsOf(session.review, args), args)
 }
 
 /** A random pattern can be invalid or contradict a guarantee, so a refusal is no violation. */

@@ -18,8 +18,11 @@ export function fitToCluster(cluster: Cluster, drafts: WorkloadRuleDrafts): void
 
 /** On a cluster with one IP family, Cilium takes the other family's `/0` for the whole world, private ranges included. */
 function dropUnusedFamily({ ingress, egress }: WorkloadRuleDrafts, families: ReadonlySet<Family | undefined>): void {
+  const [only, other] = [...families].filter((family) => family !== undefined)
   for (const drafts of [ingress, egress])
     for (const [key, draft] of drafts) {
+      if (draft.peer.kind === 'world' && only !== undefined && other === undefined)
+        drafts.set(key, { ...draft, peer: { ...draft.peer, family: only } })
       if (draft.peer.kind !== 'ranges') continue
       const blocks = draft.peer.blocks.filter(({ cidr }) => cidr.length > 0 || families.has(cidr.ip.family))
       if (blocks.length > 0) drafts.set(key, { ...draft, peer: { kind: 'ranges', blocks } })

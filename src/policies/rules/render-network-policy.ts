@@ -79,10 +79,13 @@ function renderWorld(peer: WorldPeer): readonly object[] {
 export function blocksOfWorld({
   isPublicOnly,
   except,
+  family,
 }: WorldPeer): readonly { readonly cidr: string; readonly except: readonly string[] }[] {
   const privateRanges = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7']
   const excluded = isPublicOnly ? privateRanges : except.map(hostCidr)
-  return ['0.0.0.0/0', '::/0'].map((cidr) => ({
+  const everyAddress = { ipv4: '0.0.0.0/0', ipv6: '::/0' }
+  const cidrs = family === undefined || excluded.length === 0 ? Object.values(everyAddress) : [everyAddress[family]]
+  return cidrs.map((cidr) => ({
     cidr,
     except: excluded.filter((one) => one.includes(':') === cidr.includes(':')),
   }))
