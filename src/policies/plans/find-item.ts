@@ -83,18 +83,32 @@ function withId<Found extends Item>(items: readonly Found[], id: string): Found 
 }
 
 export function findOpenItem(listing: Listing, id: string): ListedItem | undefined {
-  const isCluster = listing.assessment.judged.size > 1
   return (
     withId(listing.items, id) ??
     withId(furtherOffersOf(listing), id) ??
     findInViews(listing, (view) => partOfItem(view, id)) ??
-    withId(everyBaseline(listing), id) ??
-    (isCluster
-      ? findInViews(listing, (view) => withId(listItems(view.assessment, only(listing.closed, view.namespace)), id))
-      : undefined) ??
-    findFormerGroup(listing, id)
+    (isAllowedConnection(listing.assessment, id) ? undefined : findUnlistedItem(listing, id))
   )
 }
+
+function isAllowedConnection(assessment: ClusterAssessment, id: string): boolean {
+  const need = needOfId(assessment, id)
+  return need !== undefined && assessment.standingOf(need) === 'allowed'
+}
+
+/** Finds an item that only another command lists: a baseline, one of `-n`, or one of an earlier release. */
+function findUnlistedItem(listing: Listing, id: string): ListedItem | undefined {
+  const isCluster = listing.assessment.judged.size > 1
+  return (
+    withId(everyBaseline(listing), id) ??
+    (isCluster ? findInViews(listing, (view) => withId(itemsAlone(listing)(view), id)) : undefined) ??
+    (needOfId(listing.assessment, id) ? undefined : findInViews(listing, (view) => withId(formerGroupsOf(view), id)))
+  )
+}
+
+const itemsAlone = memoize(({ closed }: Listing) =>
+  memoize((view: Assessed) => listItems(view.assessment, only(closed, view.namespace)).flatMap(offersOf)),
+)
 
 /** The choices of the listed items that have another id, and the members with their own. */
 const furtherOffersOf = memoize(({ items }: Listing): readonly ListedItem[] =>
@@ -111,13 +125,12 @@ const furtherOffersOf = memoize(({ items }: Listing): readonly ListedItem[] =>
   }),
 )
 
-function findFormerGroup(listing: Listing, id: string): ListedItem | undefined {
-  if (needOfId(listing.assessment, id) !== undefined) return undefined
-  return findInViews(listing, (view) => {
-    const denied = view.judged.has(view.namespace) ? needsWith(view, 'denied') : []
-    return withId(itemsWithoutFamilies(view, denied), id)
-  })
-}
+const deniedNeedsOf = memoize((view: Assessed) => needsWith(view, 'denied'))
+const admittedItemsOf = memoize(admittedItems)
+
+const formerGroupsOf = memoize((view: Assessed) =>
+  itemsWithoutFamilies(view, view.judged.has(view.namespace) ? deniedNeedsOf(view) : []),
+)
 
 /** One command can decide a baseline, and also state the pattern that ends its offer. */
 const everyBaseline = memoize(({ assessment, closed }: Listing): readonly ListedItem[] => {
@@ -127,7 +140,7 @@ const everyBaseline = memoize(({ assessment, closed }: Listing): readonly Listed
 
 /** Each need of a grouped item has an id of its own. So have the public clients of a port, however they are grouped. */
 function partOfItem(assessed: Assessed, id: string): Item | undefined {
-  const denied = needsWith(assessed, 'denied')
+  const denied = deniedNeedsOf(assessed)
   const need = needOfId(assessed, id)
   const isObsolete = need !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
   if (need !== undefined && (denied.includes(need) || isObsolete)) return deniedItem(assessed, alone(need))
@@ -137,7 +150,7 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
       itemId('denied', assessed.namespace, `public ${target.key} ${port}/${protocol}`) === id,
   )
   if (first !== undefined) return { ...deniedItem(assessed, { ...alone(first), needs: [first, ...others] }), id }
-  for (const open of admittedItems(assessed)) {
+  for (const open of admittedItemsOf(assessed)) {
     const connections = open.connections.filter((one) => idsOfNeed(one, 'open').includes(id))
     if (connections.length > 0) return { ...open, id, connections }
   }
@@ -149,32 +162,39 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
 
 /** The item that a need was before it was allowed, with the rules that allow it now. */
 export function findAllowedItem(listing: Listing, id: string): ListedItem | undefined {
-  const lasting = findLastingRule(listing, id)
-  if (lasting !== undefined) return lasting
   const need = needOfId(listing.assessment, id)
-  const family = need === undefined ? findAllowedFamily(listing, id) : undefined
-  if (family !== undefined) return family
+  const joined = need === undefined ? (findLastingRule(listing, id) ?? findAllowedFamily(listing, id)) : undefined
+  if (joined !== undefined) return joined
   const isAlone = need !== undefined && (!need.group?.widening || isGuessed(need))
   return findInViews(listing, (view) => {
-    const allowed = view.needs.filter((one) => {
-      const { kind, isPartlyAllowed } = view.verdictOf(one)
-      return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
-    })
-    const possibleOffersOf = (one: Item): readonly Item[] => [
-      one,
-      internetChoiceOf(one),
-      ...recordedOffers(view, one, []),
-    ]
-    const groups = isAlone ? [] : itemsWithoutFamilies(view, allowed).flatMap(possibleOffersOf)
+    const allowed = allowedNeedsOf(view)
+    if (need !== undefined && !allowed.includes(need)) return undefined
+    const groups = isAlone ? [] : allowedOffersOf(view)
     const item =
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
-      (need && allowed.includes(need) ? deniedItem(view, alone(need)) : undefined)
+      (need && deniedItem(view, alone(need)))
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
 }
+
+const allowedNeedsOf = memoize((view: Assessed) =>
+  view.needs.filter((need) => {
+    const { kind, isPartlyAllowed } = view.verdictOf(need)
+    return kind === 'allowed' || (kind === 'unknown' && isPartlyAllowed)
+  }),
+)
+
+/** Each choice by which the allowed needs can have got their rules. */
+const allowedOffersOf = memoize((view: Assessed) =>
+  itemsWithoutFamilies(view, allowedNeedsOf(view)).flatMap((item) => [
+    item,
+    internetChoiceOf(item),
+    ...recordedOffers(view, item, []),
+  ]),
+)
 
 /** The item of a possible family whose present members were all allowed. */
 function findAllowedFamily(listing: Listing, id: string): ListedItem | undefined {
