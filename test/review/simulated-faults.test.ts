@@ -92,9 +92,28 @@ test('--remove keeps a rule that also admits the pods of future namespaces, and 
 
 test('on GKE, the rule for clients on the internet admits no private address through ::/0', async () => {
   const shop = await reviewed({ platform: 'gke', calls: [call('shop/web', 'shop/db', 5432)] })
-  await shop.decide('--allow', 'internet -> shop/web:8080')
+  await shop.decide('--allow', 'usual', '--allow', 'internet -> shop/web:8080')
   const from = ['--from', './objects.json', '--from', './policies']
   const statusOf = async (client: string) =>
     (await shop.run('policy', 'eval', client, 'shop/deployment/web:8080', ...from)).code
   expect([await statusOf('81.2.69.1'), await statusOf('10.30.0.5')]).toEqual([0, 1])
+})
+
+test('a move whose repair states a pattern is not among the usual connections, because --allow usual leaves it', async () => {
+  const orders: Host = {
+    id: 'orders',
+    kind: 'outside',
+    name: 'orders.example.com',
+    addresses: ['10.20.1.15', '10.20.2.15'],
+    daysPerAddress: 14,
+  }
+  const shop = await reviewed({
+    hosts: [orders],
+    workloads: [{ ...web, labels: { role: 'primary' } }],
+    calls: [{ ...call('shop/web', 'orders', 5432), days: daysBetween(0, 14) }],
+  })
+  await shop.decide('--allow', 'shop/role=primary -> 10.20.1.0/24:*')
+  shop.pass(5)
+  await shop.decide('--allow', 'usual')
+  expect(shop.review.items.find(({ code }) => code === 'server-moved')).toMatchObject({ section: 'question' })
 })

@@ -136,7 +136,8 @@ function withPatterns<Repair extends Item>(
           }
         : own,
   )
-  return { ...repair, takenBy: undefined, choices, patterns }
+  const section = repair.section === 'usual' ? 'question' : repair.section
+  return { ...repair, section, takenBy: undefined, choices, patterns }
 }
 
 const isPublic = (address: string): boolean => classifyAddress(address) === 'internet'
