@@ -1,6 +1,6 @@
 /** Benchmarks `policy review` through a broker, against `policy audit` of the same files and against a tenth of the workloads. */
 
-import { execFileSync, spawnSync } from 'node:child_process'
+import { spawnSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createStore } from '#broker/store/open-store'
@@ -18,6 +18,8 @@ import { startBroker } from './bench-broker'
 import { run, writeClosedCluster } from './bench-patterns'
 import { type BenchRows, onPostgres } from './bench-postgres'
 import { median } from './bench-store'
+import { companyOf } from './company/company'
+import { writeCompany } from './company/company-files'
 
 const dayMicros = 86_400_000_000
 const [replicas, callees] = [2, 3]
@@ -78,10 +80,9 @@ export async function benchReview(
 /** `-A` against one namespace of a made-up company, and a policy against one with a tenth of its peers. */
 export function benchClusterReview(rounds: number, directory: string): BenchRows {
   const path = (name: string): string => join(directory, `company-${name}`)
-  for (const part of ['objects', 'flows'])
-    writeFileSync(path(part), execFileSync(process.execPath, ['bench/company.mjs', part], { maxBuffer: 2 ** 28 }))
+  const { objects, flows } = writeCompany(companyOf(1, 'calico'), path('input'))
   const time = (files: string, ...words: string[]): number => {
-    const all = ['review', path(files), '--flows', path('flows'), '--from', path('objects'), ...words]
+    const all = ['review', path(files), '--flows', flows, '--from', objects, ...words]
     return median(Array.from({ length: rounds }, () => secondsOf(all, [0, 1, 3])))
   }
   const withPeers = (count: number): number => {
@@ -93,7 +94,7 @@ export function benchClusterReview(rounds: number, directory: string): BenchRows
     return time(String(count), '-n', 'cart')
   }
   return [
-    row('policy review -A of 35 namespaces, against one', time('new', '-A'), time('new', '-n', 'orders'), '4'),
+    row('policy review -A of 29 namespaces, against one', time('new', '-A'), time('new', '-n', 'orders'), '4'),
     row('policy review of 5,000 unused peers in one file, against 500', withPeers(5000), withPeers(500), '12'),
   ]
 }

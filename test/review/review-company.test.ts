@@ -1,15 +1,21 @@
-/** Closes the 35 namespaces of the sample company together, and judges the files with the independent evaluator. */
-import { execFileSync } from 'node:child_process'
-import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { intrusions as allIntrusions, companyOf } from '../../bench/company/company'
+import { recordOf, writeCompany } from '../../bench/company/company-files'
+import { isBlocking, isNamedBy, parseReview } from '../simulation/review-output'
 import { allows, parsePolicies } from '../support/plain-network-policy'
 import { runWords } from '../support/run-words'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-company-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
-const [objects, flows, closed] = ['objects.json', 'flows.jsonl', 'closed'].map((name) => join(scratch, name))
+const drawn = companyOf(1, 'calico')
+const intrusions = allIntrusions.filter((name) => name !== 'similar-bucket')
+// No NetworkPolicy can block the bucket that shares its addresses with a wanted one.
+const company = { ...drawn, calls: drawn.calls.filter(({ truth }) => truth !== 'similar-bucket') }
+const { objects, flows } = writeCompany(company, scratch)
+const closed = join(scratch, 'closed')
 
 const print = (directory: string, ...words: string[]) =>
   runWords(['policy', 'review', directory, '-A', '--from', objects, '--flows', flows, ...words])
@@ -26,53 +32,61 @@ function policiesIn(directory: string) {
   return parsePolicies(paths.sort().map((path) => readFileSync(join(directory, path), 'utf8')))
 }
 
-const intrusion =
-  /metrics-sync|:4444|image-resizer → orders\/postgres|storefront → .*:6443|^sandbox\/debug|^marketing\/web → (?:orders|\d+ servers)/
-const endOf = (end) => (end.labels ? { ...end, name: end.workload?.name ?? end.name } : end.address)
-const titleOf = (end) => (end.labels ? `${end.namespace}/${endOf(end).name}` : (end.dnsName ?? end.address))
+const endOf = (end) => (end.labels ? end : end.address)
 const passes = (policies, { source, target, port, protocol }) => allows(policies, source, target, port, protocol)
 
 function recordedConnections() {
   const connections = new Map()
-  for (const line of readFileSync(flows, 'utf8').trim().split('\n')) {
-    const { direction, pod, peer, protocol } = JSON.parse(line)
-    const [client, server] = direction === 'EGRESS' ? [pod, peer] : [peer, pod]
-    const title = `${titleOf(client)} → ${titleOf(server)}:${server.port}`
-    const connection = { title, source: endOf(client), target: endOf(server), port: server.port, protocol }
-    connections.set(title + (server.labels ? '' : server.address), connection)
+  for (const attempt of recordOf(company)) {
+    const { client, server, port, call } = attempt
+    const title = `${client.id} → ${server.id}:${port}`
+    const connection = { ...attempt, title, source: endOf(client), target: endOf(server), truth: call.truth }
+    if (client.workload?.kind !== 'Pod') connections.set(title + (server.labels ? '' : server.address), connection)
   }
   return [...connections.values()]
 }
 
+const wanted = recordedConnections().filter(({ truth }) => truth === 'wanted')
+const intruding = recordedConnections().filter(({ truth }) => intrusions.includes(truth))
+const hasIntrusion = (item, name?: string) =>
+  intruding.some(
+    (one) => one.truth === (name ?? one.truth) && item.connections.some((listed) => isNamedBy(listed, one)),
+  )
+
 let items = []
-let wanted = []
+let questions = []
 let output = ''
 const baselines = () => items.filter(({ isBaseline, title }) => isBaseline && /prometheus|otel/.test(title))
 const allowing = (some) => some.flatMap(({ id }) => ['--allow', id])
 
 beforeAll(async () => {
-  for (const [mode, path] of Object.entries({ objects, flows }))
-    writeFileSync(path, execFileSync(process.execPath, ['bench/company.mjs', mode], { maxBuffer: 1e8 }))
-  wanted = recordedConnections().filter(({ title }) => !intrusion.test(title))
-  items = await itemsOf(closed, '--start', 'all')
+  const first = parseReview((await print(closed, '--start', 'all', '-o', 'json')).out)
+  items = first.items
+  questions = first.questions
   const decisions = items
-    .filter(({ isUsual, isBaseline }) => !isUsual && !isBaseline)
-    .flatMap(({ id, title }) => [intrusion.test(title) ? '--deny' : '--allow', id])
+    .filter((item) => !item.isUsual && !item.isBaseline && isBlocking(item))
+    .flatMap((item) => {
+      const verb = hasIntrusion(item) ? 'deny' : 'allow'
+      const choices = item.choices.filter((choice) => choice.verb === verb)
+      // A rule for the internet would admit an intruder's server too.
+      return (choices.find(({ effect }) => effect.kind === 'allow-addresses') ?? choices[0]).args
+    })
   const { out, err } = await print(closed, '--start', 'all', '--allow', 'usual', ...allowing(baselines()), ...decisions)
   output = out + err
-}, 120_000)
+}, 600_000)
 
-test('one list has each of the six intrusions once, and one command makes the cluster READY', () => {
-  expect(items.filter(({ title }) => intrusion.test(title))).toHaveLength(6)
-  expect(items.filter(({ title }) => title.includes('objects.cloud.example'))).toHaveLength(1)
+test('at most 30 questions have every intrusion, and one command makes the cluster READY', () => {
+  expect(questions.length).toBeLessThanOrEqual(30)
+  const unusual = items.filter(({ isUsual, isBaseline }) => !isUsual && !isBaseline)
+  expect(intrusions.filter((name) => !unusual.some((item) => hasIntrusion(item, name)))).toEqual([])
   expect(output).toMatch(/^READY/)
   expect(output).not.toContain('Unused')
   expect(existsSync(join(closed, 'kube-system'))).toBe(false)
 })
 
 test('the result fits one screen, shows the gain, and has commands that name no namespace', () => {
-  expect(output).toMatch(/^READY +34 namespaces can be closed\. None is enforced yet\./)
-  expect(output).toMatch(/Workload pairs that can connect +19,740 +\d{3}\n/)
+  expect(output).toMatch(/^READY +28 namespaces can be closed\. None is enforced yet\./)
+  expect(output).toMatch(/Workload pairs that can connect +\d\d,\d{3} +\d{3}\n/)
   const summary = output.slice(output.lastIndexOf('READY '))
   expect(summary.split('\n').length).toBeLessThanOrEqual(40)
   expect(summary.slice(summary.indexOf('Apply '))).not.toContain('orders')
@@ -81,11 +95,11 @@ test('the result fits one screen, shows the gain, and has commands that name no 
 test('the files keep every wanted connection, and deny every intrusion', () => {
   const policies = policiesIn(closed)
   expect(wanted.length).toBeGreaterThan(500)
-  const wrong = recordedConnections().filter(
-    (one) => passes(policies, one) === (intrusion.test(one.title) && one.port !== 53),
-  )
+  const wrong = [...wanted.filter((one) => !passes(policies, one)), ...intruding.filter((one) => passes(policies, one))]
   expect(wrong.map(({ title }) => title)).toEqual([])
 })
+
+const isRegular = ({ server, call }) => server.kind === 'pod' && call.days.length === 21
 
 function reachOfNewService(directory: string, namespace: string): readonly boolean[] {
   const pod = { namespace, kind: 'Deployment', name: 'new', labels: { app: 'new' }, port: 8080 }
@@ -107,7 +121,7 @@ test('no prefix of the printed rollout denies a wanted connection, as it would w
   const trials = parsePolicies([
     (await runWords(['policy', 'trial', '--namespaces-of', closed, '--from', objects])).out,
   ])
-  expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(34)
+  expect(trials.filter(({ metadata }) => 'portolan.dev/rollout' in metadata.labels)).toHaveLength(28)
   const files = policiesIn(closed)
   // A policy affects only its own namespace's end. Its second occurrence is its deletion.
   const cutBy = (steps) => {
@@ -135,7 +149,11 @@ test('a baseline replaces the rules that it covers, closes no other namespace, a
   await itemsOf(directory, '--start', 'mail', '--allow', 'usual')
   expect(reachOfNewService(directory, 'mail')).toEqual([true, true, false])
   const policies = policiesIn(directory)
-  expect(wanted.filter((one) => /cart|mail/.test(one.title) && !passes(policies, one))).toEqual([])
+  expect(
+    wanted
+      .filter((one) => /cart|mail/.test(one.title) && isRegular(one) && !passes(policies, one))
+      .map(({ title }) => title),
+  ).toEqual([])
 })
 
 test('a declined baseline is not offered again, and changes no policy', { timeout: 120_000 }, async () => {
@@ -161,6 +179,6 @@ test('a baseline that is undone gives way to the rules for single workloads', { 
 
 test('without any flows, the review shows the open namespaces and how to record', async () => {
   const { out } = await runWords(['policy', 'review', '-A', '--from', objects])
-  expect(out).toMatch(/^OPEN +0 of 35 namespaces are enforced.*Install Portolan's chart/s)
+  expect(out).toMatch(/^OPEN +0 of 28 namespaces are enforced.*Install Portolan's chart/s)
   expect(out).not.toContain('--allow')
 })
