@@ -22,10 +22,10 @@ beforeEach(() => {
   mkdirSync(path('empty'))
 })
 
-test('suspicious connections come before usual ones, and a long review ends with its verdict and summary', async () => {
+test('unexplained connections come before usual ones, and a long review ends with its verdict and summary', async () => {
   const text = await print()
-  expect(text).toMatch(/^NOT READY .*\nSuspicious.*\nUsual.*\nNOT READY .*Workload pairs.*\nNext /s)
-  expect(text.match(/^ {4}--\w+ +\w{8} {2}\S/gm)).toHaveLength(5)
+  expect(text).toMatch(/^NOT READY .*\nUnexplained.*\nUsual.*\nNOT READY .*Workload pairs.*\nNext /s)
+  expect(text.match(/^ {4}--\w+ +\w{8} {2}\S/gm)).toHaveLength(7)
   expect(text).not.toMatch(/--allow .*suggested/)
 })
 

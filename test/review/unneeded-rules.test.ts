@@ -30,7 +30,7 @@ describe('the ports of a headless Service', () => {
 
 test('a rule for any client replaces the rule for the nodes on that port', async () => {
   const { review, allowEach, evaluate, policyText } = openNamespace('analytics')
-  expect((await review()).titles.join()).toContain('the nodes → analytics/api:8080')
+  expect((await review()).items.flatMap(({ evidence }) => evidence).join()).toContain('the nodes → analytics/api:8080')
   await allowEach()
   expect(policyText()).not.toContain('ipBlock')
   expect(await evaluate('192.168.77.11', 'analytics/deployment/api:8080')).toBe(0)

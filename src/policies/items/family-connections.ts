@@ -98,7 +98,7 @@ function joinNeeds(
     const key = `${kinships.indexOf(kinship)} ${needs[0]?.key}`
     return families && { key, needs: new Set(needs), families, isEstablished }
   }
-  if (areSuspicious(assessment, wanted)) {
+  if (areUnexplained(assessment, wanted)) {
     // What a few runs of one job have done is no reason to offer it to all jobs.
     const isOfOneJob = Object.values(candidates).every(({ members }) => members.length === 1 && members[0].hasRuns)
     return isOfOneJob ? undefined : connectionOf(wanted, false)
@@ -166,7 +166,7 @@ function familiesOf(assessment: ClusterAssessment, needs: readonly Need[]): Fami
 }
 
 /** Whether the needs would be suspicious if they were one. */
-function areSuspicious(assessment: ClusterAssessment, needs: readonly Need[]): boolean {
+function areUnexplained(assessment: ClusterAssessment, needs: readonly Need[]): boolean {
   const recorded = needs.filter(({ facts }) => facts.length > 0)
   const [first] = recorded
   const namespace = first && namespacesOf(first).find((name) => assessment.namespaces.has(name))
@@ -185,7 +185,7 @@ function splitByRoutine(
   const usual: Need[] = []
   const ofNewMembers: Need[] = []
   for (const same of groupBy(needs, ({ source, target }) => `${source.owner?.key} ${target.owner?.key}`).values()) {
-    if (!areSuspicious(assessment, same)) usual.push(...same)
+    if (!areUnexplained(assessment, same)) usual.push(...same)
     else if (!beganLate(assessment, same, families)) ofNewMembers.push(...same)
   }
   return { usual, ofNewMembers }

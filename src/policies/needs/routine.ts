@@ -76,7 +76,10 @@ function codeOfHistory(
   const days = use.days.size
   if (days === 1) return 'one-day'
   if (isRecent || countDaysBefore(recordedDaysOf(routine.clusterNeeds), use) >= minDays) return 'new'
-  const occasions = [...daysOfClient(routine, need)].filter((day) => day * dayMicros <= use.lastSeen).length
+  const recorded = recordedDaysOf(routine.clusterNeeds)
+  const occasions = [...daysOfClient(routine, need)].filter(
+    (day) => recorded.has(day) && day <= dayOf(use.lastSeen),
+  ).length
   return days < minDays || (days - 1) * maxDaysPerCall < occasions ? 'rare' : undefined
 }
 
@@ -131,7 +134,7 @@ function daysOfOwner({ clusterNeeds }: Routine, owner: PodOwner): ReadonlySet<nu
 
 /**
  * The days on which the record ran. A long connection or an old run of a job can reach back much further, so a day counts only
- * if it has a tenth of the connections of a typical day.
+ * if it and a day next to it have a tenth of the connections of a typical day.
  */
 const recordedDaysOf = memoize(({ all }: ClusterNeeds): ReadonlySet<number> => {
   const counts = new Map<number, number>()
@@ -142,7 +145,8 @@ const recordedDaysOf = memoize(({ all }: ClusterNeeds): ReadonlySet<number> => {
       .sort((a, b) => b - a)
       .slice(0, recentDays)
       .at(-1) ?? 0
-  return new Set([...counts].flatMap(([day, count]) => (count * 10 >= typical ? day : [])))
+  const isBusy = (day: number): boolean => (counts.get(day) ?? 0) * 10 >= typical
+  return new Set([...counts.keys()].filter((day) => isBusy(day) && (isBusy(day - 1) || isBusy(day + 1))))
 })
 
 const dayOf = (time: number): number => Math.floor(time / dayMicros)

@@ -94,7 +94,7 @@ function wordCautions(
     stopping.decided.length > 0 &&
       counted(stopping.decided.length, 'recorded connection stops', 'recorded connections stop'),
     suspicious.length > 0 &&
-      counted(suspicious.length, 'suspicious connection is allowed', 'suspicious connections are allowed'),
+      counted(suspicious.length, 'unexplained connection is allowed', 'unexplained connections are allowed'),
     wide.length > 0 && counted(countWideRules(wide), 'new rule is wide', 'new rules are wide'),
     unmatched.length > 0 && counted(unmatched.length, 'new rule has no record', 'new rules have no record'),
     gains > 0 && `${counted(gains, 'pair gains', 'pairs gain')} access without a record`,
@@ -129,7 +129,7 @@ function layOutSummary(
     ),
     ...field('Will stop', wordStopping(summary, losesOnlyUnused)),
     ...field(
-      'Suspicious',
+      'Unusual',
       wordConnections(summary.suspicious, () => ' is new or rare, and a new rule allows it'),
     ),
     ...field('Waiting', summary.waiting.map(wordWaiting)),

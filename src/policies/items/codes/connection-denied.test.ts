@@ -4,11 +4,11 @@ import { choicesOf, daily, day, routine } from '../../../../test/support/routine
 
 const itemOf = (flows, objects = payObjects) => reviewer({ flows: [...routine, ...flows], objects }).run().items[0]
 
-test('a connection of one day is suspicious, and blocking it is suggested', () => {
+test('a connection of one day is unexplained, and blocking it is not suggested', () => {
   const item = itemOf(call('web', 'db', 22, day(15)))
   expect(item).toMatchObject({ code: 'connection-denied', section: 'suspicious' })
   expect(item.facts.map(({ kind }) => kind)).toEqual(['connection-denied', 'unusual', 'traffic', 'undeclared'])
-  expect(choicesOf(item)).toEqual(['deny block-connections (suggested)', 'allow allow-connections'])
+  expect(choicesOf(item)).toEqual(['deny block-connections', 'allow allow-connections'])
 })
 
 test('a new connection that recurs is suspicious, and no choice is suggested', () => {

@@ -10,6 +10,6 @@ test('three clients of one name with changing addresses are one item, whose id a
   )
   const review = closedReviewer(flows, { objects: payObjects + workload('api') })
   const items = withCode(review.run(), 'outside-server')
-  expect(items.map(choicesOf)).toEqual([['allow allow-range', 'deny block-connections']])
+  expect(items.map(choicesOf)).toEqual([['allow allow-range', 'allow allow-addresses', 'deny block-connections']])
   expect(review.run({ allow: [items[0].id] }).items.filter(({ kind }) => kind === 'denied')).toEqual([])
 })
