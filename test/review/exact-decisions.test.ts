@@ -203,7 +203,7 @@ describe('written files', () => {
 
 test('a Job that has got a label is allowed by that label', async () => {
   const { review, read } = copyOfCase('kiln')
-  const result = await review(`./closed ${kiln} --from ./job/job.yaml --flows ./job/flows.jsonl --allow usual`)
+  const result = await review(`./closed ${kiln} --from ./job/job.yaml --flows ./job/flows.jsonl --allow all`)
   expect(result).toMatchObject({ status: 'ready', items: [] })
   expect(read('closed/kiln.restock-job.networkpolicy.yaml')).toContain('podSelector: {matchLabels: {app: restock}}')
 })

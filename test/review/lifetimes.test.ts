@@ -21,7 +21,11 @@ test('a monthly call to a replica gets its rule beside the daily call to the pri
 describe('a client that has replaced another', () => {
   test('inherits its monthly call, which only its id allows', async () => {
     const { review, allowEach, evaluate } = openShop('blue-green')
-    expect((await review(...usual)).titles).toEqual(['denied shop/api-green → shop/ledger:8080'])
+    // The ledger ran for two months of this record before it first called the database.
+    expect((await review(...usual)).titles).toEqual([
+      'denied shop/api-green → shop/ledger:8080',
+      'denied shop/ledger → shop/db:5432',
+    ])
     expect((await allowEach()).status).toBe('ready')
     expect(await evaluate('shop/api-green', 'shop/ledger:8080')).toBe(0)
   })

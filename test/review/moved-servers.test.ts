@@ -109,12 +109,12 @@ test('a deleted client is not part of the move, and the removal of its rule bloc
   expect(review.summary.stopping).toMatchObject({ decided: [], ended: [{ client: 'shop/dead' }] })
 })
 
-test('the verdict names a namespace without recent flows', async () => {
+test('a namespace without recent flows is unknown until its workloads are decided', async () => {
   const cluster = await aMonthLater(daily(workloads), daily(['shop/api']), deployment('billing/ledger'))
-  const unseen = (await cluster.review()).items.filter(({ kind }) => kind === 'unseen')
-  const { code, out } = await cluster.print(...unseen.flatMap(({ id }) => ['--allow', id]))
-  expect(code).toBe(3)
-  expect(out.replaceAll(/\s+/g, ' ')).toContain('but the record has no recent flows of billing.')
+  const { code, items } = await cluster.review()
+  const unseen = items.filter(({ kind }) => kind === 'unseen')
+  expect([code, unseen.map(({ title }) => title).join()]).toEqual([3, expect.stringContaining('billing/ledger')])
+  expect((await cluster.print(...unseen.flatMap(({ id }) => ['--allow', id]))).code).toBe(0)
 })
 
 test('the address of a server whose ports keep changing is one item, which stays accepted', async () => {

@@ -2,11 +2,12 @@
 
 import { memoize } from '#base/memoize'
 import type { Period } from '#flows/directory'
+import { commonLabels } from '#policies/record/compare-labels'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
 import type { ClusterNeeds } from './build-needs'
 import { countUse, longestPause, mostlyFails, type UseCounts } from './count-use'
-import { type Need, ownersOf } from './need'
+import { type End, hasWorked, type Need, ownersOf } from './need'
 import { activityOf } from './owner-activity'
 
 /** The record against which a need is measured. `period` has the first and the last flow of `namespace`. */
@@ -63,7 +64,9 @@ export function findIrregularity(routine: Routine, need: Need, isGuest: boolean)
   // A namespace whose only flows are those of one night is no short record.
   if (isTooShort(routine) && recordedDaysOf(routine.clusterNeeds).size <= minDays) return { code: 'short-record' }
   const code = codeOfHistory(routine, need, use, isRecent)
-  if (code !== undefined) return { code: explanationOf(routine, need, use) ?? code, days }
+  const explanation = code && explanationOf(routine, need, use)
+  const isTakenOver = !isRecent && explanation !== undefined && continuesEarlierCall(routine, need)
+  if (code !== undefined && !isTakenOver) return { code: explanation ?? code, days }
   return use.lastSeen < period.until - window / 2 ? { code: 'stopped', days } : undefined
 }
 
@@ -97,6 +100,21 @@ function explanationOf(
   }
   if (beganWith(client)) return 'new-client'
   return beganWith(server) ? 'new-server' : undefined
+}
+
+/** True if a deleted workload with a label of one end had the same call from the start of the record, as in a blue-green release. */
+function continuesEarlierCall({ clusterNeeds, namespace }: Routine, need: Need): boolean {
+  const isSameOrReplaced = ({ key, owner: former }: End, present: End): boolean => {
+    if (key === present.key) return true
+    if (former === undefined || former.running.size > 0 || former.namespace !== present.owner?.namespace) return false
+    return Object.keys(commonLabels([...former.labelSets.values(), ...present.owner.labelSets.values()])).length > 0
+  }
+  return (clusterNeeds.byNamespace.get(namespace) ?? []).some((earlier) => {
+    if (earlier.key === need.key || earlier.port !== need.port || !hasWorked(earlier)) return false
+    if (!isSameOrReplaced(earlier.source, need.source) || !isSameOrReplaced(earlier.target, need.target)) return false
+    const use = countUse([earlier])
+    return use !== undefined && use.days.size >= minDays && countDaysBefore(recordedDaysOf(clusterNeeds), use) < minDays
+  })
 }
 
 /** True if the record was already running before the first flow of an owner, for longer than any later pause of it. */

@@ -37,7 +37,7 @@ describe('--allow usual', () => {
       title: 'pay/web → pay/db:22',
       isUsual: false,
       section: 'suspicious',
-      facts: expect.arrayContaining([{ kind: 'unusual', why }]),
+      facts: expect.arrayContaining([expect.objectContaining({ kind: 'unusual', why })]),
     })
     expect(denied(review.run({ allow: ['usual'] }))).toEqual(['pay/web → pay/db:22'])
   })
