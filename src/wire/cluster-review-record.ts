@@ -43,6 +43,21 @@ export const ClusterReviewRequest = Type.Object(
   { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
 )
 
+const savedAnswers = Type.Array(
+  Type.Object({
+    ...Decision.properties,
+    round: Type.Integer({ minimum: 0 }),
+    title: Type.String(),
+    text: Type.String(),
+    step: Type.Optional(Type.String()),
+  }),
+)
+
+export const AnswerChanges = Type.Object(
+  { added: savedAnswers, removed: savedAnswers },
+  { additionalProperties: false },
+)
+
 const blocks = Type.Array(Type.Object({ kind: Type.String() }, { additionalProperties: true }), {
   description: 'Lines for a person, as the terminal lays them out',
 })
@@ -81,6 +96,67 @@ const Question = Type.Object({
   connections: Type.Array(Type.Object({ id: Type.String() }, { additionalProperties: true })),
 })
 
+const subject = Type.Object({ id: Type.String(), digest: Type.String() })
+const dates = Type.Array(Type.String(), { description: 'UTC dates' })
+
+const answers = Type.Array(
+  Type.Object({
+    letter: nullableText('Its key: a, b, o or t'),
+    label: Type.String(),
+    text: Type.String(),
+    risks: texts,
+    isProposed: Type.Boolean(),
+    decisions: Type.Array(Type.Object({ verb, id: Type.String(), saw: subject })),
+  }),
+)
+
+const partFields = {
+  items: texts,
+  title: Type.String(),
+  owners: texts,
+  seen: nullableText('Its traffic in words'),
+  traffic: Type.Union([Type.Object({ days: dates, firstSeen: Type.String(), bytes: Type.Number() }), Type.Null()]),
+  isDeclared: Type.Boolean(),
+  notes: texts,
+  proposal: nullableText('Null if only a person can choose'),
+  risks: texts,
+  answers,
+}
+
+const rowFields = {
+  ...partFields,
+  parts: Type.Array(Type.Object(partFields, { additionalProperties: true }), {
+    description: 'A row for each item, if it has several',
+  }),
+}
+
+const Card = Type.Object({
+  id: Type.String(),
+  section: Type.String(),
+  heading: Type.String(),
+  title: Type.String(),
+  owners: texts,
+  namespaces: texts,
+  isOptional: Type.Boolean(),
+  subjects: Type.Array(subject, { description: 'The question is answered once each has a decision' }),
+  facts,
+  rows: Type.Array(Type.Object(rowFields)),
+  moreRows: Type.Integer({ description: 'The number of rows that only listsUsual lists' }),
+  answers,
+  calendar: dates,
+  days: dates,
+  client: Type.Union([Type.Object({ workload: Type.String(), releases: dates }), Type.Null()]),
+  otherCalls: Type.Array(Type.Object({ server: Type.String(), seen: Type.String(), days: dates })),
+  connections: Question.properties.connections,
+})
+
+const WaitingTeam = Type.Object({
+  owner: Type.String(),
+  calendar: dates,
+  rows: Type.Array(Type.Object({ ...rowFields, dueOn: Type.String(), daysLeft: Type.Integer() })),
+  sheet: Type.String({ description: 'In Markdown' }),
+})
+
 const namespaceExposure = Type.Object({
   callers: Type.Integer({ description: 'The workloads of other namespaces that can reach one of its workloads' }),
   internetClients: Type.Integer(),
@@ -101,6 +177,7 @@ const Screen = Type.Object({
   namespaces: Type.Array(
     Type.Object({
       name: Type.String(),
+      owner: Type.String(),
       stage: Type.String({ description: 'open, record, decide, watch or enforce' }),
       state: Type.String(),
       isClosing: Type.Boolean(),
@@ -109,7 +186,10 @@ const Screen = Type.Object({
       files: namespaceExposure,
     }),
   ),
-  questions: Type.Array(Question),
+  questions: Type.Array(Question, { description: 'One for each item' }),
+  cards: Type.Array(Card, { description: 'The questions of policy review -i, in its order' }),
+  waiting: Type.Array(WaitingTeam),
+  waitingCount: Type.Integer(),
   summary: blocks,
   warnings: blocks,
   apply: blocks,

@@ -7,7 +7,7 @@ import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
 import { overlaps } from '../../src/web/map/geometry'
 import { readTree } from '../support/read-tree'
-import { answerAll, item, runCommands, summary } from './review-steps'
+import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
 import {
   button,
   details,
@@ -33,11 +33,11 @@ const map = () => `${demo.url}/map?namespace=shop`
 const builder = '/policy?target=shop/StatefulSet/db&recycledIps=true'
 const impact = (page: Page) => page.getByRole('region', { name: 'Impact' })
 
-test('six decisions lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
+test('six answers lead from Overview to the intruder failing, and the archive has the files of the command', async () => {
   const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
   await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 enforced/)
   await link(page, 'Start the review').click()
-  expect(await answerAll(page, () => '1')).toBe(6)
+  expect(await answerAll(page, (title) => (title.startsWith('marketing/blog') ? 'b' : undefined))).toBe(6)
   await textOf(summary(page)).toMatch(/^READY/)
   const replay = textOf(page.getByRole('region', { name: 'Replay' }).getByRole('row', { name: /^marketing\/blog/ }))
   await replay.toMatch(/^.*on 4 ports.*Gets through.*Fails.*cdn\.metrics-sync\.example:443.*Gets through.*Fails/s)
@@ -56,6 +56,7 @@ test('six decisions lead from Overview to the intruder failing, and the archive 
   const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
   expect(withoutCounts(readTree(unpacked))).toBe(withoutCounts(readTree(byCommand)))
 
+  await link(page, 'Traffic').click()
   await link(page, 'Access').click()
   await textOf(page.getByRole('list', { name: 'Servers' }).locator('b')).toBe('search/index')
   await textOf(page.getByRole('region', { name: 'Guarantees' })).toMatch(/Never marketing\/blog.*Held/s)
@@ -129,6 +130,7 @@ test('a user finds the callers of the database, sees the recycled IP, and learns
 
   await button(page, /report to .*db: 5432\/TCP dropped/).click()
   await textOf(details(page)).toContain('Denied by NetworkPolicy shop/db-access')
+  await details(page).getByText('Or add a rule by hand').click()
   await textOf(details(page).getByRole('region', { name: 'Rule that allows it' })).toMatch(/app: report.*port: 5432/s)
   await link(details(page), 'Flow records').click()
   await button(page, 'Details').first().click()
@@ -224,31 +226,44 @@ test('audit mode reports a new flow that the draft would deny', async () => {
 test('an item links to its flows, a usual connection can be blocked, and an old link opens the review', async () => {
   const { page } = await open(`${demo.url}/policy?review=marketing`)
   await textOf(item(page)).toContain('marketing/blog → 7 servers')
-  await page.keyboard.press('j')
   await link(page, 'Its flows').click()
   await textOf(page.locator('.flow')).toMatch(/blog.*cdn\.metrics-sync/s)
   await page.goBack()
   await button(page, /connections recur/).click()
-  await button(page, 'List them one by one').click()
-  await button(page, 'marketing/blog → search/index:9200').click()
-  await item(page)
-    .getByRole('button', { name: /Block it/ })
-    .click()
-  await button(page, /connections recur/).click()
-  await item(page)
-    .getByRole('button', { name: /Allow them all/ })
-    .click()
+  await button(rows(page).filter({ hasText: 'marketing/blog → search/index:9200' }), 'Block').click()
+  await answer(page, /^Allow/).click()
   await button(page, 'Summary').click()
   await textOf(summary(page)).toMatch(/^NOT READY.*search\/index:9200, blocked by you, although it was used/s)
 })
 
-test('the Policies page opens on the blocked connection with its command, and fits a phone', async () => {
+test('the Policies page opens on the blocked connection, leads to its question, and fits a phone', async () => {
   const { page } = await open(`${demo.url}/policy`, { viewport: { width: 390, height: 800 } })
   await textOf(page.locator('.summary')).toMatch(/^1 of 12 namespaces enforced\s+1 connection is blocked/)
   await textOf(page.getByRole('region', { name: 'Blocked now' })).toMatch(
-    /analytics\/report → shop\/db:5432.*shop\/db-access.*--allow 0ab240a8/s,
+    /analytics\/report → shop\/db:5432.*shop\/db-access.*Decide in Review/s,
   )
   expect(await page.locator('.page').evaluate((one) => one.scrollWidth - one.clientWidth)).toBe(0)
+  await link(page, 'Decide in Review').click()
+  await textOf(item(page)).toMatch(/^Blocked now.*analytics\/report → shop\/db:5432/s)
+})
+
+test('there are four tabs, Traffic keeps its selection and period, and the box of Problems leads to Review', async () => {
+  const { page } = await open(`${demo.url}/map?since=-6h&select=shop/StatefulSet/cache`)
+  await textOf(page.getByRole('navigation', { name: 'Tabs' })).toMatch(/^Overview\s+Review\s+Traffic\s+Problems/)
+  const views = page.getByRole('navigation', { name: 'Views of Traffic' })
+  await link(views, 'Flows').click()
+  await textOf(page.locator('.flow b')).toBe('catalog\ncache')
+  await link(views, 'Access').click()
+  await textOf(page.locator('.fan .center')).toContain('shop/cache')
+  await link(views, 'Map').click()
+  await edgesOf(page).toHaveLength(1)
+  expect(page.url()).toContain('since=-6h')
+
+  await link(page, /^Problems/).click()
+  await page.getByLabel('Target or error text').fill('analytics/report shop/svc/db:5432')
+  await page.keyboard.press('Enter')
+  await link(page, 'Decide in Review').click()
+  await textOf(item(page)).toMatch(/^Blocked now.*analytics\/report → shop\/db:5432/s)
 })
 
 test('the map can be filtered by time range, focused workload and view mode, also from the keyboard', async () => {
@@ -303,7 +318,7 @@ test.each([
   ['/flows?view=records&verdict=DROP&address=10.244.1.31', '.flow'],
   [builder, '.summary'],
   ['/', 'progress.remaining'],
-  ['/policy', '.command-line'],
+  ['/policy', '.applied-items'],
   ['/path?source=shop/deploy/web&target=shop/svc/catalog:80&step=Request-2', '.panel'],
   ['/checks', '.findings'],
 ])('axe reports no serious accessibility violation on %s in either theme', async (path, ready) => {

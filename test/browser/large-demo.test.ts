@@ -15,7 +15,7 @@ test('the first page shows all five incidents, current failures first', async ()
   const { page } = await open(`${demo.url}/map`)
   const incidents = textOf(page.getByRole('region', { name: 'Incidents' }))
   await incidents.toMatch(
-    /((Intermittent|Failing now).*){2}New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
+    /((Intermittent|Failing now|Blocked now).*){2}New.*paste.unknown.example.*Stopped.*shipping-worker.*Failed earlier.*cart-api/s,
   )
   await incidents.toContain('Denied by policy orders/postgres')
   await incidents.toMatch(/\d+ of \d+ refused/)
@@ -102,11 +102,12 @@ test('a custom time range filters the Problems page, in the browser’s time zon
   )
 })
 
-test('the policy page shows coverage, and links to the review of a namespace', async () => {
-  const { page } = await open(`${demo.url}/policy`)
-  await textOf(page.getByRole('row', { name: /^orders / })).toMatch(/recording for .*\s+1 of 9\s+0 of 9/)
-  await link(page, 'Review orders').click()
-  await textOf(page.getByRole('article', { name: 'Item' })).toContain('orders/')
+test('the policies open from a namespace of Overview, and lead to its review', async () => {
+  const { page } = await open(demo.url)
+  await link(page, 'orders').click()
+  await textOf(page.locator('.w-policy b')).toBe('NetworkPolicy orders/postgres')
+  await link(page, 'Change them in Review').click()
+  await textOf(page.getByRole('article', { name: 'Question' })).toContain('orders/')
 })
 
 test('a draft with toFQDNs is evaluated with the names that the pods resolved', async () => {

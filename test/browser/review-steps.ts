@@ -4,16 +4,22 @@ import type { Page } from 'playwright-core'
 import { expect } from 'vitest'
 import { runWords } from '../support/run-words'
 
-export const item = (page: Page) => page.getByRole('article', { name: 'Item' })
+export const item = (page: Page) => page.getByRole('article', { name: 'Question' })
+export const answer = (page: Page, label: RegExp) => item(page).locator('.choice', { hasText: label })
+export const rows = (page: Page) => item(page).locator('tbody tr')
 export const summary = (page: Page) => page.getByRole('article', { name: 'Summary' })
 
-/** Presses one key for each item, until the summary shows. Returns the number of keys. */
-export async function answerAll(page: Page, keyOf: (title: string) => string): Promise<number> {
+/** Presses one key for each question, until the summary shows. By default, it takes the proposal or else the first answer. Returns the number of keys. */
+export async function answerAll(
+  page: Page,
+  keyOf: (title: string) => string | undefined = () => undefined,
+): Promise<number> {
   for (let keys = 0; ; keys++) {
     // A screen takes the focus once its keys work.
     const heading = await page.locator('article h2:focus').elementHandle()
     if ((await summary(page).count()) > 0) return keys
-    await page.keyboard.press(keyOf(await heading.textContent()))
+    const hasProposal = (await item(page).locator('.choice.suggested').count()) > 0
+    await page.keyboard.press(keyOf(await heading.textContent()) ?? (hasProposal ? 't' : '1'))
     await heading.waitForElementState('hidden')
   }
 }

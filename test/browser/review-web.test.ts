@@ -1,41 +1,49 @@
-/** `policy review --web` in Chromium, for a company of 35 namespaces with six intrusions. */
-import { execFileSync, spawn } from 'node:child_process'
+/** `policy review --web` in Chromium, for a small untidy company with five intrusions. */
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import type { Page } from 'playwright-core'
-import { afterAll, beforeAll, expect, onTestFinished } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest'
+import { writeCompany } from '../../bench/company/company-files'
 import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
-import { answerAll, item, runCommands, summary } from './review-steps'
+import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
+import { company, intruders, thiefNamespace as own, theft } from './small-company'
 import { allViolations, button, details, link, test, textOf, withBrowser } from './steps'
 
 const open = withBrowser()
 const root = mkdtempSync(join(tmpdir(), 'portolan-web-'))
 const [objects, flows] = [join(root, 'cluster.json'), join(root, 'flows.jsonl')]
 beforeAll(() => {
-  const company = (what: string) => execFileSync(process.execPath, ['bench/company.mjs', what], { maxBuffer: 2 ** 28 })
-  writeFileSync(objects, company('objects'))
-  writeFileSync(flows, company('flows'))
+  writeCompany(company, root)
+  vi.stubEnv('XDG_STATE_HOME', join(root, 'state'))
 })
-afterAll(() => rmSync(root, { recursive: true }))
+afterAll(() => {
+  vi.unstubAllEnvs()
+  rmSync(root, { recursive: true })
+})
 
 async function serve(directory: string, ...words: string[]) {
-  const input = ['--from', objects, '--flows', '-']
+  const isPiped = !words.includes('--flows')
+  const input = ['--from', objects, ...(isPiped ? ['--flows', '-'] : [])]
   const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input, ...words])
   const closed = once(child, 'close')
-  onTestFinished(async () => {
+  const stop = async () => {
     child.kill('SIGINT')
     expect((await closed)[0]).toBe(0)
-  })
-  child.stdin.end(readFileSync(flows))
+  }
+  onTestFinished(stop)
+  if (isPiped) child.stdin.end(readFileSync(flows))
   const [line] = await once(child.stdout, 'data')
   const url = new URL(/http:\S+/.exec(String(line))?.[0] ?? '')
-  return { url, token: url.hash.replace('#token=', '') }
+  return { url, review: `${url.origin}/review${url.hash}`, token: url.hash.replace('#token=', ''), stop }
 }
 
+const reviewWords = (directory: string) => ['policy', 'review', directory, '--from', objects, '--flows', flows]
+const list = (page: Page) => page.getByRole('navigation', { name: 'Questions' })
 const newDirectory = () => join(mkdtempSync(join(root, 'case-')), 'policies')
 const progress = (page: Page) => textOf(page.locator('.inbox-bar [role=status]'))
 
@@ -43,21 +51,29 @@ test('the keys alone close the company, and write the files of the same decision
   const directory = newDirectory()
   const { page } = await open((await serve(directory)).url.href)
   await textOf(page.getByRole('region', { name: 'Workload pairs that can connect' })).toMatch(
-    /19,740\s+now\s+\d{3}\s+with the usual rules/,
+    /[\d,]{3,}\s+now\s+\d+\s+with the usual rules/,
   )
   expect(page.url()).not.toContain('token')
   expect((await page.pdf({ format: 'A4' })).toString('latin1').match(/\/Type \/Page\b/g)).toHaveLength(1)
+  const { questions } = JSON.parse(
+    (await runWords([...reviewWords(directory), '-A', '--start', 'all', '-o', 'json'])).out,
+  )
+  await textOf(page.getByRole('region', { name: 'Next step' })).toContain(questions[0].title)
+  await textOf(page.getByRole('row', { name: new RegExp(`^${own} `) })).toMatch(
+    new RegExp(`${company.namespaces[own].team}\\s+Needs answers\\s+\\d+ questions`),
+  )
   await page.getByRole('link', { name: 'Start the review' }).press('Enter')
-  await textOf(item(page)).toMatch(/^Suspicious\s+marketing\/web → 17 servers/)
+  await textOf(item(page)).toMatch(/^Unexplained\s+Team \w+/)
   await page.keyboard.press('r')
   await page.keyboard.type('<b>a scan</b> at 1\n')
-  // The new call of quote-api is the only suspicious one that is wanted.
-  const keys = await answerAll(page, (title) => (title.includes('quote-api → catalog') ? '2' : '1'))
-  expect(keys).toBeLessThanOrEqual(38)
-  await textOf(summary(page)).toMatch(/^READY 34 namespaces can be closed/)
+  const asked: string[] = []
+  const keys = await answerAll(page, (title) => (asked.push(title) === 1 ? 'b' : undefined))
+  expect(asked.slice(0, questions.length)).toEqual(questions.map(({ title }) => title))
+  expect(keys).toBeLessThanOrEqual(25)
+  await textOf(summary(page)).toMatch(/^READY \d+ namespaces can be closed/)
   const replay = page.getByRole('region', { name: 'Replay' })
-  await textOf(replay.locator('[data-label=Now] .badge')).toMatch(/^(Gets through\n?){6}$/)
-  await textOf(replay.locator('[data-label^=With] .badge')).toMatch(/^(Fails\n?){6}$/)
+  await textOf(replay.locator('[data-label=Now] .badge')).toMatch(/^(Gets through\n?)+$/)
+  await textOf(replay.locator('[data-label^=With] .badge')).toMatch(/^(Fails\n?)+$/)
   await textOf(page.getByRole('region', { name: 'Apply' })).toMatch(/Watch for a week.*Or enforce now/s)
   await textOf(summary(page)).toContain('<b>a scan</b> at 1')
   await page.getByText('The same decisions on the command line').click()
@@ -65,31 +81,154 @@ test('the keys alone close the company, and write the files of the same decision
   expect(existsSync(directory)).toBe(false)
 
   await button(page, 'Write files').press('Enter')
-  await textOf(summary(page)).toMatch(/^READY.*Wrote \d{3} files/s)
+  await textOf(summary(page)).toMatch(/^READY.*Wrote \d+ files/s)
   const byCommand = newDirectory()
   await runCommands(commands.map((line) => line.replace(directory, byCommand).replace('--flows -', `--flows ${flows}`)))
   expect(readTree(directory)).toEqual(readTree(byCommand))
-  expect(Object.keys(readTree(directory))).toContain('orders/portolan-decisions.txt')
+  const lines =
+    Object.values(readTree(directory))
+      .join('\n')
+      .match(/^(deny|wait) .*/gm) ?? []
+  const stopped = lines.map((line) => line.replaceAll(/\/[A-Z]\w+\//g, '/'))
+  for (const { client, server } of intruders)
+    expect(stopped).toContainEqual(expect.stringContaining(`${client} → ${server}`))
+})
+
+test('rows are sorted, searched and answered together, and one answer takes the others', async () => {
+  const { page } = await open((await serve(newDirectory(), '-n', own)).review)
+  await page.getByLabel('Group by owner').click()
+  await textOf(list(page).locator('h2')).toContain(`Team ${company.namespaces[own].team}`)
+  await button(list(page), /connections recur/).click()
+  await page.reload()
+  await textOf(list(page).locator('[aria-current=true]')).toContain('connections recur')
+  const titles = () => rows(page).locator('b').allTextContents()
+  const ascending = (await titles()).sort()
+  await button(item(page), 'Name').dblclick()
+  expect(await titles()).toEqual(ascending.toReversed())
+  await page.keyboard.press('e')
+  await page.keyboard.type(`${own}/postgres`)
+  const found = await titles()
+  expect(found).toEqual(ascending.toReversed().filter((title) => title.includes(`${own}/postgres`)))
+  await rows(page).getByRole('checkbox').first().press('Space')
+  await rows(page)
+    .getByRole('checkbox')
+    .last()
+    .click({ modifiers: ['Shift'] })
+  await page.keyboard.press('b')
+  await button(rows(page).first(), 'Ask the owner').click()
+  await answer(page, /^Allow/).click()
+  await button(page, 'Summary').click()
+  await textOf(page.getByRole('region', { name: 'Replay' }).locator('[data-label^=With] .badge')).toBe(
+    found
+      .slice(1)
+      .map(() => 'Fails')
+      .join('\n'),
+  )
+  await link(page, 'Waiting').click()
+  await textOf(page.locator('.row-table b')).toBe(found[0])
+})
+
+test('a team finds its waiting connection, copies its sheet, and writes its answer', async () => {
+  const directory = newDirectory()
+  const { team } = company.namespaces[own]
+  const { page } = await open((await serve(directory, '--start', own)).review, {
+    permissions: ['clipboard-read', 'clipboard-write'],
+  })
+  await answerAll(page)
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toContain('Wrote')
+  await page.getByRole('link', { name: /Send each team its sheet/ }).click()
+  await page.getByRole('combobox', { name: 'Team' }).selectOption(team)
+  const row = page.getByRole('row', { name: `${theft.client} → ${theft.server}` })
+  await textOf(row).toContain('30 days left')
+  await button(page, 'Copy the sheet').click()
+  const { out: sheet } = await runWords([...reviewWords(directory), '--owner', team, '-o', 'md'])
+  const withoutCommand = (text: string) => text.replace(/^portolan policy review.*/m, '')
+  expect(withoutCommand(await page.evaluate('navigator.clipboard.readText()'))).toBe(withoutCommand(sheet))
+  await button(row, 'Block').click()
+  await link(page, 'See the change').click()
+  await textOf(page.getByRole('region', { name: 'Replay' })).toMatch(new RegExp(`${theft.server}.*Fails`, 's'))
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
+  expect(readTree(directory)[`${own}/portolan-decisions.txt`]).toMatch(/^deny .*worker → .*postgres:5432/m)
+})
+
+test('answers belong to the directory, and pass between the browser and the terminal', async () => {
+  const directory = newDirectory()
+  const first = await serve(directory, '-n', own)
+  const before = (await open(first.review)).page
+  await Promise.all([before.waitForResponse(/answers\/change$/), answer(before, /^Block/).click()])
+  await first.stop()
+
+  // The terminal continues, takes one proposal, and is then cut off.
+  async function* typeAndFail() {
+    yield Buffer.from('\nt\n')
+    throw new Error('the terminal is gone')
+  }
+  const terminal = { isTerminal: true, isMonochrome: true, hasKeyboard: () => true, stdin: typeAndFail() }
+  const { out } = await runWords([...reviewWords(directory), '-n', own, '-i'], terminal)
+  expect(out).toMatch(/An earlier review of this directory left.*2 of \d/s)
+
+  const second = await serve(`${directory}/../policies/`, '-n', own, '--flows', flows)
+  const { page } = await open(second.review)
+  await button(page, 'Continue').click()
+  await progress(page).toMatch(/^2 answered/)
+  const other = (await open(second.review)).page
+  await button(other, 'Discard them').click()
+  await progress(other).toMatch(/^0 answered/)
+  await progress((await open(second.review)).page).toMatch(/^0 answered/)
+})
+
+test('an answer that cannot be saved is reported, and is saved with the next one', async () => {
+  const state = newDirectory()
+  writeFileSync(state, '')
+  vi.stubEnv('XDG_STATE_HOME', state)
+  const { review } = await serve(newDirectory(), '-n', own)
+  vi.stubEnv('XDG_STATE_HOME', join(root, 'state'))
+  const { page } = await open(review)
+  await answer(page, /proposed/).click()
+  await textOf(page.locator('.notice.bad')).toMatch(/only in this tab.*cannot be written/)
+  rmSync(state)
+  await page.keyboard.press('t')
+  await page.locator('.notice.bad').waitFor({ state: 'detached' })
+  const other = (await open(review)).page
+  await button(other, 'Continue').click()
+  await progress(other).toMatch(/^2 answered/)
+})
+
+test('the files are written although the record is gone, and their answers are not offered again', async () => {
+  const copy = `${newDirectory()}.jsonl`
+  cpSync(flows, copy)
+  const { review } = await serve(newDirectory(), '-n', own, '--flows', copy)
+  const { page } = await open(review)
+  await answerAll(page)
+  rmSync(copy)
+  await button(page, 'Read again').click()
+  await textOf(summary(page).locator('.bad-text')).toContain(copy)
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toMatch(/^READY.*Wrote.*kubectl/s)
+  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
 })
 
 test('a decision survives a reload and can be undone, and a refused one returns with its cause', async () => {
-  const { page } = await open((await serve(newDirectory(), '-n', 'orders')).url.href)
+  const { page } = await open((await serve(newDirectory(), '-n', own)).url.href)
   await link(page, 'Review').click()
   const first = await item(page).locator('h2').textContent()
   await page.keyboard.press('1')
   await page.reload()
-  await progress(page).toMatch(/^1 decided/)
+  await progress(page).toMatch(/^1 answered/)
   await page.keyboard.press('u')
-  await progress(page).toMatch(/^0 decided/)
+  await progress(page).toMatch(/^0 answered/)
   expect(await item(page).locator('h2').textContent()).toBe(first)
   await item(page).locator('.choice').first().dblclick()
-  await progress(page).toMatch(/^1 decided/)
+  await progress(page).toMatch(/^1 answered/)
+  await page.keyboard.press('u')
 
   await page.keyboard.press('p')
-  await page.keyboard.type('orders/image')
+  await page.keyboard.type(`${own}/work`)
   await page.keyboard.press('ArrowDown')
   await page.keyboard.press('Enter')
-  await page.getByRole('combobox', { name: 'Server' }).fill('orders/postgres')
+  await page.getByRole('combobox', { name: 'Server' }).fill(theft.server)
   await page.keyboard.press('Tab')
   await button(page, 'State a guarantee').click()
   await page.getByRole('textbox', { name: 'Ports' }).fill('0')
@@ -97,13 +236,12 @@ test('a decision survives a reload and can be undone, and a refused one returns 
   await textOf(page.getByRole('dialog').locator('.notice')).toContain('port')
   await page.getByRole('textbox', { name: 'Ports' }).fill('')
   await button(page, 'Guarantee').click()
-  await button(page, 'orders/image-resizer → orders/postgres:5432').click()
-  await item(page)
-    .getByRole('button', { name: /Allow it/ })
-    .click()
+  await page.getByLabel('Search the questions').fill(`${theft.client} → ${theft.server}`)
+  await item(page).locator('.choice[data-verb=a]').click()
   await button(page, 'Summary').click()
-  await textOf(item(page)).toMatch(/image-resizer → orders\/postgres:5432\s+Your decision was refused: .*guarantee/s)
-  await progress(page).toMatch(/^2 decided/)
+  await textOf(page.locator('.notice.bad')).toMatch(/was refused, and your other decisions are kept: .*guarantee/s)
+  await textOf(item(page)).toContain(theft.server)
+  await textOf(page.getByRole('region', { name: 'Answered' })).toContain('Guarantee')
 })
 
 test('a file that has changed on disk is not overwritten, and the decisions are kept', async () => {
@@ -111,9 +249,9 @@ test('a file that has changed on disk is not overwritten, and the decisions are 
   mkdirSync(directory)
   const decisions = join(directory, 'portolan-decisions.txt')
   writeFileSync(decisions, '# first\n')
-  const { page } = await open((await serve(directory, '-n', 'tax')).url.href)
+  const { page } = await open((await serve(directory, '-n', own)).url.href)
   await link(page, 'Review').click()
-  await answerAll(page, () => '1')
+  await answerAll(page)
   writeFileSync(decisions, '# second\n')
   await button(page, 'Write files').click()
   const refusal = summary(page).locator('.notice.bad')
@@ -127,20 +265,20 @@ test('a file that has changed on disk is not overwritten, and the decisions are 
 })
 
 test('READY says that one direction stays open, and the scope closes it later', async () => {
-  const { page } = await open((await serve(newDirectory(), '--start', 'tax', '--direction', 'ingress')).url.href)
+  const { page } = await open((await serve(newDirectory(), '--start', own, '--direction', 'ingress')).url.href)
   await link(page, 'Review').click()
-  await answerAll(page, () => '1')
+  await answerAll(page)
   await button(page, 'Write files').click()
-  await textOf(summary(page)).toMatch(/^READY .*The egress of tax stays open.*Wrote/s)
+  await textOf(summary(page)).toMatch(/^READY .*The egress of \w+ stays open.*Wrote/s)
   await button(page, 'Scope').click()
   await button(page, 'Both directions').click()
   await button(page, 'Use this scope').click()
-  await textOf(page.getByRole('navigation', { name: 'Items' })).toContain('connections recur')
+  await textOf(list(page)).toContain('connections recur')
 })
 
 test('the server needs its token, and refuses a foreign Host or Origin', async () => {
   const directory = newDirectory()
-  const { url, token } = await serve(directory, '-n', 'tax')
+  const { url, token } = await serve(directory, '-n', own)
   const write = async (headers: Record<string, string>) => {
     const sent = request(`${url.origin}/api/v1/cluster-review/write`, {
       method: 'POST',
@@ -167,9 +305,9 @@ test('bad input and misuse end the command before it serves anything', async () 
   const review = (...words: string[]) => runWords(['policy', 'review', '--web', '--from', objects, ...words])
   expect(await review('--flows', flows)).toMatchObject({ code: 2, err: expect.stringContaining('--web needs DIR') })
   expect(await review(newDirectory(), '--flows', flows, '--allow', 'usual')).toMatchObject({ code: 2 })
-  expect(await review(newDirectory(), '--flows', flows, '--start', 'ordrs')).toMatchObject({
+  expect(await review(newDirectory(), '--flows', flows, '--start', `${own}x`)).toMatchObject({
     code: 2,
-    err: expect.stringContaining('orders'),
+    err: expect.stringMatching(`did you mean ${own}`),
   })
 })
 
@@ -179,7 +317,7 @@ test.each([
 ] as const)(
   'at %d pixels in the %s theme, every screen fits, and axe finds no violation',
   async (width, colorScheme) => {
-    const { url } = await serve(newDirectory(), '--start', 'orders', '--start', 'tax')
+    const { url } = await serve(newDirectory(), '--start', own)
     const { page } = await open(url.href, { viewport: { width, height: 900 }, colorScheme })
     const examine = async (selector: string) => {
       await page.locator(selector).first().waitFor()
@@ -191,9 +329,12 @@ test.each([
     }
     await examine('progress.remaining')
     await link(page, 'Review').click()
-    await examine('.neighbors')
+    await examine('.other-calls')
+    await page.goto(`${url.origin}/review?item=usual`)
+    await button(rows(page).first(), 'Allow').click()
+    await examine('.row-table')
     await button(page, /^Pattern/).click()
-    await page.keyboard.type('orders/')
+    await page.keyboard.type(own)
     await examine('[role=option]')
     await page.keyboard.press('Escape')
     await button(page, 'Close').click()
@@ -202,14 +343,16 @@ test.each([
     await page.keyboard.press('Escape')
     await expect.poll(() => page.evaluate('document.activeElement.textContent')).toContain('Scope')
     await item(page).locator('h2').focus()
-    await answerAll(page, () => '1')
+    await answerAll(page)
     await page.locator('.file-changes summary').first().click()
     await examine('.file-changes .mono.good')
-    await page.goto(`${url.origin}/access?workload=orders/StatefulSet/postgres&hops=2`)
-    await examine('[aria-label="Through orders/pgbouncer"]')
-    await page.getByRole('button', { name: /^orders\/pgbouncer/ }).click()
+    await link(page, 'Waiting').click()
+    await examine('.row-table')
+    await page.goto(`${url.origin}/access?workload=${own}/StatefulSet/postgres&hops=2`)
+    await examine(`[aria-label="Through ${own}/api"]`)
+    await page.getByRole('button', { name: new RegExp(`^${own}/api`) }).click()
     await textOf(details(page)).toMatch(
-      /Last use\s+20\d\d-.*Ingress\s+spec\.ingress\[\d\] of NetworkPolicy orders\/postgres/s,
+      /Last use\s+20\d\d-.*Ingress\s+spec\.ingress\[\d\] of NetworkPolicy \w+\/postgres/s,
     )
     await examine('.panel')
   },

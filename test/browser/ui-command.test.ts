@@ -51,14 +51,15 @@ test('the map of what policy allows follows changes to the files', async () => {
   await textOf(page.getByRole('region', { name: 'Access changes' })).toMatch(
     /No longer allowed from shop\/Deployment\/web/,
   )
-  await link(page, 'Policies').click()
-  await link(page, 'Review ingress-nginx').click()
-  await button(page, 'ingress-nginx/controller → shop/web:8443').click()
-  await button(page, /Allow it\./).click()
+  await link(page, 'Policies of shop').click()
+  await link(page, 'Change them in Review').click()
+  const title = 'ingress-nginx/controller → shop/web:8443'
+  await page.getByLabel('Search the questions').fill(title)
+  await page.getByRole('button', { name: /^Allow a/ }).click()
   await button(page, 'Summary').click()
   await page.getByText(/ingress-nginx\.controller.*yaml$/).click()
   await textOf(page.getByRole('region', { name: /^Changed files/ })).toMatch(/app: web.*port: 8443/s)
-  await link(page, 'Map').click()
+  await link(page, 'Traffic').click()
   await button(page, 'Allowed').click()
   rmSync(join(directory, 'policies.yaml'))
   await expect

@@ -80,7 +80,8 @@ export function openInbox(sources: InboxSources): Inbox {
       const proven = prove(session)
       if ('message' in proven) return { refusal: proven }
       const { review, plan, changes } = describe(proven)
-      return { screen: describeScreen(proven, review, { listsUsual, plan, findings, changedFiles: changes.length }) }
+      const setting = { listsUsual, plan, findings, command: sources.command, changedFiles: changes.length }
+      return { screen: describeScreen(proven, review, setting) }
     },
     files(session) {
       const proven = requireProof(session)

@@ -12,16 +12,19 @@ import type { Logger } from '../log'
 import { readAccessConfig } from '../routes/v1-parameters'
 import { readSettings } from '../settings'
 import { addPageRoutes } from '../ui/page-routes'
+import type { AnswerKeeper } from './answer-keeper'
+import { addAnswerRoutes } from './answer-routes'
 import type { ReviewDesk } from './review-desk'
 import { addClusterReviewRoutes } from './review-routes'
 
 type ReviewServerOptions = {
   readonly desk: ReviewDesk
+  readonly answers: AnswerKeeper
   readonly server: ServerRecord
   readonly log: Logger
 }
 
-/** A browser keeps unwritten decisions by origin, so the port stays the same from one run to the next if it is free. */
+/** A browser keeps its theme by origin, so the port stays the same from one run to the next if it is free. */
 const usualPort = 8092
 const address = '127.0.0.1'
 
@@ -31,6 +34,7 @@ const requestTimeoutSeconds = 900
 /** The token is in the fragment of `url`, which a browser sends to no server. */
 export async function startReviewServer({
   desk,
+  answers,
   server,
   log,
 }: ReviewServerOptions): Promise<{ readonly url: string; readonly stop: () => Promise<void> }> {
@@ -49,6 +53,7 @@ export async function startReviewServer({
       () => server,
     )
     addClusterReviewRoutes(routes, desk)
+    addAnswerRoutes(routes, answers)
   })
   const port = await listenWithFallbackPort(usualPort, (chosen) => openPort(app, { address, port: chosen }))
   return { url: `http://${address}:${port}/#token=${token}`, stop: () => closeServer(app) }

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import type { App } from '../app'
 import { sendProblem } from '../http/send-problem'
 
-const views = ['/', '/review', '/access', '/map', '/top', '/flows', '/policy', '/path', '/checks']
+const views = ['/', '/review', '/waiting', '/access', '/map', '/top', '/flows', '/policy', '/path', '/checks']
 
 const securityHeaders = {
   'Content-Security-Policy': [

@@ -4,10 +4,12 @@ import { resolve } from 'node:path'
 import { badArgument, Failure } from '#base/failure'
 import { pluralize } from '#base/text'
 import { openLog } from '#broker/log'
+import { type AnswerKeeper, createAnswerKeeper } from '#broker/review/answer-keeper'
 import { type Inbox, openInbox, printScope } from '#broker/review/open-inbox'
 import type { ReviewDesk } from '#broker/review/review-desk'
 import { startReviewServer } from '#broker/review/start-review-server'
 import type { PolicyStore } from '#sources/policies/open-policies'
+import { openAnswerStore } from '#sources/policies/saved-answers'
 import type { ClusterReviewRequest } from '#wire/cluster-review-record'
 import { waitForInterrupt } from '../broker/serving'
 import type { ExitCode } from '../command'
@@ -21,6 +23,8 @@ type Opened = {
   readonly store: PolicyStore
   readonly hasObjects: boolean
   readonly readAt: string
+  /** Reads only the files again, and keeps the record. */
+  readonly reopen: () => Promise<Opened>
 }
 
 /** `command` repeats the review, without its scope. */
@@ -31,21 +35,16 @@ export async function reviewInBrowser(
   command: string,
 ): Promise<ExitCode> {
   const replaying = { ...io, stdin: replayable(io.stdin) }
-  const open = async (): Promise<Opened> => {
-    const { context, reading } = await openReviewInput(replaying, directory, flags)
-    const { openPolicies } = await import('#sources/policies/open-policies')
-    const store = await openPolicies(directory, reading, flags.namespace)
-    const { decide, findings } = await openReviewer(replaying, context, flags, store)
-    const scope = { start: flags.start, direction: flags.direction }
-    const files = { store, directory }
-    const inbox = openInbox({ decide, scope, cluster: context.cluster, files, flags, command, findings })
-    // A mistake in the input ends the command here, as it does without a browser.
-    inbox.review({ rounds: [] })
-    return { inbox, store, hasObjects: context.hasObjects, readAt: new Date().toISOString() }
-  }
+  const open = (): Promise<Opened> => openCheckout(replaying, directory, flags, command)
+  const saved = openAnswerStore(directory)
+  // A damaged file ends the command here, as it does with -i.
+  saved.read()
   const first = await open()
+  const checkout = keepCheckout(open, first)
+  const answers = createAnswerKeeper(saved, async () => (await checkout.read({})).inbox)
   const server = await startReviewServer({
-    desk: openDesk(io, open, first),
+    desk: openDesk(io, checkout, answers),
+    answers,
     server: {
       version,
       hasFlows: true,
@@ -66,19 +65,59 @@ export async function reviewInBrowser(
   return 0
 }
 
-function openDesk(io: Io, open: () => Promise<Opened>, first: Opened): ReviewDesk {
-  let latest: Promise<Opened> | undefined = Promise.resolve(first)
-  const read = async ({ isFresh }: ClusterReviewRequest): Promise<Opened> => {
-    const opening = latest === undefined || isFresh ? open() : latest
-    latest = opening
-    try {
-      return await opening
-    } catch (error) {
-      if (latest === opening) latest = undefined
-      // The user can repair any input, so the page gets the message.
-      throw error instanceof Failure ? badArgument(error.message) : error
-    }
+async function openCheckout(io: Io, directory: string, flags: ReviewFlags, command: string): Promise<Opened> {
+  const { context, reading } = await openReviewInput(io, directory, flags)
+  const { cluster, hasObjects } = context
+  const { openPolicies } = await import('#sources/policies/open-policies')
+  let store = await openPolicies(directory, reading, flags.namespace)
+  const latestFiles: PolicyStore = { ...store, candidateOf: (name, candidate) => store.candidateOf(name, candidate) }
+  const { decide, findings } = await openReviewer(io, context, flags, latestFiles)
+  const readAt = new Date().toISOString()
+  const scope = { start: flags.start, direction: flags.direction }
+  const review = (): Opened => {
+    const inbox = openInbox({ decide, scope, cluster, files: { store, directory }, flags, command, findings })
+    // A mistake in the input ends the command here, as it does without a browser.
+    inbox.review({ rounds: [] })
+    return { inbox, store, hasObjects, readAt, reopen }
   }
+  const reopen = async (): Promise<Opened> => {
+    store = await openPolicies(directory, reading, flags.namespace)
+    return review()
+  }
+  return review()
+}
+
+type Checkout = {
+  readonly read: (request: Pick<ClusterReviewRequest, 'isFresh'>) => Promise<Opened>
+  /** Makes the next request review what is on disk then. */
+  readonly forgetFiles: () => void
+}
+
+/** The last record stays until another has been read, so that the review outlasts its broker. */
+function keepCheckout(open: () => Promise<Opened>, first: Opened): Checkout {
+  let { reopen } = first
+  let latest: Promise<Opened> | undefined = Promise.resolve(first)
+  return {
+    async read({ isFresh }) {
+      const opening = isFresh ? open() : (latest ?? reopen())
+      latest = opening
+      try {
+        const opened = await opening
+        reopen = opened.reopen
+        return opened
+      } catch (error) {
+        if (latest === opening) latest = undefined
+        // The user can repair any input, so the page gets the message.
+        throw error instanceof Failure ? badArgument(error.message) : error
+      }
+    },
+    forgetFiles() {
+      latest = undefined
+    },
+  }
+}
+
+function openDesk(io: Io, { read, forgetFiles }: Checkout, answers: AnswerKeeper): ReviewDesk {
   return {
     async screen(request) {
       const { inbox, readAt } = await read(request)
@@ -90,15 +129,15 @@ function openDesk(io: Io, open: () => Promise<Opened>, first: Opened): ReviewDes
       const { inbox, store } = await read(request)
       const written = inbox.changedPaths(request)
       await store.write(inbox.review(request))
-      // The next request reviews what is on disk now.
-      latest = undefined
+      forgetFiles()
+      answers.settle(request.rounds.flat())
       io.out(`Wrote ${pluralize(written.length, 'file')}.\n`)
       return written
     },
   }
 }
 
-/** The input is read again after each write, and standard input can be read only once. */
+/** The user can have the input read again, and standard input can be read only once. */
 function replayable(stdin: Io['stdin']): Io['stdin'] {
   let chunks: Promise<readonly Uint8Array[]> | undefined
   const readAll = async (): Promise<readonly Uint8Array[]> => {

@@ -14,8 +14,10 @@ import { type Block, field } from '#policies/words/layout'
 import { lacksDefaultDeny, layOutTrialWarning, wordGuarantees } from '#policies/words/pattern-words'
 import { verdicts, wordFinding } from '#policies/words/summary-words'
 import { layOutTrials } from '#policies/words/trial-words'
+import { type InboxCard, listCards } from './list-cards'
 import { type InboxQuestion, listQuestions } from './list-questions'
 import { listStages, type NamespaceRow } from './list-stages'
+import { listTeams, type WaitingTeam } from './list-teams'
 import { onlyDirectionOf, type Proven } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
 
@@ -28,6 +30,9 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'hasFiles' | 'is
   readonly direction: Direction | null
   readonly namespaces: readonly NamespaceRow[]
   readonly questions: readonly InboxQuestion[]
+  readonly cards: readonly InboxCard[]
+  readonly waiting: readonly WaitingTeam[]
+  readonly waitingCount: number
   /** Whether the exposure with the files is still lower than it will be, because some connections lack a decision. */
   readonly isExposureOpen: boolean
   readonly summary: readonly Block[]
@@ -48,6 +53,8 @@ type Guarantee = Pick<GuaranteeSummary, 'pattern' | 'reason'> & {
 
 export type ScreenSetting = {
   readonly listsUsual: boolean
+  /** Repeats the review, without its scope and its decisions. */
+  readonly command: string
   /** Absent without files. */
   readonly plan: ApplyPlan | undefined
   readonly changedFiles: number
@@ -72,6 +79,9 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     direction: onlyDirectionOf(proven.review) ?? null,
     namespaces: listStages(proven.review).toSorted((a, b) => compareText(a.name, b.name)),
     questions: listQuestions(proven.review, review, setting.listsUsual),
+    cards: listCards(proven.review, review, setting.listsUsual),
+    waiting: listTeams(proven.review, review, setting.command),
+    waitingCount: review.waiting.length,
     isExposureOpen: hasFiles && items.some(({ kind }) => kind === 'denied'),
     summary: layOutSummaryFields(review, { isWide: true, namesFlags: false }),
     warnings: [...findings.flatMap((one) => field('Input', wordFinding(one))), ...layOutFindings(review, false)],

@@ -15,7 +15,7 @@ export type Neighbors = {
 }
 
 /** The peers of the item come first. `more` counts those that are left out. */
-export type NeighborList = {
+type NeighborList = {
   readonly peers: readonly { readonly title: string; readonly isOfItem: boolean }[]
   readonly more: number
 }

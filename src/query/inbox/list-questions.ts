@@ -1,4 +1,4 @@
-/** The inbox of a review: one question for each item, and one for all usual connections. */
+/** The field `questions` of the HTTP API: one entry for each item, and one for all usual connections. The page shows `cards`. */
 
 import type { AnswerVerb } from '#policies/items/choices'
 import type { ReviewConnection } from '#policies/review/describe-item'
@@ -32,7 +32,7 @@ export type InboxQuestion = {
   readonly connections: readonly ReviewConnection[]
 }
 
-export type InboxChoice = {
+type InboxChoice = {
   readonly verb: AnswerVerb
   readonly id: string
   readonly text: string
@@ -96,7 +96,7 @@ function questionOfUsual({ questions }: Review, usual: readonly AnyItem[], diges
   }
 }
 
-function namespacesOf({ connections }: AnyItem, home: string | undefined): readonly string[] {
+export function namespacesOf({ connections }: AnyItem, home: string | undefined): readonly string[] {
   const ofEnds = connections.flatMap((connection) =>
     (['source', 'destination'] as const).flatMap((side) =>
       ['workload', 'pod'].includes(connection[`${side}Kind`]) ? connection[side].split('/').slice(0, 1) : [],

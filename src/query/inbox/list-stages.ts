@@ -1,18 +1,19 @@
 /** Where each namespace stands on its way to default deny, and what it gains. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { teamOf } from '#policies/items/teams'
 import { measureNamespaces, type NamespaceExposure } from '#policies/review/exposure'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { isOnTrial } from '#policies/words/headline'
-import { counted } from '#policies/words/phrases'
 import { isBlocking } from '#wire/review-sections'
 
 /** The step that the namespace is at. `open` is a namespace that the review does not close. */
-export type Stage = 'open' | 'record' | 'decide' | 'watch' | 'enforce'
+type Stage = 'open' | 'record' | 'decide' | 'watch' | 'enforce'
 
 export type NamespaceRow = {
   readonly name: string
+  readonly owner: string
   readonly stage: Stage
   /** What the stage means for this namespace. */
   readonly state: string
@@ -32,6 +33,7 @@ export function listStages({ reports, outcome: { assessment } }: ClusterReview):
     const isClosing = report.isStarted || assessment.judged.has(name)
     return {
       name,
+      owner: teamOf(assessment, name),
       ...stageOf(report, isClosing),
       isClosing,
       enforced,
@@ -44,7 +46,7 @@ export function listStages({ reports, outcome: { assessment } }: ClusterReview):
 function stageOf(report: NamespaceReport, isClosing: boolean): Pick<NamespaceRow, 'stage' | 'state'> {
   const { enforced, status, period, items, sharedItems, unapplied } = report
   const open = items.filter(isBlocking).length + sharedItems.length
-  const pending = open > 0 ? `${counted(open, 'item')} to decide` : 'the evidence is incomplete'
+  const pending = open > 0 ? 'needs answers' : 'the evidence is incomplete'
   if (enforced.length > 0) {
     const scope = enforced.length === 1 ? `Enforced for ${enforced[0]} only` : 'Enforced'
     const rest = status !== 'ready' ? `, ${pending}` : unapplied?.length ? ', with changes to apply' : ''
@@ -54,5 +56,5 @@ function stageOf(report: NamespaceReport, isClosing: boolean): Pick<NamespaceRow
   if (!isClosing) return { stage: 'open', state: 'Stays open' }
   if (status === 'ready') return { stage: 'watch', state: 'Ready to apply' }
   if (period === null) return { stage: 'record', state: 'No flows are recorded' }
-  return { stage: 'decide', state: open > 0 ? 'Waits for your decisions' : 'The evidence is incomplete' }
+  return { stage: 'decide', state: open > 0 ? 'Needs answers' : 'The evidence is incomplete' }
 }

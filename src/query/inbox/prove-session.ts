@@ -1,7 +1,8 @@
-/** Replays the decisions of a browser, one round after the other. The browser keeps them, so the server stores nothing. */
+/** Replays the decisions of a browser, one round after the other. Each request has all of them. */
 
 import { groupBy } from '#base/group-by'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { titleOfDecision } from '#policies/decisions/decisions'
 import { digestOf } from '#policies/decisions/ids'
 import type { Choices } from '#policies/plans/choose-items'
 import { joinPaths } from '#policies/plans/edit-workspace'
@@ -104,10 +105,7 @@ function proveRound(
 }
 
 /** What each question covers, by its id. A decision holds only while that stays the same. */
-export function digestsOf({
-  reports,
-  isCluster,
-}: Pick<ClusterReview, 'reports' | 'isCluster'>): ReadonlyMap<string, string> {
+export function digestsOf({ reports, isCluster, outcome }: ClusterReview): ReadonlyMap<string, string> {
   // The items of a namespace that stays open are only a preview, which no question shows.
   const items = reports.flatMap((report) => (report.affectsStatus || !isCluster ? report.items : []))
   const digestOfAll = (some: typeof items): string =>
@@ -118,7 +116,9 @@ export function digestsOf({
         ...choices.flatMap(({ admits = [] }) => admits),
       ]),
     )
+  const waits = groupBy(outcome.assessment.decisions.waits, ({ id }) => id)
   return new Map([
+    ...[...waits].map(([id, lines]) => [id, digestOf(lines.map(titleOfDecision))] as const),
     ...[...groupBy(items, ({ id }) => id)].map(([id, same]) => [id, digestOfAll(same)] as const),
     [usualId, digestOfAll(items.filter(({ takenBy }) => takenBy === 'usual'))],
   ])

@@ -21,7 +21,7 @@ export function AccessView(): ReactNode {
   return (
     <ReviewFrame>
       {(screen) => {
-        const workload = params.get('workload') ?? firstWorkloadOf(screen)
+        const workload = selectedWorkloadOf(screen, params)
         if (workload !== undefined) return <AccessPage screen={screen} workload={workload} />
         return <EmptyState title="No workloads">Neither the objects nor the record have a workload.</EmptyState>
       }}
@@ -29,12 +29,14 @@ export function AccessView(): ReactNode {
   )
 }
 
-/** The workload of the most suspicious item is the most interesting start. */
-function firstWorkloadOf({ questions, replay, workloads }: Screen): string | undefined {
-  const suspect = questions.find(({ section, neighbors }) => section === 'suspicious' && neighbors)?.neighbors?.workload
-  return [suspect, ...replay.rows.map(({ workload }) => workload), workloads[0]].find(
-    (one): one is string => typeof one === 'string' && workloads.includes(one),
-  )
+/** Returns the workload that the filters name. Otherwise it is one of their namespace, if possible with an unexplained call. */
+function selectedWorkloadOf({ cards, replay, workloads }: Screen, params: URLSearchParams): string | undefined {
+  const named = params.get('workload') ?? params.get('from.workload') ?? params.get('to.workload')
+  if (named !== null) return workloads.find((key) => key.replace(/\/[^/]+\//, '/') === named) ?? named
+  const suspects = cards.map(({ section, client }) => (section === 'suspicious' ? client?.workload : undefined))
+  const interesting = [...suspects, ...replay.rows.map(({ workload }) => workload)]
+  const candidates = [...interesting.flatMap((one) => workloads.find((key) => key === one) ?? []), ...workloads]
+  return candidates.find((key) => key.split('/')[0] === params.get('namespace')) ?? candidates[0]
 }
 
 function AccessPage({ screen, workload }: { readonly screen: Screen; readonly workload: string }): ReactNode {

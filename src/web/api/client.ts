@@ -21,6 +21,9 @@ export const isForbidden = (error: unknown): boolean => error instanceof ApiErro
 
 const tokenKey = `portolan-token:${basePath}`
 
+/** Differs between two runs of `policy review --web`. */
+export const runId = (): string => sessionStorage.getItem(tokenKey)?.slice(0, 8) ?? ''
+
 export const hasToken = (): boolean => sessionStorage.getItem(tokenKey) !== null
 
 /** Stores the token, and discards all data that was cached with the previous one. */
@@ -56,6 +59,12 @@ export async function bodyOf<Body>(pending: Promise<Result<Body>>): Promise<NonN
   if (response.ok && data !== undefined && data !== null) return data
   const hasDetail = typeof error === 'object' && error !== null && 'detail' in error
   throw new ApiError(response.status, hasDetail ? String(error.detail) : `The server returned HTTP ${response.status}.`)
+}
+
+/** Calls a route that only `policy review --web` has, and that the broker's OpenAPI document therefore lacks. */
+export function postUntyped<Body>(path: string, body: object): Promise<NonNullable<Body>> {
+  const post = api.POST as unknown as (path: string, init: { body: object }) => Promise<Result<Body>>
+  return bodyOf(post(path, { body }))
 }
 
 /** List routes are documented as a JSON page or as NDJSON rows. The UI always requests the page. */

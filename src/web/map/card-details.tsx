@@ -39,14 +39,19 @@ export function CardDetails({ card, graph }: CardProps): ReactNode {
     >
       <div className="row wrap">
         {(card.kind === 'workload' || card.kind === 'pod') && (
-          <Anchor className="button primary" href={link('/policy', { target: card.id })}>
+          <Anchor className="button" href={link('/policy', { target: card.id })}>
             <ShieldCheck /> Build policy
           </Anchor>
         )}
         {card.namespace !== null && card.role !== 'entry' && card.role !== 'absent' && (
-          <Anchor className="button" href={link('/review', { find: card.namespace })}>
-            Review namespace
-          </Anchor>
+          <>
+            <Anchor className="button" href={link('/policy', { show: 'policies', namespace: card.namespace })}>
+              Policies
+            </Anchor>
+            <Anchor className="button primary" href={link('/review', { find: card.namespace })}>
+              Review namespace
+            </Anchor>
+          </>
         )}
         {card.id === externalCardId && (
           <button type="button" className="button primary" onClick={() => update({ focus: card.id, select: null })}>

@@ -1,17 +1,20 @@
-/** The home page: how much is enforced, what closing the cluster gains, and what needs the user. It prints on one sheet. */
-import { ArrowRight, Printer } from 'lucide-react'
+/** The home page: the one thing to do next, how much is enforced, and what closing the cluster gains. It prints on one sheet. */
+import { Printer } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import { groupBy } from '#base/group-by'
-import { sectionHeadings } from '#wire/review-sections'
+import { joinWithLimit } from '#base/text'
+import type { InboxCard } from '#query/inbox/list-cards'
 import { useServer } from '../api/use-server'
 import { IconButton } from '../parts/controls'
 import { Amount, ExposureFigures } from '../review/exposure-figures'
 import { GuaranteeList } from '../review/guarantee-list'
 import { PendingNotice, RefreshButton, RefusalNotices, ReviewFrame } from '../review/review-frame'
-import { sectionTone, statusTones } from '../review/section-tone'
+import { sectionTone } from '../review/section-tone'
+import { chosenOf, isAnswered } from '../review/session'
+import { useSession } from '../review/session-store'
 import { type Screen, usePreview } from '../review/use-review'
-import { useUrl } from '../shell/use-url'
+import { NextStep } from './next-step'
 import { StageTable } from './stage-table'
 
 export function OverviewView(): ReactNode {
@@ -19,10 +22,13 @@ export function OverviewView(): ReactNode {
 }
 
 function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isCurrent: boolean }): ReactNode {
-  const { status, verdict, headline, namespaces, exposure, hasFiles, isExposureOpen, guarantees, questions } = screen
-  const isSample = useServer().data?.isSample === true
+  const { namespaces, exposure, hasFiles, isExposureOpen, guarantees, cards } = screen
+  const [session] = useSession()
+  const chosen = chosenOf(session)
+  const open = cards.filter((card) => !card.isOptional && !isAnswered(chosen, card))
+  const { isSample, review } = useServer().data ?? {}
   // Before any rule is written, the files alone would promise that almost nothing can connect.
-  const lacksUsual = hasFiles && isExposureOpen && questions.some(({ id }) => id === 'usual')
+  const lacksUsual = hasFiles && isExposureOpen && cards.some(({ id }) => id === 'usual')
   const preview = usePreview(lacksUsual && isCurrent)
   const after = !hasFiles || (lacksUsual && preview.isPending) ? undefined : (lacksUsual && preview.data) || screen
   const afterLabel =
@@ -30,17 +36,13 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
   const enforced = namespaces.filter((namespace) => namespace.enforced.length > 0).length
   return (
     <div className="page stack overview" aria-busy={!isCurrent}>
-      <header className="row wrap">
-        <div className="spacer">
-          <h2>Network policy in this cluster</h2>
-          <p className="muted">
-            Portolan turns the recorded traffic into policies that allow what is needed, and deny everything else.
-            {isSample && ' In this sample, an intruder has taken over one pod. Find it in the review, and shut it out.'}
-          </p>
-        </div>
-        <RefreshButton readAt={screen.readAt} />
-        <IconButton label="Print" icon={Printer} onClick={() => print()} />
-      </header>
+      <NextStep screen={screen} open={open} />
+      {isSample && (
+        <p className="muted">
+          Portolan turns the recorded traffic into policies that allow what is needed, and deny everything else. In this
+          sample, an intruder has taken over one pod. Find it in the review, and shut it out.
+        </p>
+      )}
       <PendingNotice />
       <RefusalNotices />
       <div className="figures">
@@ -54,15 +56,7 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
         <ExposureFigures now={exposure.applied} after={after?.exposure.files} afterLabel={afterLabel} />
       </div>
       <div className="overview-columns">
-        <section className="box padded stack needs-you" aria-label="Needs you">
-          <div className="row wrap">
-            <p className="spacer" role="status">
-              <span className={`badge ${statusTones[status]}`}>{verdict}</span> <b>{headline}</b>
-            </p>
-            <ReviewLink screen={screen} />
-          </div>
-          <Sections screen={screen} />
-        </section>
+        <Topics screen={screen} open={open} />
         {guarantees.length > 0 && (
           <section className="box padded stack tight" aria-label="Guarantees">
             <h2>Guarantees</h2>
@@ -70,47 +64,57 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
           </section>
         )}
       </div>
-      <StageTable screen={screen} after={after} afterLabel={afterLabel} />
+      <StageTable screen={screen} open={open} after={after} afterLabel={afterLabel} />
+      <footer className="row wrap">
+        {review === 'archive' && (
+          <Link className="link" href="/policy">
+            Applied policies and trials
+          </Link>
+        )}
+        <span className="spacer" />
+        <RefreshButton readAt={screen.readAt} />
+        <IconButton label="Print" icon={Printer} onClick={() => print()} />
+      </footer>
     </div>
   )
 }
 
-function ReviewLink({ screen }: { readonly screen: Screen }): ReactNode {
-  const { link } = useUrl()
-  const due = screen.questions.filter(({ isOptional }) => !isOptional).length
+function Topics({ screen, open }: { readonly screen: Screen; readonly open: readonly InboxCard[] }): ReactNode {
+  const { cards, waiting, waitingCount } = screen
+  const optional = cards.filter(({ isOptional }) => isOptional)
+  const teams = waiting.map(({ owner }) => owner)
+  const topics = [
+    ...[...groupBy(open, ({ heading }) => heading)].map(([name, own]) => ({
+      name,
+      count: own.length,
+      tone: sectionTone(own[0].section),
+      text: own[0].title,
+      href: `/review?item=${own[0].id}`,
+    })),
+    { name: 'Waiting', count: waitingCount, tone: 'info', text: `for ${joinWithLimit(teams, 5)}`, href: '/waiting' },
+    {
+      name: 'Optional',
+      count: optional.length,
+      tone: 'plain',
+      text: 'rules that are wide or unused, or that may break later',
+      href: `/review?item=${optional[0]?.id}`,
+    },
+  ].filter(({ count }) => count > 0)
+  if (topics.length === 0) return null
   return (
-    <Link className="button primary" href={link('/review')}>
-      {due === 0 ? 'Open the summary' : 'Start the review'} <ArrowRight />
-    </Link>
-  )
-}
-
-function Sections({ screen }: { readonly screen: Screen }): ReactNode {
-  const { link } = useUrl()
-  const asked = screen.questions.filter(({ isOptional }) => !isOptional)
-  const optional = screen.questions.filter(({ isOptional, section }) => isOptional && section !== 'usual')
-  if (asked.length + optional.length === 0) return null
-  return (
-    <ul className="section-counts">
-      {[...groupBy(asked, ({ section }) => section)].map(([section, [first, ...others]]) => (
-        <li key={section}>
-          <Link className="item" href={link('/review', { item: first.id })}>
-            <span className={`badge ${sectionTone(section)}`}>{others.length + 1}</span>
-            <b>{sectionHeadings[section]}</b>
-            <span className="clip">{first.title}</span>
-            {others.length > 0 && <span className="muted">and {others.length} more</span>}
-          </Link>
-        </li>
-      ))}
-      {optional[0] && (
-        <li>
-          <Link className="item" href={link('/review', { item: optional[0].id })}>
-            <span className="badge plain">{optional.length}</span>
-            <b>Optional</b>
-            <span className="clip muted">rules that are wide or unused, or that may break later</span>
-          </Link>
-        </li>
-      )}
-    </ul>
+    <section className="box padded stack needs-you" aria-label="Questions">
+      <h2>Questions</h2>
+      <ul className="section-counts">
+        {topics.map(({ name, count, tone, text, href }) => (
+          <li key={name}>
+            <Link className="item" href={href}>
+              <span className={`badge ${tone}`}>{count}</span>
+              <b>{name}</b>
+              <span className="clip">{text}</span>
+            </Link>
+          </li>
+        ))}
+      </ul>
+    </section>
   )
 }

@@ -1,28 +1,32 @@
-/** Each namespace's stage on the way to default deny, and what it gains. */
+/** Each namespace's status on the way to default deny, its open questions, its owner, and what it gains. */
 import type { ReactNode } from 'react'
-import type { NamespaceRow, Stage } from '#query/inbox/list-stages'
+import { Link } from 'wouter'
+import { pluralize } from '#base/text'
+import type { InboxCard } from '#query/inbox/list-cards'
+import type { NamespaceRow } from '#query/inbox/list-stages'
+import { useServer } from '../api/use-server'
 import { Folded } from '../parts/folded'
 import { useSession } from '../review/session-store'
 import type { Screen } from '../review/use-review'
 
-type Props = { readonly screen: Screen; readonly after: Screen | undefined; readonly afterLabel: string }
-
-const steps = [
-  ['record', 'Record'],
-  ['decide', 'Decide'],
-  ['watch', 'Watch'],
-  ['enforce', 'Enforce'],
-] as const
+type Props = {
+  readonly screen: Screen
+  readonly open: readonly InboxCard[]
+  readonly after: Screen | undefined
+  readonly afterLabel: string
+}
 
 /** More rows do not fit on one sheet. */
 const maxRows = 35
 
 export function StageTable({
   screen: { namespaces, hasFiles, isCluster, start },
+  open,
   after,
   afterLabel,
 }: Props): ReactNode {
   const [, store] = useSession()
+  const hasPolicyView = useServer().data?.review === 'archive'
   const later = new Map(after?.namespaces.map(({ name, files }) => [name, files]))
   const rankOf = ({ stage }: NamespaceRow): number => Number(stage === 'open') + 2 * Number(stage === 'enforce')
   const close = (name: string): void => store.update((session) => ({ ...session, start: [...start, name] }))
@@ -37,16 +41,17 @@ export function StageTable({
               <thead>
                 <tr>
                   <th>Namespace</th>
-                  <th className="not-narrow">Stage</th>
+                  <th className="not-narrow">Owner</th>
                   <th>
-                    State{' '}
+                    Status{' '}
                     {canClose && !start.includes('all') && namespaces.some(({ stage }) => stage === 'open') && (
                       <button type="button" className="link" onClick={() => close('all')}>
                         Close all
                       </button>
                     )}
                   </th>
-                  <th className="number">
+                  <th>Open questions</th>
+                  <th className="number not-narrow">
                     Outside workloads that can reach it<small>{caption}</small>
                   </th>
                   <th className="number not-narrow">
@@ -55,14 +60,18 @@ export function StageTable({
                 </tr>
               </thead>
               <tbody>
-                {shown.map(({ name, stage, state, applied }) => (
+                {shown.map(({ name, owner, stage, state, applied }) => (
                   <tr key={name}>
                     <td>
-                      <b>{name}</b>
+                      {hasPolicyView ? (
+                        <Link className="link" href={`/policy?show=policies&namespace=${name}`}>
+                          {name}
+                        </Link>
+                      ) : (
+                        <b>{name}</b>
+                      )}
                     </td>
-                    <td className="not-narrow">
-                      <Steps stage={stage} />
-                    </td>
+                    <td className="not-narrow">{owner}</td>
                     <td>
                       {state}{' '}
                       {stage === 'open' && canClose && (
@@ -76,7 +85,10 @@ export function StageTable({
                         </button>
                       )}
                     </td>
-                    <td className="number">
+                    <td>
+                      <Questions namespace={name} open={open} />
+                    </td>
+                    <td className="number not-narrow">
                       <Change now={applied.callers} after={later.get(name)?.callers} />
                     </td>
                     <td className="number not-narrow">
@@ -98,16 +110,13 @@ export function StageTable({
   )
 }
 
-function Steps({ stage }: { readonly stage: Stage }): ReactNode {
-  const reached = steps.findIndex(([step]) => step === stage)
+function Questions({ namespace, open }: Pick<Props, 'open'> & { readonly namespace: string }): ReactNode {
+  const { length } = open.filter(({ namespaces }) => namespaces.includes(namespace))
+  if (length === 0) return <span className="muted">None</span>
   return (
-    <ol className={`stage-steps ${stage}`}>
-      {steps.map(([step, title], at) => (
-        <li key={step} className={at < reached ? 'passed' : ''} aria-current={at === reached ? 'step' : undefined}>
-          {title}
-        </li>
-      ))}
-    </ol>
+    <Link className="link" href={`/review?find=${namespace}`}>
+      {pluralize(length, 'question')}
+    </Link>
   )
 }
 

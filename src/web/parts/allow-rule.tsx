@@ -1,9 +1,11 @@
-/** The YAML of the smallest rule that allows a denied connection. Renders nothing if no policy denies it. */
+/** The fix for a denied connection: Review if there is a record, and the smallest rule that allows it. Renders nothing if no policy denies it. */
 import { useQuery } from '@tanstack/react-query'
 import { Check, Copy, Download } from 'lucide-react'
 import { type ReactNode, useState } from 'react'
+import { Link } from 'wouter'
 import type { Question } from '#wire/dependency-record'
 import { api, bodyOf } from '../api/client'
+import { useServer } from '../api/use-server'
 import { download } from './download'
 
 export function AllowRule({ question }: { readonly question: Question }): ReactNode {
@@ -12,9 +14,10 @@ export function AllowRule({ question }: { readonly question: Question }): ReactN
     queryFn: () => bodyOf(api.GET('/api/v1/dependency/rule', { params: { query: question } })),
   })
   const [copied, setCopied] = useState<string>()
+  const server = useServer().data
   if (data?.isDenied !== true) return null
   const { yaml, note } = data
-  return (
+  const rule = (
     <section className="stack tight allow-rule" aria-label="Rule that allows it">
       <div className="row">
         <h3 className="spacer">Rule that allows it</h3>
@@ -38,5 +41,20 @@ export function AllowRule({ question }: { readonly question: Question }): ReactN
       <small>{note}</small>
       {yaml !== undefined && <pre>{yaml}</pre>}
     </section>
+  )
+  if (!server?.hasFlows || server.review === undefined) return rule
+  const client = question.source?.replace(/\/[^/]+\//, '/') ?? ''
+  return (
+    <div className="stack tight allow-rule">
+      <div>
+        <Link className="button primary" href={`/review?find=${encodeURIComponent(client)}`}>
+          Decide in Review
+        </Link>
+      </div>
+      <details>
+        <summary>Or add a rule by hand</summary>
+        {rule}
+      </details>
+    </div>
   )
 }

@@ -28,7 +28,9 @@ export function FindingList({
         return (
           <li key={`${code} ${object && printRef(object)} ${path} ${message}`}>
             <span>
-              <Badge tone={severities[severity][0]}>{severities[severity][1]}</Badge>
+              <Badge tone={severities[severity][0]}>
+                {isBlockedNow(finding) ? 'Blocked now' : severities[severity][1]}
+              </Badge>
             </span>
             <Problem finding={finding} showsObject={showsObject} isSaid={isSaid} isOnOwnPage={said !== undefined} />
           </li>
@@ -36,6 +38,10 @@ export function FindingList({
       })}
     </ul>
   )
+}
+
+function isBlockedNow({ code, dependencies = [] }: ProblemProps['finding']): boolean {
+  return code === 'check.dependency-blocked' && dependencies.some(({ observed }) => observed !== undefined)
 }
 
 type ProblemProps = {

@@ -49,6 +49,8 @@ export function EdgeVerdict({ edge }: { readonly edge: Pick<MapEdge, 'verdict' |
     ) : (
       <span className="badge plain">Failed earlier</span>
     )
+  if (cause === 'denied' && !isFailing) return <span className="badge plain">Blocked earlier</span>
+  if (cause === 'denied') return <Badge tone="bad">{verdict === 'mixed' ? 'Partly blocked' : 'Blocked now'}</Badge>
   if (!isFailing)
     return <span className="badge plain">{`${cause.charAt(0).toUpperCase()}${cause.slice(1)} earlier`}</span>
   return verdict === 'mixed' ? <Badge tone="bad">Partly {cause}</Badge> : <Verdict value={cause} />

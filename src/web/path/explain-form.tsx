@@ -1,6 +1,7 @@
 /** The box that takes whatever `explain` takes, and the optional fields below it. */
 
 import { type KeyboardEvent, type ReactNode, useId, useState } from 'react'
+import { Link, useLocation } from 'wouter'
 import { datapaths } from '#diagnosis/context/environment/detect-environment'
 import type { PathRequest } from '#query/map/describe-path'
 import type { TargetList } from '#wire/map-record'
@@ -10,6 +11,8 @@ import { isPlainName, splitSource } from './typed-text'
 export const protocols = ['TCP', 'UDP', 'SCTP', 'ICMP'] as const
 
 type Props = {
+  /** Set above the list of problems, which has only the box. */
+  readonly isBrief: boolean
   readonly request: PathRequest | undefined
   readonly targets: TargetList | undefined
   /** Receives the text if it must stay out of the URL. */
@@ -17,8 +20,9 @@ type Props = {
   readonly children: ReactNode
 }
 
-export function ExplainForm({ request, targets, onSubmit, children }: Props): ReactNode {
-  const { update } = useUrl()
+export function ExplainForm({ isBrief, request, targets, onSubmit, children }: Props): ReactNode {
+  const { link } = useUrl()
+  const [, navigate] = useLocation()
   const sourceList = useId()
   const [text, setText] = useState(request?.to ?? '')
   const sources = [
@@ -32,7 +36,7 @@ export function ExplainForm({ request, targets, onSubmit, children }: Props): Re
     const fields = Object.fromEntries([...form].map(([name, value]) => [name, String(value).trim() || null]))
     const { source = fields.source, to } = splitSource(text.trim())
     onSubmit(isPlainName(to) ? undefined : to)
-    update({ ...fields, source, target: isPlainName(to) ? to : null, step: null })
+    navigate(link('/path', { ...fields, source, target: isPlainName(to) ? to : null }))
   }
   return (
     <form
@@ -58,6 +62,11 @@ export function ExplainForm({ request, targets, onSubmit, children }: Props): Re
         <button type="submit" className="button primary">
           Explain
         </button>
+        {isBrief && (
+          <Link className="link" href={link('/path')}>
+            Options
+          </Link>
+        )}
       </div>
       {suggestions.length > 0 && (
         <div className="row wrap">
@@ -68,42 +77,44 @@ export function ExplainForm({ request, targets, onSubmit, children }: Props): Re
           ))}
         </div>
       )}
-      <div className="row wrap">
-        <label className="field wide">
-          Source
-          <input
-            name="source"
-            list={sourceList}
-            defaultValue={request?.source}
-            placeholder="Any client"
-            autoCapitalize="none"
-            autoComplete="off"
-          />
-        </label>
-        <label className="field">
-          Port
-          <input name="dport" type="number" min={1} max={65535} defaultValue={request?.port} />
-        </label>
-        <label className="field">
-          Protocol
-          <select name="proto" defaultValue={request?.protocol}>
-            {protocols.map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </select>
-        </label>
-        <label className="field not-on-phone">
-          Datapath
-          <select name="datapath" defaultValue={request?.datapath}>
-            <option value="">Detect</option>
-            {datapaths.map((one) => (
-              <option key={one}>{one}</option>
-            ))}
-          </select>
-        </label>
-        <span className="spacer not-on-phone" />
-        {children}
-      </div>
+      {!isBrief && (
+        <div className="row wrap">
+          <label className="field wide">
+            Source
+            <input
+              name="source"
+              list={sourceList}
+              defaultValue={request?.source}
+              placeholder="Any client"
+              autoCapitalize="none"
+              autoComplete="off"
+            />
+          </label>
+          <label className="field">
+            Port
+            <input name="dport" type="number" min={1} max={65535} defaultValue={request?.port} />
+          </label>
+          <label className="field">
+            Protocol
+            <select name="proto" defaultValue={request?.protocol}>
+              {protocols.map((one) => (
+                <option key={one}>{one}</option>
+              ))}
+            </select>
+          </label>
+          <label className="field not-on-phone">
+            Datapath
+            <select name="datapath" defaultValue={request?.datapath}>
+              <option value="">Detect</option>
+              {datapaths.map((one) => (
+                <option key={one}>{one}</option>
+              ))}
+            </select>
+          </label>
+          <span className="spacer not-on-phone" />
+          {children}
+        </div>
+      )}
       <datalist id={sourceList}>
         {sources.map((name) => (
           <option key={name} value={name} />

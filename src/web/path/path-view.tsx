@@ -1,8 +1,9 @@
-/** The Explain view: a dependency or URL by stages, and the path of its packets through the cluster or the user's files. */
+/** Problems, whose search box leads to Explain: a dependency or URL by stages, and the path of its packets through the cluster or the user's files. */
 
 import { skipToken, useQuery } from '@tanstack/react-query'
 import { FileUp, X } from 'lucide-react'
 import { type ReactNode, useEffect, useState } from 'react'
+import { useLocation } from 'wouter'
 import { canonicalIp } from '#base/ip'
 import { datapaths } from '#diagnosis/context/environment/detect-environment'
 import type { PathRequest } from '#query/map/describe-path'
@@ -10,6 +11,7 @@ import type { PathRecord } from '#wire/analysis-record'
 import type { Question } from '#wire/dependency-record'
 import { api, bodyOf } from '../api/client'
 import { useTargets } from '../api/use-server'
+import { HealthView } from '../health/health-view'
 import { IconButton } from '../parts/controls'
 import { EmptyState, Notice, QueryResultView } from '../parts/states'
 import { useUrl } from '../shell/use-url'
@@ -19,17 +21,20 @@ import { analyzeFiles } from './local-files'
 import { PathDiagram } from './path-diagram'
 
 export function PathView(): ReactNode {
-  const { params, range } = useUrl()
+  const { params, range, link } = useUrl()
   // Pasted text can hold secrets, so it stays in memory. `count` makes the same question read the logs again.
   const [asked, setAsked] = useState<{ readonly pasted?: string | undefined; readonly count: number }>({ count: 0 })
-  const request = requestOf(params, asked.pasted)
+  const [location, navigate] = useLocation()
+  const isList = location !== '/path'
+  const request = isList ? undefined : requestOf(params, asked.pasted)
   const [files, setFiles] = useState<readonly File[]>([])
   const add = (list: FileList | null | undefined): void => {
     const added = [...(list ?? [])]
+    if (isList) navigate(link('/path'))
     setFiles((known) => [...new Map([...known, ...added].map((file) => [file.name, file])).values()])
   }
   useFileDrop(add)
-  const isLocal = files.length > 0
+  const isLocal = files.length > 0 && !isList
   const targets = useTargets()
   const question = isLocal ? undefined : questionOf(request)
   const dependency = useQuery({
@@ -62,6 +67,7 @@ export function PathView(): ReactNode {
       <ExplainForm
         onSubmit={(pasted) => setAsked({ pasted, count: asked.count + 1 })}
         key={JSON.stringify(request)}
+        isBrief={isList}
         request={request}
         targets={isLocal ? local.data?.targets : targets.data}
       >
@@ -91,7 +97,9 @@ export function PathView(): ReactNode {
           ))}
         </div>
       )}
-      {isLocal ? (
+      {isList ? (
+        <HealthView />
+      ) : isLocal ? (
         <QueryResultView query={local}>
           {({ path, error }) =>
             error !== undefined ? <Notice tone="bad">{error}</Notice> : path ? <PathDiagram path={path} /> : intro

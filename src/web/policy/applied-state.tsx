@@ -1,8 +1,10 @@
 /** What the applied policies do now: the enforced namespaces, the blocked connections and the trials. */
 import { type ReactNode, useState } from 'react'
+import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import { printDenyingEnds, printPast } from '#query/applied/blocked-text'
 import type { AppliedReview, AppliedTrial, BlockedConnection } from '#wire/applied-record'
+import { useServer } from '../api/use-server'
 import { CommandLine } from '../parts/command-line'
 import { plural, printAgo, printTime, timeZone } from '../parts/format'
 import { Notice } from '../parts/states'
@@ -16,7 +18,7 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
       <Headline review={review} />
       <Section
         heading="Blocked now"
-        help="Each command writes the missing rules into DIR, your policy directory. Apply those files to restore the connection."
+        help="The review writes the missing rules into your policy directory. Apply those files to restore the connection."
         rows={blocked.map((connection) => <BlockedRow key={connection.id} connection={connection} />)}
       />
       <Section
@@ -83,16 +85,23 @@ function Section({ heading, help, rows }: SectionProps): ReactNode {
 }
 
 function BlockedRow({ connection }: { readonly connection: BlockedConnection }): ReactNode {
-  const { title, since, lastAttempt, attempts, isExpected, denials, command } = connection
+  const { id, title, since, lastAttempt, attempts, isExpected, denials, command } = connection
+  const hasReview = useServer().data?.review !== undefined
   return (
     <li>
-      <b>{title}</b> <span className={`badge ${isExpected ? 'bad' : 'warn'}`}>{isExpected ? 'Outage' : 'Unusual'}</span>
+      <b>{title}</b> {isExpected && <span className="badge bad">Outage</span>}
       <small>
         {plural(attempts, 'attempt')} since {printTime(since, 'minute')}, the last {printAgo(lastAttempt)}. Denied at{' '}
         {printDenyingEnds(denials)}. {printPast(connection)}
         {!isExpected && ' Allow it only if it is wanted.'}
       </small>
-      <CommandLine command={command} />
+      {hasReview ? (
+        <Link className="link" href={`/review?item=${id}`}>
+          Decide in Review
+        </Link>
+      ) : (
+        <CommandLine command={command} />
+      )}
     </li>
   )
 }

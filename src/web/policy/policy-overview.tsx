@@ -1,20 +1,19 @@
-/** The first page of the policy builder: the state of the applied policies, workloads, coverage by namespace, and the current policies. */
-import { type ReactNode, useState } from 'react'
+/** The applied policies of a namespace or a workload, or of the cluster, with links to Review and to the builder. */
+import type { ReactNode } from 'react'
 import { Link } from 'wouter'
 import { isForbidden } from '../api/client'
 import { useServer, useTargets } from '../api/use-server'
-import { SegmentedControl } from '../parts/controls'
+import { Folded } from '../parts/folded'
 import { Notice, QueryResultView } from '../parts/states'
 import { RangeSelect } from '../parts/time-range'
 import { useUrl } from '../shell/use-url'
 import { AppliedState } from './applied-state'
-import { Coverage, OwnNamespaces } from './coverage'
 import { usePolicies } from './current-policies'
+import { OwnNamespaces } from './own-namespaces'
 import { PolicyTable } from './policy-table'
 import { useApplied } from './use-applied'
-import { DeclaredCheckbox } from './use-declared'
 
-const maxChoices = 15
+const maxWorkloads = 15
 
 export function PolicyOverview(): ReactNode {
   const { params } = useUrl()
@@ -25,109 +24,73 @@ export function PolicyOverview(): ReactNode {
     <div className="page stack">
       {applied.error && <Notice>The applied policies cannot be reviewed now. {applied.error.message}</Notice>}
       {applied.data && (isScoped || params.get('show') !== 'policies') && <AppliedState review={applied.data} />}
-      {isScoped ? <OwnNamespaces /> : <Choices />}
+      {isScoped ? <OwnNamespaces /> : <Policies />}
     </div>
   )
 }
 
-function Choices(): ReactNode {
+function Policies(): ReactNode {
   const { link, params, range, update } = useUrl()
   const { hasFlows = false, hasObjects = false } = useServer().data ?? {}
-  const [search, setSearch] = useState(params.get('find') ?? '')
-  const tab = hasObjects && params.get('show') === 'policies' ? 'policies' : 'workloads'
-  const policies = usePolicies(tab === 'policies' ? range : {})
-  const matches = (text: string): boolean => text.toLowerCase().includes(search.trim().toLowerCase())
-  const isolated = new Set(
-    policies.data?.workloads
-      .filter(({ ingress, egress }) => ingress.isIsolated || egress.isIsolated)
-      .map(({ id }) => id),
-  )
-  const targets = useTargets()
+  const [namespace, search] = [params.get('namespace'), params.get('find') ?? '']
+  const policies = usePolicies(range)
+  const matches = (text: string): boolean =>
+    text.toLowerCase().includes(search.trim().toLowerCase()) &&
+    (namespace === null || ` ${text}`.includes(` ${namespace}/`))
+  const workloads = useTargets().data?.workloads.filter(matches) ?? []
   return (
     <>
-      <div>
-        <h2>{tab === 'policies' ? 'Current policies' : 'Choose a namespace or a workload'}</h2>
-        <p className="muted">
-          {tab === 'policies'
-            ? 'Each policy is listed with its rules and the workloads that it selects.'
-            : hasFlows
-              ? 'Portolan writes policies from the recorded traffic.'
-              : 'Portolan writes policies from the addresses in settings, routes and load balancers.'}{' '}
-          Nothing is written to your cluster.
-        </p>
-      </div>
       <div className="row wrap">
-        <SegmentedControl
-          label="List"
-          value={tab}
-          onChange={(show) => update({ show })}
-          options={[
-            { value: 'workloads', label: 'Write policies' },
-            { value: 'policies', label: hasFlows ? 'Policies and unused rules' : 'Policies', disabled: !hasObjects },
-          ]}
-        />
+        <h2>The applied policies{namespace !== null && ` of ${namespace}`}</h2>
+        <span className="spacer" />
         <input
           type="search"
-          size={32}
-          aria-label="Search workloads"
+          aria-label="Search policies and workloads"
           placeholder="Search"
-          value={search}
-          onChange={(event) => setSearch(event.target.value)}
+          defaultValue={search}
+          onChange={(event) => update({ find: event.target.value || null }, { replace: true })}
         />
-        <span className="spacer" />
-        {hasFlows && tab === 'workloads' && <DeclaredCheckbox />}
         {hasFlows && <RangeSelect />}
+        <Link className="button primary" href={link('/review', { find: namespace })}>
+          Change them in Review
+        </Link>
       </div>
       {policies.data?.gaps.map((text) => (
         <Notice key={text}>{text}</Notice>
       ))}
-      {tab === 'policies' ? (
+      {hasObjects && (
         <QueryResultView query={policies}>
           {(list) => (
             <PolicyTable
-              policies={list.policies.filter(({ name, workloads }) => [name, ...workloads].some(matches))}
+              policies={list.policies.filter((one) => [one.name, ...one.workloads].some(matches))}
               hasFlows={hasFlows}
             />
           )}
         </QueryResultView>
-      ) : (
-        <QueryResultView query={targets}>
-          {({ workloads }) => {
-            const found = workloads.filter(matches)
-            const namespaces = [...new Set(found.map((id) => id.split('/')[0] ?? ''))]
-            return (
-              <>
-                <Coverage
-                  namespaces={namespaces.map(
-                    (name) => policies.data?.namespaces.find((one) => one.name === name) ?? { name },
-                  )}
-                />
-                <h2>Build the policy of one workload</h2>
-                <div className="tiles">
-                  {found.slice(0, maxChoices).map((target) => {
-                    const [namespace, kind, name] = target.split('/')
-                    return (
-                      <Link
-                        key={target}
-                        className="box item"
-                        href={link('/policy', { target, declared: params.get('declared') })}
-                      >
-                        <b>{name}</b>
-                        <small>
-                          {kind} in {namespace}
-                        </small>
-                        {isolated.has(target) && <span className="badge good">Policy</span>}
-                      </Link>
-                    )
-                  })}
-                </div>
-                {found.length === 0 && <p className="muted">No workload found.</p>}
-                {found.length > maxChoices && <p className="muted">Search to see {found.length - maxChoices} more.</p>}
-              </>
-            )
-          }}
-        </QueryResultView>
       )}
+      {workloads.length > 0 && <h2>Try out a policy for one workload</h2>}
+      <Folded items={workloads} limit={maxWorkloads}>
+        {(shown, more) => (
+          <div className="tiles">
+            {shown.map((target) => {
+              const [home, kind, name] = target.split('/')
+              return (
+                <Link
+                  key={target}
+                  className="box item"
+                  href={link('/policy', { target, declared: params.get('declared') })}
+                >
+                  <b>{name}</b>
+                  <small>
+                    {kind} in {home}
+                  </small>
+                </Link>
+              )
+            })}
+            {more}
+          </div>
+        )}
+      </Folded>
     </>
   )
 }

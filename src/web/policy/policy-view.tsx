@@ -1,4 +1,4 @@
-/** The Policy builder view: picks a workload and generates its policy from recorded flows or declared dependencies. */
+/** The Policy builder view: lists the applied policies, or generates that of one workload from recorded flows or declared dependencies. */
 import { useQuery } from '@tanstack/react-query'
 import { ArrowLeft } from 'lucide-react'
 import type { ReactNode } from 'react'
@@ -49,7 +49,11 @@ function Builder({ target }: { readonly target: string }): ReactNode {
   return (
     <>
       <div className="toolbar">
-        <Link className="icon-button" href={link('/policy')} aria-label="Choose another workload">
+        <Link
+          className="icon-button"
+          href={link('/policy', { show: 'policies', namespace })}
+          aria-label={`Policies of ${namespace}`}
+        >
           <ArrowLeft />
         </Link>
         <h2>{name}</h2>

@@ -3,9 +3,14 @@ import { Fragment, type ReactNode } from 'react'
 import type { FactLine } from '#policies/words/layout'
 import { CommandLine } from '../parts/command-line'
 
-type Props = { readonly facts: readonly FactLine[]; readonly editPattern?: ((pattern: string) => void) | undefined }
+type Props = {
+  readonly facts: readonly FactLine[]
+  /** Shown with the fact that has the days of traffic. */
+  readonly strip?: ReactNode
+  readonly editPattern?: ((pattern: string) => void) | undefined
+}
 
-export function FactList({ facts, editPattern }: Props): ReactNode {
+export function FactList({ facts, strip, editPattern }: Props): ReactNode {
   const lines = facts.map((fact, position) => ({ ...fact, position }))
   return (
     <dl className="fact-list">
@@ -15,7 +20,7 @@ export function FactList({ facts, editPattern }: Props): ReactNode {
           <Fragment key={position}>
             {previous?.label !== label && <dt>{label}</dt>}
             <dd>
-              {days !== undefined && <DayStrip days={days} />}
+              {days !== undefined && strip}
               {/* Several patterns can share one sentence. */}
               {(pattern === undefined || previous?.text !== text) && <div>{text}</div>}
               {pattern !== undefined && editPattern !== undefined ? (
@@ -30,17 +35,5 @@ export function FactList({ facts, editPattern }: Props): ReactNode {
         )
       })}
     </dl>
-  )
-}
-
-function DayStrip({ days }: { readonly days: string }): ReactNode {
-  const marks = [...days].map((mark, day) => ({ day, isSeen: mark !== '·' }))
-  const seen = marks.filter(({ isSeen }) => isSeen).length
-  return (
-    <span className="day-strip" role="img" aria-label={`Traffic on ${seen} of the last ${marks.length} days`}>
-      {marks.map(({ day, isSeen }) => (
-        <i key={day} className={isSeen ? 'seen' : ''} />
-      ))}
-    </span>
   )
 }

@@ -1,141 +1,167 @@
-/** One item of the inbox: its facts, its neighbors, and a button for each choice with its risks. */
-import { Check, TriangleAlert } from 'lucide-react'
+/** One question: its rows or its facts, the client's other calls, and a button for each answer. */
 import { type ReactNode, useEffect, useRef, useState } from 'react'
 import { Link } from 'wouter'
-import type { InboxChoice, InboxQuestion } from '#query/inbox/list-questions'
-import { sectionHeadings } from '#wire/review-sections'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
+import type { InboxCard } from '#query/inbox/list-cards'
 import { useServer } from '../api/use-server'
-import { Notice } from '../parts/states'
+import { Folded } from '../parts/folded'
 import { useUrl } from '../shell/use-url'
-import { Lines } from './block-list'
+import { CardAnswers } from './answer-buttons'
+import { DayStrip, printDate } from './day-strip'
 import { FactList } from './fact-list'
 import { flowFilterOf } from './flow-filter'
-import { NeighborsPicture } from './neighbors-picture'
+import { answersOfRest, answersOfSelection, changedItemsOf } from './offered-answers'
+import { RowTable } from './row-table'
 import { sectionTone } from './section-tone'
-import type { Decision } from './session'
+import { chosenOf, isAnswered, withAnswer, withRowToggled, withSkipped } from './session'
+import { useSession } from './session-store'
 import { useKeys } from './use-keys'
 
 type Props = {
-  readonly question: InboxQuestion
-  /** The unchecked decision about it. */
-  readonly decision: Decision | undefined
-  /** Why the last decision about it was refused. */
-  readonly refusal: string | undefined
+  readonly card: InboxCard
   readonly canDecide: boolean
-  readonly decide: (decision: Decision) => void
-  readonly skip: () => void
+  readonly moveOn: () => void
   readonly editPattern: (pattern: string) => void
-  /** Absent if the usual connections are listed already. */
-  readonly listUsual: (() => void) | undefined
 }
 
-const maxRows = 40
-
-export function QuestionCard(props: Props): ReactNode {
-  const { question, decision, refusal, canDecide, decide, skip, editPattern, listUsual } = props
-  const { id, digest, section, title, facts, rows, choices, neighbors } = question
-  const [reason, setReason] = useState(decision?.reason ?? '')
+export function QuestionCard({ card, canDecide, moveOn, editPattern }: Props): ReactNode {
+  const { id, section, title, owners, facts, rows, moreRows, calendar, client } = card
+  const [session, store] = useSession()
+  const chosen = chosenOf(session)
+  const [typedReason, setReason] = useState(chosen.get(id)?.reason ?? '')
+  const [selected, select] = useState<readonly InboxRow[]>([])
   const heading = useRef<HTMLHeadingElement>(null)
   const reasonField = useRef<HTMLInputElement>(null)
   useEffect(() => {
-    // The search field of the list also changes the item, and keeps its focus.
+    // The search field of the list also changes the question, and keeps its focus.
     if (!document.activeElement?.matches('input')) heading.current?.focus()
   }, [])
-  const choose = ({ verb, id: choiceId, text }: InboxChoice): void =>
-    decide({ verb, id: choiceId, reason: reason.trim() || undefined, saw: { id, digest }, title, text })
+  const reason = typedReason.trim() || undefined
+  const changed = changedItemsOf(card, chosen)
+  const answers = selected.length > 0 ? answersOfSelection(selected) : answersOfRest(card, changed)
+  const choose = (answer: InboxAnswer): void => {
+    if (selected.length === 0) {
+      store.update((one) => withAnswer(one, answer, { step: id, title, reason }))
+      if (isAnswered(chosenOf(store.session()), card)) moveOn()
+      return
+    }
+    const titles = selected.map((row) => row.title)
+    const step = `${selected[0]?.items[0]} of ${selected.length}`
+    store.update((one) => withAnswer(one, answer, { step, title: joinWithLimit(titles, 2), reason }))
+    select([])
+    setReason('')
+  }
+  const chooseRow = (row: InboxRow, answer: InboxAnswer): void => {
+    store.update((one) => withRowToggled(one, row, answer, reason))
+    setReason('')
+  }
+  const isDone = isAnswered(chosen, card)
+  const leave = (): void => {
+    if (!isDone) store.update((one) => withSkipped(one, id))
+    moveOn()
+  }
+  const keys = answers.flatMap((answer, at) =>
+    [at + 1, answer.letter ?? [], answer.isProposed ? 't' : []].flat().map((key) => [key, () => choose(answer)]),
+  )
   useKeys({
-    ...(canDecide && Object.fromEntries(choices.map((choice, at) => [at + 1, () => choose(choice)]))),
-    s: skip,
+    ...(canDecide && Object.fromEntries(keys)),
+    s: leave,
     r: () => reasonField.current?.focus(),
+    Escape: () => select([]),
   })
+  const releases = client?.releases.filter((date) => calendar.includes(date)) ?? []
   return (
-    <article className="box question stack" aria-label="Item">
+    <article className="box question stack" aria-label="Question">
       <header>
-        <span className={`badge ${sectionTone(section)}`}>{sectionHeadings[section]}</span>
+        <div className="row wrap">
+          <span className={`badge ${sectionTone(section)}`}>{card.heading}</span>
+          <span className="muted">{owners.length > 2 ? `${owners.length} teams` : `Team ${owners.join(' and ')}`}</span>
+        </div>
         <h2 ref={heading} tabIndex={-1}>
           {title}
         </h2>
       </header>
-      {refusal !== undefined && <Notice tone="bad">Your decision was refused: {refusal}</Notice>}
-      {rows.length > 0 && (
-        <div className="usual-rows">
-          <Lines lines={rows} limit={maxRows} />
-        </div>
+      {facts.length > 0 && (
+        <FactList
+          facts={facts}
+          strip={<DayStrip calendar={calendar} days={card.days} releases={releases} />}
+          editPattern={canDecide ? editPattern : undefined}
+        />
       )}
-      {facts.length > 0 && <FactList facts={facts} editPattern={canDecide ? editPattern : undefined} />}
-      {neighbors !== null && <NeighborsPicture neighbors={neighbors} />}
-      <div className="choices">
-        {choices.map((choice, at) => (
-          <ChoiceButton
-            key={`${choice.verb} ${choice.id}`}
-            choice={choice}
-            digit={at + 1}
-            isChosen={decision?.id === choice.id && decision.verb === choice.verb}
-            disabled={!canDecide}
-            choose={choose}
-          />
-        ))}
-      </div>
-      <footer className="row wrap">
-        {choices.length > 0 && canDecide && (
-          <input
-            ref={reasonField}
-            className="spacer"
-            aria-label="Reason"
-            placeholder="Reason for your choice (optional)"
-            maxLength={500}
-            value={reason}
-            onChange={(event) => setReason(event.target.value)}
-            onKeyDown={({ key }) => ['Enter', 'Escape'].includes(key) && heading.current?.focus()}
-          />
-        )}
-        {rows.length > 0 && facts.length > 0 && listUsual && (
-          <button type="button" className="button" onClick={listUsual}>
-            List them one by one
-          </button>
-        )}
-        <Evidence question={question} />
-        <button type="button" className="button" onClick={skip}>
-          Skip <kbd>s</kbd>
+      {rows.length > 0 && (
+        <RowTable
+          card={card}
+          chosen={chosen}
+          selected={selected}
+          select={select}
+          choose={canDecide ? chooseRow : undefined}
+        />
+      )}
+      {moreRows > 0 && (
+        <button type="button" className="link" onClick={() => store.update((one) => ({ ...one, listsUsual: true }))}>
+          Load {pluralize(moreRows, 'older connection')}
         </button>
+      )}
+      <OtherCalls card={card} />
+      {releases.length > 0 && (
+        <p className="release-note">The client was released on {joinWithLimit(releases.map(printDate), 8)}.</p>
+      )}
+      <footer className="stack tight">
+        {changed.size > 0 && selected.length === 0 && answers.length > 0 && (
+          <b role="status">The rows that you changed keep their answers. These buttons answer the other rows.</b>
+        )}
+        <CardAnswers answers={answers} chosen={chosen} choose={canDecide ? choose : undefined} />
+        <div className="row wrap">
+          {card.answers.length > 0 && canDecide && (
+            <input
+              ref={reasonField}
+              className="spacer"
+              aria-label="Reason"
+              placeholder="Reason for your next answer (optional)"
+              maxLength={500}
+              value={typedReason}
+              onChange={(event) => setReason(event.target.value)}
+              onKeyDown={({ key }) => ['Enter', 'Escape'].includes(key) && heading.current?.focus()}
+            />
+          )}
+          <Evidence card={card} />
+          <button type="button" className={`button ${isDone ? 'primary' : ''}`} onClick={leave}>
+            {isDone ? 'Next' : 'Skip'} <kbd>s</kbd>
+          </button>
+        </div>
       </footer>
     </article>
   )
 }
 
-type ChoiceProps = {
-  readonly choice: InboxChoice
-  readonly digit: number
-  readonly isChosen: boolean
-  readonly disabled: boolean
-  readonly choose: (choice: InboxChoice) => void
-}
+const maxOtherCalls = 3
 
-function ChoiceButton({ choice, digit, isChosen, disabled, choose }: ChoiceProps): ReactNode {
+function OtherCalls({ card: { otherCalls, calendar, client } }: Pick<Props, 'card'>): ReactNode {
+  if (otherCalls.length === 0) return null
   return (
-    <button
-      type="button"
-      className={`choice ${choice.isSuggested ? 'suggested' : ''}`}
-      aria-pressed={isChosen}
-      disabled={disabled}
-      // The second click of a double click would decide the next item unread.
-      onClick={({ detail }) => detail < 2 && choose(choice)}
-    >
-      <kbd>{digit}</kbd>
-      <span className="spacer">
-        <b>{choice.text}</b>
-        {choice.risks.map((risk) => (
-          <span key={risk} className="risk">
-            <TriangleAlert aria-label="Risk" role="img" /> {risk}
-          </span>
-        ))}
-      </span>
-      {isChosen && <Check />}
-    </button>
+    <section className="other-calls" aria-label="Its other calls">
+      <h3>Its other calls</h3>
+      <Folded items={otherCalls} limit={maxOtherCalls}>
+        {(shown, more) => (
+          <ul>
+            {shown.map(({ server, seen, days }) => (
+              <li key={server} className="row wrap">
+                <DayStrip calendar={calendar} days={days} releases={client?.releases} />
+                <div>
+                  {server} <small>{seen}</small>
+                </div>
+              </li>
+            ))}
+            {more && <li>{more}</li>}
+          </ul>
+        )}
+      </Folded>
+    </section>
   )
 }
 
-function Evidence({ question: { connections, neighbors } }: Pick<Props, 'question'>): ReactNode {
+function Evidence({ card: { connections, client } }: Pick<Props, 'card'>): ReactNode {
   const { link } = useUrl()
   const hasFlowsView = useServer().data?.review === 'archive'
   return (
@@ -145,8 +171,8 @@ function Evidence({ question: { connections, neighbors } }: Pick<Props, 'questio
           Its flows
         </Link>
       )}
-      {neighbors !== null && (
-        <Link className="button" href={link('/access', { workload: neighbors.workload, under: 'applied' })}>
+      {client !== null && (
+        <Link className="button" href={link('/access', { workload: client.workload, under: 'applied' })}>
           Its access
         </Link>
       )}

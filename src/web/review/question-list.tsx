@@ -1,41 +1,51 @@
-/** The inbox by section, and the decisions so far, each with its undo. */
+/** The open questions by topic or by owner, and the answers so far, each with its undo. */
 import { Check, SkipForward, Undo2 } from 'lucide-react'
 import type { ReactNode } from 'react'
 import { groupBy } from '#base/group-by'
-import type { InboxQuestion } from '#query/inbox/list-questions'
-import { sectionHeadings } from '#wire/review-sections'
-import { IconButton } from '../parts/controls'
-import { Folded } from '../parts/folded'
-import type { MadeDecision, Session } from './session'
+import type { InboxCard } from '#query/inbox/list-cards'
+import { Checkbox, IconButton } from '../parts/controls'
+import { type Listing, teamOf } from './place-in-review'
+import { type Session, type Step, stepsOf } from './session'
 
 type Props = {
-  /** Those without a decision. */
-  readonly questions: readonly InboxQuestion[]
-  readonly current: InboxQuestion | undefined
+  /** Those without an answer. */
+  readonly cards: readonly InboxCard[]
+  readonly current: InboxCard | undefined
   readonly session: Session
-  readonly search: string
-  readonly onSearch: (text: string) => void
+  readonly listing: Listing
+  readonly onListing: (listing: Listing) => void
   readonly show: (id: string) => void
-  readonly undo: (decision: MadeDecision) => void
+  readonly undo: (step: Step) => void
 }
 
-const maxRows = 12
+function follow(element: HTMLElement | null): void {
+  element?.scrollIntoView({ block: 'nearest' })
+}
 
-export function QuestionList({ questions, current, session, search, onSearch, show, undo }: Props): ReactNode {
-  const { decisions, skipped } = session
+export function QuestionList({ cards, current, session, listing, onListing, show, undo }: Props): ReactNode {
+  const steps = stepsOf(session)
+  const headingOf = (card: InboxCard): string =>
+    (listing.isByOwner ? teamOf(card) : card.heading) + (card.isOptional ? ' (optional)' : '')
   return (
-    <nav className="inbox-list" aria-label="Items">
-      <input
-        type="search"
-        aria-label="Search the items"
-        placeholder="Search the items"
-        value={search}
-        onChange={(event) => onSearch(event.target.value)}
-      />
-      {[...groupBy(questions, ({ section }) => section)].map(([section, own]) => (
-        <Group key={section} heading={sectionHeadings[section]} items={own}>
-          {({ id, title }) => (
-            <li key={id}>
+    <nav className="inbox-list" aria-label="Questions">
+      <div className="stack tight">
+        <input
+          type="search"
+          aria-label="Search the questions"
+          placeholder="Search the questions"
+          value={listing.search}
+          onChange={(event) => onListing({ ...listing, search: event.target.value })}
+        />
+        <Checkbox
+          label="Group by owner"
+          isOn={listing.isByOwner}
+          onChange={(isByOwner) => onListing({ ...listing, isByOwner })}
+        />
+      </div>
+      {[...groupBy(cards, headingOf)].map(([heading, own]) => (
+        <Group key={heading} heading={heading}>
+          {own.map(({ id, title }) => (
+            <li key={id} ref={id === current?.id ? follow : undefined}>
               <button
                 type="button"
                 className="item"
@@ -43,53 +53,49 @@ export function QuestionList({ questions, current, session, search, onSearch, sh
                 title={title}
                 onClick={() => show(id)}
               >
-                <span className="clip spacer">{title}</span>
-                {skipped.includes(id) && <SkipForward aria-label="Skipped" role="img" />}
+                <span className="two-lines spacer">{title}</span>
+                {session.skipped.includes(id) && <SkipForward aria-label="Skipped" role="img" />}
               </button>
             </li>
-          )}
+          ))}
         </Group>
       ))}
-      {decisions.length > 0 && (
-        <Group heading="Decided" items={decisions.toReversed()}>
-          {(decision) => (
-            <li key={`${decision.round} ${decision.id}`} className="item decided">
-              <Check />
-              <span className="spacer">
-                <span className="clip" title={decision.title}>
-                  {decision.title}
+      {steps.length > 0 && (
+        <Group heading="Answered">
+          {steps.toReversed().map((step) => {
+            const [{ round, id, title, text }] = step
+            return (
+              <li key={`${round} ${id}`} className="item decided">
+                <Check />
+                <span className="spacer">
+                  <span className="clip" title={title}>
+                    {title}
+                  </span>
+                  <small className="clip">{text}</small>
                 </span>
-                <small className="clip">{decision.text}</small>
-              </span>
-              <IconButton label={`Undo ${decision.title}`} icon={Undo2} onClick={() => undo(decision)} />
-            </li>
-          )}
+                <IconButton label={`Undo ${title}`} icon={Undo2} onClick={() => undo(step)} />
+              </li>
+            )
+          })}
         </Group>
       )}
     </nav>
   )
 }
 
-type GroupProps<Item> = {
+function Group({
+  heading,
+  children,
+}: {
   readonly heading: string
-  readonly items: readonly Item[]
-  readonly children: (item: Item) => ReactNode
-}
-
-function Group<Item>({ heading, items, children }: GroupProps<Item>): ReactNode {
+  readonly children: readonly ReactNode[]
+}): ReactNode {
   return (
     <section aria-label={heading}>
       <h2 className="row">
-        <span className="spacer">{heading}</span> {items.length}
+        <span className="spacer">{heading}</span> {children.length}
       </h2>
-      <Folded items={items} limit={maxRows}>
-        {(shown, more) => (
-          <>
-            <ul>{shown.map(children)}</ul>
-            {more}
-          </>
-        )}
-      </Folded>
+      <ul>{children}</ul>
     </section>
   )
 }

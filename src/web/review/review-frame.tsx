@@ -5,7 +5,9 @@ import { pluralize } from '#base/text'
 import { useServer } from '../api/use-server'
 import { printTime, timeZone } from '../parts/format'
 import { ErrorState, Notice } from '../parts/states'
-import { pendingOf, withAllChecked, withoutDecisions } from './session'
+import { FileLoader } from './file-loader'
+import { ResumeOffer, SavingNotice } from './saved-answers'
+import { pendingOf, stepsOf, withAllChecked, withoutDecisions } from './session'
 import { useSession } from './session-store'
 import { type Screen, useRefresh, useScreen } from './use-review'
 
@@ -18,6 +20,7 @@ export function ReviewFrame({
   const { data, error, refetch, isPlaceholderData } = useScreen()
   const [session, store] = useSession()
   const hasObjects = useServer().data?.hasObjects === true
+  if (!session.hasBegun) return <ResumeOffer />
   if (data !== undefined)
     return (
       <>
@@ -26,6 +29,7 @@ export function ReviewFrame({
             The input has no cluster objects, so the applied policies are unknown. "Now" assumes that there are none.
           </Notice>
         )}
+        <SavingNotice />
         {children(data, !isPlaceholderData)}
       </>
     )
@@ -57,11 +61,11 @@ export function Working({ children }: { readonly children: ReactNode }): ReactNo
 
 export function PendingNotice(): ReactNode {
   const [session, store] = useSession()
-  const { length } = pendingOf(session)
+  const { length } = stepsOf({ ...session, decisions: pendingOf(session) })
   if (length === 0) return null
   return (
     <Notice tone="info">
-      This page does not include {pluralize(length, 'decision')} that the review has not checked yet.{' '}
+      This page does not include {pluralize(length, 'answer')} that the review has not checked yet.{' '}
       <button type="button" className="link" onClick={() => store.update(withAllChecked)}>
         Check now
       </button>
@@ -71,32 +75,43 @@ export function PendingNotice(): ReactNode {
 
 export function RefreshButton({ readAt }: Pick<Screen, 'readAt'>): ReactNode {
   const refresh = useRefresh()
+  const [{ readProblem }] = useSession()
   return (
     <span className="row wrap muted">
       As of {printTime(readAt, 'minute')} {timeZone}
       <button type="button" className="link" disabled={refresh.isPending} onClick={() => refresh.mutate()}>
         <RefreshCw className={refresh.isPending ? 'spin' : ''} /> Read again
       </button>
-      {refresh.error && <span className="bad-text">{refresh.error.message}</span>}
+      {readProblem && <span className="bad-text">{readProblem}</span>}
     </span>
   )
 }
 
-/** The question with `shownId` states its own refusal. */
-export function RefusalNotices({ shownId }: { readonly shownId?: string | undefined }): ReactNode {
+export function RefusalNotices(): ReactNode {
   const [{ refused }, store] = useSession()
-  return refused
-    .filter(({ decision }) => shownId === undefined || decision.saw?.id !== shownId)
-    .map((refusal) => (
-      <Notice key={refusal.decision.id} tone="bad">
-        <b>{refusal.decision.title}</b> was refused, and your other decisions are kept: {refusal.message}{' '}
-        <button
-          type="button"
-          className="link"
-          onClick={() => store.update((one) => ({ ...one, refused: one.refused.filter((other) => other !== refusal) }))}
-        >
-          Dismiss
-        </button>
-      </Notice>
-    ))
+  return refused.map((refusal) => (
+    <Notice key={refusal.decision.id} tone="bad">
+      <b>{refusal.decision.title}</b> was refused, and your other decisions are kept: {refusal.message}{' '}
+      <button
+        type="button"
+        className="link"
+        onClick={() => store.update((one) => ({ ...one, refused: one.refused.filter((other) => other !== refusal) }))}
+      >
+        Dismiss
+      </button>
+    </Notice>
+  ))
+}
+
+export function FilesNotice(): ReactNode {
+  return (
+    <section className="box padded stack tight" aria-label="Files">
+      <p>
+        <b>This is the review of the applied policies.</b> To answer a question, load the directory that has your
+        policies and your earlier decisions. With no files, the review writes policies that would replace the applied
+        ones.
+      </p>
+      <FileLoader />
+    </section>
+  )
 }

@@ -1,8 +1,9 @@
 /** Keeps the decisions and the loaded files through a reload, and shares them between the views. */
 import { useSyncExternalStore } from 'react'
 import type { ServerRecord } from '#wire/map-record'
-import { basePath } from '../api/client'
+import { basePath, runId } from '../api/client'
 import { useServer } from '../api/use-server'
+import { createAnswerSaver } from './answer-saver'
 import type { LoadedFiles } from './load-files'
 import { emptySession, type Session, withoutDecisions } from './session'
 
@@ -23,32 +24,34 @@ export function useSession(): readonly [Session, SessionStore] {
   return [useSyncExternalStore(shared.subscribe, shared.session), shared]
 }
 
-/** Decisions about a checkout outlast the tab, and return with the same command. Those on a broker end with it, as its token and its loaded files do. */
+/** The server of a checkout also saves the decisions. Those on a broker end with the tab, as its token and its loaded files do. */
 function openStore(server: ServerRecord | undefined): SessionStore {
   const isCheckout = server?.review === 'checkout'
-  const storage = isCheckout ? localStorage : sessionStorage
-  const key = `portolan-cluster-review:${isCheckout ? `${server.source} ${server.reviewCommand}` : basePath}`
-  const filesKey = `${key}:files`
+  const key = `portolan-cluster-review:${isCheckout ? runId() : basePath}`
+  const [filesKey, savedKey] = [`${key}:files`, `${key}:saved`]
   const listeners = new Set<() => void>()
-  const readSession = (): Session => ({ ...emptySession, ...read<Session>(storage, key) })
-  let session = readSession()
-  let files = read<LoadedFiles>(storage, filesKey)
-  const publish = (next: Session): void => {
-    session = next
+  let session: Session = { ...emptySession, hasBegun: !isCheckout, ...read<Session>(key) }
+  let files = read<LoadedFiles>(filesKey)
+  const saveOnServer = createAnswerSaver(read(savedKey) ?? [], (saved, saveProblem) => {
+    save(savedKey, saved)
+    if (saveProblem !== session.saveProblem) update((current) => ({ ...current, saveProblem }))
+  })
+  const update: SessionStore['update'] = (change) => {
+    const { decisions } = session
+    session = change(session)
+    save(key, session)
+    if (isCheckout && decisions !== session.decisions) saveOnServer(session.decisions)
     for (const listener of listeners) listener()
   }
-  const update: SessionStore['update'] = (change) => {
-    publish(change(session))
-    save(storage, key, session)
-  }
-  addEventListener('storage', (event) => event.key === key && publish(readSession()))
+  // A reload can interrupt a request.
+  if (isCheckout) saveOnServer(session.decisions)
   return {
     session: () => session,
     update,
     files: () => files,
     setFiles(loaded) {
       files = loaded
-      save(storage, filesKey, files)
+      save(filesKey, files)
       update(withoutDecisions)
     },
     subscribe(listener) {
@@ -58,18 +61,18 @@ function openStore(server: ServerRecord | undefined): SessionStore {
   }
 }
 
-function read<Value>(storage: Storage, key: string): Value | undefined {
+function read<Value>(key: string): Value | undefined {
   try {
-    return JSON.parse(storage.getItem(key) ?? 'null') ?? undefined
+    return JSON.parse(sessionStorage.getItem(key) ?? 'null') ?? undefined
   } catch {
     return undefined
   }
 }
 
-function save(storage: Storage, key: string, value: unknown): void {
-  storage.removeItem(key)
+function save(key: string, value: unknown): void {
+  sessionStorage.removeItem(key)
   try {
-    if (value !== undefined) storage.setItem(key, JSON.stringify(value))
+    if (value !== undefined) sessionStorage.setItem(key, JSON.stringify(value))
   } catch {
     // The storage is full, so the value lasts only until the next reload.
   }

@@ -1,10 +1,12 @@
 /** The user's decisions in a review. They are kept in the browser, and the server proves them in rounds. */
 import { groupBy } from '#base/group-by'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
+import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
+import type { InboxCard } from '#query/inbox/list-cards'
 import type { Refusal, SessionDecision, SessionScope } from '#query/inbox/prove-session'
 
-/** `title` and `text` are the words of its question and its choice. */
-export type Decision = SessionDecision & { readonly title: string; readonly text: string }
+/** `title` and `text` are the words of its question and its choice. The decisions of one answer have the same `step`. */
+export type Decision = SessionDecision & { readonly title: string; readonly text: string; readonly step?: string }
 
 export type MadeDecision = Decision & { readonly round: number }
 
@@ -15,6 +17,14 @@ export type Session = SessionScope & {
   /** The ids of questions. */
   readonly skipped: readonly string[]
   readonly refused: readonly RefusedDecision[]
+  /** Unset until the user has continued with the saved answers of a checkout, or has discarded them. */
+  readonly hasBegun?: boolean
+  /** The number of saved answers that did not fit this review. */
+  readonly leftOut?: number
+  /** Why the server could not save the latest answers. */
+  readonly saveProblem?: string | undefined
+  /** Why the record could not be read again. */
+  readonly readProblem?: string | undefined
   readonly listsUsual?: boolean
   /** Changes whenever the files do. */
   readonly generation: number
@@ -35,16 +45,62 @@ export function pendingOf({ decisions, checkedRounds }: Session): readonly MadeD
   return decisions.filter(({ round }) => round >= checkedRounds)
 }
 
+/** The decisions of one answer, which are undone together. */
+export type Step = readonly [MadeDecision, ...MadeDecision[]]
+
+/** Returns the answers, the oldest first. A pattern and an answer from the terminal have no `step`, and are listed by their words. */
+export function stepsOf({ decisions }: Session): readonly Step[] {
+  return [...groupBy(decisions, ({ round, step, title }) => `${round} ${step ?? title}`).values()]
+}
+
+/** The unchecked decisions, by the ids of their items. */
+export type Chosen = ReadonlyMap<string | undefined, MadeDecision>
+
+export function chosenOf(session: Session): Chosen {
+  return new Map(pendingOf(session).map((decision) => [decision.saw?.id, decision]))
+}
+
+export function isChosen(chosen: Chosen, { decisions }: InboxAnswer): boolean {
+  return decisions.every(({ verb, id, saw }) => chosen.get(saw.id)?.id === id && chosen.get(saw.id)?.verb === verb)
+}
+
+export function isAnswered(chosen: Chosen, { subjects }: InboxCard): boolean {
+  return subjects.every(({ id }) => chosen.has(id))
+}
+
+export function withAnswer(
+  session: Session,
+  { decisions, label }: InboxAnswer,
+  about: Pick<Decision, 'step' | 'title' | 'reason'>,
+): Session {
+  return decisions.reduce((all, decision) => withDecision(all, { ...decision, ...about, text: label }), session)
+}
+
+/** Gives a row this answer, or takes it back if the row has it. */
+export function withRowToggled(
+  session: Session,
+  { items, title }: InboxRow,
+  answer: InboxAnswer,
+  reason?: string,
+): Session {
+  const chosen = chosenOf(session)
+  if (isChosen(chosen, answer)) return items.flatMap((id) => chosen.get(id) ?? []).reduce(withoutDecision, session)
+  return withAnswer(session, answer, { step: `row ${items[0]}`, title, reason })
+}
+
+/** The last round stays open, so that the next answers join it. */
+export function withResumed(session: Session, decisions: readonly MadeDecision[], leftOut: number): Session {
+  return { ...session, decisions, leftOut, checkedRounds: decisions.at(-1)?.round ?? 0, hasBegun: true }
+}
+
 function isAboutSame(a: Decision, b: Decision): boolean {
   return a.saw && b.saw ? a.saw.id === b.saw.id : a.id === b.id
 }
 
 /** It replaces an unchecked choice about the same question. A question can take several patterns. */
 export function withDecision(session: Session, decision: Decision): Session {
-  const replaced = pendingOf(session).filter(
-    (one) =>
-      one.id === decision.id ||
-      (isAboutSame(one, decision) && !looksLikePattern(one.id) && !looksLikePattern(decision.id)),
+  const replaced = pendingOf(session).filter((one) =>
+    looksLikePattern(one.id) || looksLikePattern(decision.id) ? one.id === decision.id : isAboutSame(one, decision),
   )
   return {
     ...session,
@@ -52,7 +108,7 @@ export function withDecision(session: Session, decision: Decision): Session {
       ...session.decisions.filter((one) => !replaced.includes(one)),
       { ...decision, round: session.checkedRounds },
     ],
-    skipped: session.skipped.filter((id) => id !== decision.saw?.id),
+    skipped: session.skipped.filter((id) => id !== decision.saw?.id && id !== decision.step),
     refused: session.refused.filter((one) => !isAboutSame(one.decision, decision)),
     written: undefined,
   }
@@ -86,5 +142,5 @@ export function withRefusal(session: Session, { round, index, message }: Refusal
 
 /** For new files, or after the decisions are written. */
 export function withoutDecisions({ start, direction, generation }: Session): Session {
-  return { ...emptySession, start, direction, generation: generation + 1 }
+  return { ...emptySession, hasBegun: true, start, direction, generation: generation + 1 }
 }

@@ -1,6 +1,7 @@
 /** The last screen of a review: what the files gain and cost, their diff, and how they get into the cluster. */
 import { Download, Save } from 'lucide-react'
 import { type ReactNode, useEffect, useRef } from 'react'
+import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
 import { useServer } from '../api/use-server'
@@ -24,7 +25,8 @@ type Props = { readonly screen: Screen; readonly show: (id: string) => void }
 
 export function SummaryScreen({ screen, show }: Props): ReactNode {
   const { status, verdict, headline, exposure, hasFiles, isExposureOpen, replay, summary, warnings, apply } = screen
-  const open = screen.questions.filter(({ isOptional }) => !isOptional)
+  const open = screen.cards.filter(({ isOptional }) => !isOptional)
+  const [{ generation }] = useSession()
   const files = useFiles(hasFiles)
   const heading = useRef<HTMLHeadingElement>(null)
   useEffect(() => heading.current?.focus(), [])
@@ -36,7 +38,7 @@ export function SummaryScreen({ screen, show }: Props): ReactNode {
         </h2>
       </header>
       {open.length > 0 && (
-        <Part heading={`Not decided yet (${open.length})`}>
+        <Part heading={`Open questions (${open.length})`}>
           <Folded items={open} limit={maxOpen}>
             {(shown, more) => (
               <ul>
@@ -53,8 +55,14 @@ export function SummaryScreen({ screen, show }: Props): ReactNode {
           </Folded>
         </Part>
       )}
-      {hasFiles && <Actions key={screen.readAt} screen={screen} files={files.data} />}
+      {hasFiles && <Actions key={generation} screen={screen} files={files.data} />}
       {files.error && <Notice tone="bad">{files.error.message}</Notice>}
+      {screen.waitingCount > 0 && (
+        <Link className="link wraps" href="/waiting">
+          {pluralize(screen.waitingCount, 'connection waits', 'connections wait')} for an owner. Send each team its
+          sheet.
+        </Link>
+      )}
       <div className="figures">
         <ExposureFigures
           now={exposure.applied}

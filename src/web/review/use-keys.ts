@@ -5,7 +5,8 @@ import { useEffectEvent, useLayoutEffect } from 'react'
 export function useKeys(actions: Readonly<Record<string, (() => void) | undefined>>): void {
   const act = useEffectEvent((event: KeyboardEvent) => {
     const { key, target, repeat, ctrlKey, metaKey, altKey } = event
-    const isTyping = target instanceof Element && target.closest('input, textarea, select') !== null
+    const isTyping =
+      target instanceof Element && target.closest('input:not([type=checkbox]), textarea, select') !== null
     if (isTyping || repeat || ctrlKey || metaKey || altKey || document.querySelector('dialog[open]')) return
     const action = Object.hasOwn(actions, key) ? actions[key] : undefined
     if (action === undefined) return

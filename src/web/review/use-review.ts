@@ -104,7 +104,9 @@ export function useRefresh(): UseMutationResult<unknown, Error, void> {
   const [session, store] = useSession()
   return useMutation({
     mutationFn: () => readScreen({ ...requestOf(store, session), isFresh: true }),
-    onSuccess: () => store.update((current) => ({ ...current, generation: current.generation + 1 })),
+    // If the record cannot be read, the server keeps the last one, and still reads the files again.
+    onSettled: (_, error) =>
+      store.update((current) => ({ ...current, readProblem: error?.message, generation: current.generation + 1 })),
   })
 }
 

@@ -49,11 +49,16 @@ function useTop(by: 'bytes' | 'connections' = 'bytes'): UseQueryResult<TopRecord
   })
 }
 
+function statusOfFailure({ policies, isCurrent }: TopRecord['failing']['items'][number]): string {
+  if (policies.length > 0) return isCurrent ? 'Blocked now' : 'Blocked earlier'
+  return isCurrent ? 'Failing now' : 'Failed earlier'
+}
+
 function listsOf(top: TopRecord): Readonly<Record<'failing' | 'new' | 'gone' | 'largest', readonly Item[]>> {
   return {
     failing: top.failing.items.map((one) => ({
       one,
-      status: one.state === 'intermittent' ? 'Intermittent' : one.isCurrent ? 'Failing now' : 'Failed earlier',
+      status: one.state === 'intermittent' ? 'Intermittent' : statusOfFailure(one),
       tone: one.isCurrent ? 'bad' : 'plain',
       text:
         one.health && one.policies.length === 0

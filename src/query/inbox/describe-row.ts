@@ -1,0 +1,94 @@
+/** One row of a question as the browser shows it, with the answers that it can get apart from the other rows. */
+
+import type { AnswerVerb, Choice } from '#policies/items/choices'
+import type { RecordedTraffic } from '#policies/items/facts'
+import { rowOf } from '#policies/review/questions/propose-answers'
+import type { Question, QuestionRow } from '#policies/review/questions/question'
+import { questionOfItem } from '#policies/review/questions/split-question'
+import { type CardAnswer, decisionsOf, wordQuestion } from '#policies/words/question-words'
+import { type RowWords, wordRow } from '#policies/words/row-words'
+import type { SeenQuestion } from './prove-session'
+
+export type InboxRow = Omit<RowWords, 'days'> & {
+  /** The ids of its items. */
+  readonly items: readonly string[]
+  readonly owners: readonly string[]
+  /** Null without recorded traffic. */
+  readonly traffic: Pick<RecordedTraffic, 'days' | 'firstSeen' | 'bytes'> | null
+  readonly isDeclared: boolean
+  readonly answers: readonly InboxAnswer[]
+  /** A row for each item, if it has several. */
+  readonly parts: readonly InboxRow[]
+}
+
+/** `label` is the verb on its button, and `text` says what it does to the traffic. */
+export type InboxAnswer = Pick<CardAnswer, 'letter' | 'text' | 'risks' | 'isProposed'> & {
+  readonly label: string
+  readonly decisions: readonly { readonly verb: AnswerVerb; readonly id: string; readonly saw: SeenQuestion }[]
+}
+
+type Digests = ReadonlyMap<string, string>
+
+export function describeRow(question: Question, row: QuestionRow, digests: Digests): InboxRow {
+  const { items } = row
+  const { days: _, ...words } = wordRow(question, row)
+  const table = { ...question, rows: [row], otherCalls: [] }
+  const { answers, owners } = wordQuestion(
+    items.length === 1 ? questionOfItem(table, items[0]) : { ...table, topic: 'single' },
+  )
+  return {
+    ...words,
+    items: items.map(({ id }) => id),
+    owners,
+    traffic: sumTraffic(items.flatMap(({ recorded }) => recorded ?? [])),
+    isDeclared: items.every(({ facts }) => facts.some(({ kind }) => kind === 'declared')),
+    answers: answers.map((answer) => describeAnswer(answer, digests)),
+    parts: items.length === 1 ? [] : items.map((item) => describeRow(question, rowOf([item], row.signs), digests)),
+  }
+}
+
+function sumTraffic(recorded: readonly RecordedTraffic[]): InboxRow['traffic'] {
+  const [firstSeen] = recorded.map((one) => one.firstSeen).sort()
+  if (firstSeen === undefined) return null
+  const days = [...new Set(recorded.flatMap((one) => one.days))].sort()
+  return { firstSeen, days, bytes: recorded.reduce((sum, { bytes }) => sum + bytes, 0) }
+}
+
+export function describeAnswer(answer: CardAnswer, digests: Digests): InboxAnswer {
+  const { letter, text, risks, isProposed } = answer
+  const decisions = decisionsOf(answer).map(({ item, ...decision }) => ({
+    ...decision,
+    saw: { id: item, digest: digests.get(item) ?? '' },
+  }))
+  return { letter, label: labelOf(answer), text, risks, isProposed, decisions }
+}
+
+const verbLabels: Readonly<Record<AnswerVerb, string>> = {
+  allow: 'Allow',
+  deny: 'Block',
+  remove: 'Delete',
+  ask: 'Ask the owner',
+}
+
+/** The effects that the plain verb would misstate, or that stand beside another way to allow. */
+const effectLabels: Partial<Record<Choice['effect']['kind'], string>> = {
+  'allow-addresses': 'Allow by address',
+  'allow-internet': 'Allow the internet',
+  'allow-range': 'Allow the range',
+  'allow-family': 'Allow the group',
+  'share-rule': 'Share',
+  'keep-separate-rules': 'Do not share',
+  'use-dns-proxy': 'Use the proxy',
+  'skip-dns-proxy': 'Do not use it',
+  'mark-unwanted': 'Mark as unwanted',
+  'write-default-deny': 'Write it',
+  accept: 'Accept',
+}
+
+function labelOf({ letter, verb, picks }: CardAnswer): string {
+  if (letter === 't') return 'Take the proposals'
+  const labels = picks.map(({ item, choice: { effect } }) =>
+    item.code === 'connection-waiting' && effect.kind === 'accept' ? undefined : effectLabels[effect.kind],
+  )
+  return (new Set(labels).size === 1 && labels[0]) || verbLabels[verb]
+}

@@ -1,0 +1,124 @@
+/** The questions of a review as the browser shows them, in the order of `policy review -i`. */
+
+import { compareText } from '#base/text'
+import type { Period } from '#flows/directory'
+import { printDay } from '#flows/instant'
+import { dayMicros } from '#policies/record/traffic'
+import type { ReviewConnection } from '#policies/review/describe-item'
+import {
+  itemsOf,
+  onlyItemOf,
+  type Question,
+  type QuestionRow,
+  type Topic,
+  usualId,
+} from '#policies/review/questions/question'
+import type { ClusterReview } from '#policies/review/review-cluster'
+import type { Review } from '#policies/review/summarize-review'
+import { wordTraffic } from '#policies/words/fact-words'
+import type { FactLine } from '#policies/words/layout'
+import { wordQuestion } from '#policies/words/question-words'
+import { type ReviewSection, sectionHeadings } from '#wire/review-sections'
+import { describeAnswer, describeRow, type InboxAnswer, type InboxRow } from './describe-row'
+import { namespacesOf } from './list-questions'
+import { digestsOf, type SeenQuestion } from './prove-session'
+import { releaseDaysOf } from './release-days'
+
+export type InboxCard = {
+  readonly id: string
+  readonly section: ReviewSection
+  readonly heading: string
+  readonly title: string
+  readonly owners: readonly string[]
+  readonly namespaces: readonly string[]
+  /** Set if the review can be READY without an answer. */
+  readonly isOptional: boolean
+  /** The question is answered once each of these has a decision. */
+  readonly subjects: readonly SeenQuestion[]
+  readonly facts: readonly FactLine[]
+  /** Empty for a question about one item. */
+  readonly rows: readonly InboxRow[]
+  /** The number of usual rows that only `listsUsual` lists. */
+  readonly moreRows: number
+  readonly answers: readonly InboxAnswer[]
+  /** The last UTC dates of the record. */
+  readonly calendar: readonly string[]
+  /** For a question about one item: the dates with its traffic. */
+  readonly days: readonly string[]
+  /** Set if all connections have this client. `workload` is `NAMESPACE/KIND/NAME`, and `releases` has dates. */
+  readonly client: { readonly workload: string; readonly releases: readonly string[] } | null
+  readonly otherCalls: readonly { readonly server: string; readonly seen: string; readonly days: readonly string[] }[]
+  /** Its recorded connections, if they are few enough for a link to their flows. */
+  readonly connections: readonly ReviewConnection[]
+}
+
+const maxConnections = 50
+const maxUsualRows = 500
+const maxDays = 28
+
+const topicHeadings: Partial<Record<Topic, string>> = {
+  overdue: 'Overdue',
+  'new-workloads': 'New workloads',
+  groups: 'Groups',
+  'outside-servers': 'Outside servers',
+  entrances: 'Entrances',
+  'other-connections': 'Other connections',
+  'open-rules': 'Open rules',
+}
+
+export function listCards(decided: ClusterReview, review: Review, listsUsual: boolean): readonly InboxCard[] {
+  const digests = digestsOf(decided)
+  const { inventory } = decided.outcome.assessment
+  const homes = new Map(review.reports.flatMap(({ namespace, items }) => items.map((item) => [item, namespace])))
+  return review.questions.map((question) => {
+    const { topic, section, period, otherCalls } = question
+    const { id, title, owners, facts, answers } = wordQuestion({ ...question, otherCalls: [] })
+    const items = itemsOf(question)
+    const rows = rowsOf(question)
+    const shown = topic === 'usual' && !listsUsual ? rows.slice(0, maxUsualRows) : rows
+    const connections = items.flatMap((item) => (item.recorded ? item.connections : []))
+    const [source = '', otherSource] = new Set(items.flatMap((item) => item.connections.map((one) => one.source)))
+    const client = otherSource === undefined ? inventory.byKey.get(source) : undefined
+    const subjects = topic === 'usual' ? [usualId] : items.map((item) => item.id)
+    return {
+      id,
+      section,
+      heading: topicHeadings[topic] ?? sectionHeadings[section],
+      title,
+      owners,
+      namespaces: [...new Set(items.flatMap((item) => namespacesOf(item, homes.get(item))))],
+      isOptional: topic === 'optional',
+      subjects: subjects.map((subject) => ({ id: subject, digest: digests.get(subject) ?? '' })),
+      facts,
+      rows: shown.map((row) => describeRow(question, row, digests)),
+      moreRows: rows.length - shown.length,
+      answers: answers.map((answer) => describeAnswer(answer, digests)),
+      calendar: calendarOf(period),
+      days: onlyItemOf(question)?.recorded?.days ?? [],
+      client: client ? { workload: client.key, releases: releaseDaysOf(inventory.index.pods, client) } : null,
+      otherCalls: otherCalls.map(({ server, recorded }) => ({
+        server,
+        seen: wordTraffic(recorded),
+        days: recorded.days,
+      })),
+      connections: connections.length > maxConnections ? [] : connections,
+    }
+  })
+}
+
+/** The usual connections that began last come first, and among those of one day, the ones between namespaces. */
+function rowsOf(question: Question): readonly QuestionRow[] {
+  if (question.topic !== 'usual') return onlyItemOf(question) === undefined ? question.rows : []
+  const firstDayOf = ({ items }: QuestionRow): string => items[0].recorded?.firstSeen.slice(0, 10) ?? ''
+  const countNamespaces = ({ items }: QuestionRow): number => namespacesOf(items[0], undefined).length
+  return question.rows
+    .filter(({ items }) => items[0].kind === 'denied')
+    .sort((a, b) => compareText(firstDayOf(b), firstDayOf(a)) || countNamespaces(b) - countNamespaces(a))
+}
+
+export function calendarOf(period: Period | null): readonly string[] {
+  if (period === null) return []
+  const last = Math.floor(period.until / dayMicros)
+  const length = Math.min(maxDays, last - Math.floor(period.from / dayMicros) + 1)
+  return Array.from({ length }, (_, at) => printDay((last - length + 1 + at) * dayMicros))
+}

@@ -1,0 +1,82 @@
+/** The buttons that answer a whole question, and those that answer one row. */
+import { Check, TriangleAlert } from 'lucide-react'
+import type { ReactNode } from 'react'
+import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
+import { type Chosen, isChosen } from './session'
+
+/** Without `choose`, the review takes no decision. */
+type Choosing = { readonly chosen: Chosen; readonly choose: ((answer: InboxAnswer) => void) | undefined }
+
+const keyOf = ({ letter, decisions }: InboxAnswer): string => letter ?? `${decisions[0]?.verb} ${decisions[0]?.id}`
+
+/** Each verb has the same place on every card. */
+function inFixedOrder(answers: readonly InboxAnswer[]): readonly InboxAnswer[] {
+  const order: readonly InboxAnswer['letter'][] = ['a', null, 'b', 'o', 't']
+  return answers.toSorted((a, b) => order.indexOf(a.letter) - order.indexOf(b.letter))
+}
+
+export function CardAnswers({ answers, chosen, choose }: Choosing & Pick<InboxRow, 'answers'>): ReactNode {
+  return (
+    <div className="choices">
+      {inFixedOrder(answers).map((answer) => (
+        <button
+          key={keyOf(answer)}
+          type="button"
+          className={`choice ${answer.isProposed ? 'suggested' : ''}`}
+          data-verb={answer.letter}
+          aria-pressed={isChosen(chosen, answer)}
+          disabled={choose === undefined}
+          // The second click of a double click would answer the next question unread.
+          onClick={({ detail }) => detail < 2 && choose?.(answer)}
+        >
+          <span className="row wrap">
+            <b>{answer.label}</b> <kbd>{answer.letter ?? answers.indexOf(answer) + 1}</kbd>
+            {answer.isProposed && <span className="muted">proposed</span>}
+            {isChosen(chosen, answer) && <Check />}
+          </span>
+          <span>{answer.text}</span>
+          <Risks risks={answer.risks} />
+        </button>
+      ))}
+    </div>
+  )
+}
+
+type RowProps = Choosing & { readonly row: InboxRow; readonly isBrief?: boolean }
+
+/** Below the buttons is the effect of the chosen answer, or else that of the proposal. */
+export function RowAnswers({ row, chosen, choose, isBrief }: RowProps): ReactNode {
+  const taken = row.answers.find((answer) => isChosen(chosen, answer))
+  const proposal = isBrief || row.proposal === null ? undefined : `Proposed: ${row.proposal}`
+  return (
+    <>
+      <div className="row-answers">
+        {inFixedOrder(row.answers).map((answer) => (
+          <button
+            key={keyOf(answer)}
+            type="button"
+            data-verb={answer.letter}
+            title={[answer.text, ...answer.risks].join(' ')}
+            aria-pressed={answer === taken}
+            disabled={choose === undefined}
+            onClick={() => choose?.(answer)}
+          >
+            {answer.label}
+          </button>
+        ))}
+      </div>
+      <small>
+        {taken?.text ?? proposal}
+        <Risks risks={(taken ?? row).risks} />
+      </small>
+    </>
+  )
+}
+
+function Risks({ risks }: Pick<InboxAnswer, 'risks'>): ReactNode {
+  return risks.map((risk) => (
+    <span key={risk} className="risk">
+      <TriangleAlert aria-label="Risk" role="img" /> {risk}
+    </span>
+  ))
+}

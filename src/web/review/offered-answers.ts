@@ -1,0 +1,36 @@
+/** The answers of a card, once some of its rows are selected or have their own answer. */
+import { pluralize } from '#base/text'
+import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
+import type { InboxCard } from '#query/inbox/list-cards'
+import type { Chosen } from './session'
+
+/** Returns the answers that each of these rows takes. */
+export function answersOfSelection(rows: readonly InboxRow[]): readonly InboxAnswer[] {
+  const labels = { a: 'Allow', b: 'Block', o: 'Ask the owner', t: 'Take the proposals' } as const
+  return (['a', 'b', 'o', 't'] as const).flatMap((letter) => {
+    const isMeant = (answer: InboxAnswer): boolean => (letter === 't' ? answer.isProposed : answer.letter === letter)
+    const answers = rows.flatMap((row) => row.answers.find(isMeant) ?? [])
+    if (answers.length < rows.length) return []
+    const [label = '', otherLabel] = new Set(answers.map((answer) => answer.label))
+    return {
+      letter,
+      label: otherLabel === undefined && letter !== 't' ? label : labels[letter],
+      text: `Only for ${pluralize(rows.length, 'selected row')}.`,
+      risks: [...new Set(answers.flatMap(({ risks }) => risks))],
+      isProposed: letter === 't',
+      decisions: answers.flatMap(({ decisions }) => decisions),
+    }
+  })
+}
+
+/** Returns the ids of the items whose answer was not given for the whole card. */
+export function changedItemsOf({ id, rows }: InboxCard, chosen: Chosen): ReadonlySet<string> {
+  return new Set(rows.flatMap(({ items }) => items).filter((item) => chosen.has(item) && chosen.get(item)?.step !== id))
+}
+
+/** Returns the card's answers for the items other than `changed`. */
+export function answersOfRest({ answers }: InboxCard, changed: ReadonlySet<string>): readonly InboxAnswer[] {
+  return answers
+    .map((answer) => ({ ...answer, decisions: answer.decisions.filter(({ saw }) => !changed.has(saw.id)) }))
+    .filter(({ decisions }) => decisions.length > 0)
+}

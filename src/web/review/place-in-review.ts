@@ -1,0 +1,49 @@
+/** Which questions are left, and in which order the page asks them. */
+import { compareText } from '#base/text'
+import type { InboxCard } from '#query/inbox/list-cards'
+import { matchesRow } from './row-table'
+import { chosenOf, isAnswered, type Session } from './session'
+
+export type Listing = { readonly search: string; readonly isByOwner: boolean }
+
+type Place = {
+  /** The questions without an answer that match the search. */
+  readonly listed: readonly InboxCard[]
+  /** Those that the user must still answer or skip. */
+  readonly due: readonly InboxCard[]
+}
+
+/** A refused decision is asked again first. The search orders the other due questions, and hides none of them. */
+export function placeInReview(cards: readonly InboxCard[], session: Session, { search, isByOwner }: Listing): Place {
+  const chosen = chosenOf(session)
+  const open = cards.filter((card) => !isAnswered(chosen, card))
+  const isShared = ({ owners }: InboxCard): number => Number(owners.length !== 1)
+  if (isByOwner) open.sort((a, b) => isShared(a) - isShared(b) || compareText(teamOf(a), teamOf(b)))
+  const listed = open.filter((card) => matchesCard(card, search.trim().toLowerCase()))
+  const rankOf = (card: InboxCard): number => (isRefused(session, card) ? 0 : listed.includes(card) ? 1 : 2)
+  const due = open.filter(
+    (card) => !session.skipped.includes(card.id) && (!card.isOptional || isRefused(session, card)),
+  )
+  return { listed, due: due.sort((a, b) => rankOf(a) - rankOf(b)) }
+}
+
+function matchesCard({ title, namespaces, owners, rows }: InboxCard, text: string): boolean {
+  return (
+    title.toLowerCase().includes(text) ||
+    [...namespaces, ...owners].some((name) => name.toLowerCase() === text) ||
+    rows.some((row) => matchesRow(row, text))
+  )
+}
+
+export function teamOf({ owners }: InboxCard): string {
+  return owners.length === 1 ? `Team ${owners[0]}` : 'Several teams'
+}
+
+export function isRefused({ refused }: Session, card: InboxCard): boolean {
+  return refused.some(({ decision: { saw } }) => saw !== undefined && hasId(card, saw.id))
+}
+
+/** True for the id of the question, of one of its items, or of one of its connections. */
+export function hasId(card: InboxCard, id: string): boolean {
+  return [card, ...card.connections].some((one) => one.id === id) || card.rows.some(({ items }) => items.includes(id))
+}

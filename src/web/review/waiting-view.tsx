@@ -1,0 +1,114 @@
+/** The connections that wait for their owners, by team, with the days left and a sheet to send. */
+import { ArrowRight } from 'lucide-react'
+import type { ReactNode } from 'react'
+import { Link } from 'wouter'
+import { pluralize } from '#base/text'
+import type { WaitingTeam } from '#query/inbox/list-teams'
+import { CopyButton } from '../parts/copy-button'
+import { Notice } from '../parts/states'
+import { useUrl } from '../shell/use-url'
+import { RowAnswers } from './answer-buttons'
+import { DayStrip, printDate } from './day-strip'
+import { FilesNotice, PendingNotice, RefusalNotices, ReviewFrame } from './review-frame'
+import { chosenOf, pendingOf, withRowToggled } from './session'
+import { useSession } from './session-store'
+import type { Screen } from './use-review'
+
+export function WaitingView(): ReactNode {
+  return <ReviewFrame>{(screen, isCurrent) => <Waiting screen={screen} isCurrent={isCurrent} />}</ReviewFrame>
+}
+
+function Waiting({ screen, isCurrent }: { readonly screen: Screen; readonly isCurrent: boolean }): ReactNode {
+  const { waiting, waitingCount, hasFiles, changedFiles } = screen
+  const [session] = useSession()
+  const { params, update, link } = useUrl()
+  const owner = params.get('owner') ?? ''
+  const teams = waiting.filter((team) => owner === '' || team.owner === owner)
+  const owners = new Set([...waiting.map((team) => team.owner), ...(owner === '' ? [] : [owner])])
+  return (
+    <div className="page stack overview" aria-busy={!isCurrent}>
+      <header className="row wrap">
+        <div className="spacer">
+          <h2>
+            {hasFiles ? `${pluralize(waitingCount, 'connection waits', 'connections wait')} for an owner` : 'Waiting'}
+          </h2>
+          <p className="muted">A waiting connection keeps working. Once its answer is overdue, the review fails.</p>
+        </div>
+        <select aria-label="Team" value={owner} onChange={(event) => update({ owner: event.target.value || null })}>
+          <option value="">All teams</option>
+          {[...owners].map((name) => (
+            <option key={name}>{name}</option>
+          ))}
+        </select>
+        {session.decisions.length > 0 && (
+          <Link className="button primary" href={link('/review', { item: 'summary' })}>
+            See the change <ArrowRight />
+          </Link>
+        )}
+      </header>
+      {!hasFiles && <FilesNotice />}
+      {pendingOf(session).some(({ verb }) => verb === 'ask') && <PendingNotice />}
+      <RefusalNotices />
+      {changedFiles > 0 && teams.length > 0 && (
+        <Notice tone="info">Merge your files before you send a sheet, because its command reads them.</Notice>
+      )}
+      {hasFiles && owner !== '' && teams.length === 0 && <p>Nothing waits for team {owner}.</p>}
+      {teams.map((team) => (
+        <Team key={team.owner} team={team} canDecide={isCurrent} />
+      ))}
+    </div>
+  )
+}
+
+const fewDays = 7
+
+function Team({ team, canDecide }: { readonly team: WaitingTeam; readonly canDecide: boolean }): ReactNode {
+  const { owner, rows, calendar, sheet } = team
+  const [session, store] = useSession()
+  const chosen = chosenOf(session)
+  return (
+    <section className="box padded stack tight" aria-label={`Team ${owner}`}>
+      <div className="row wrap">
+        <h2 className="spacer">Team {owner}</h2>
+        <CopyButton label="Copy the sheet" text={sheet} />
+      </div>
+      <table className="row-table">
+        <thead className="not-narrow">
+          <tr>
+            <th>Connection</th>
+            <th>Days</th>
+            <th>Due</th>
+            <th>Does your workload need it?</th>
+          </tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={row.items.join()}>
+              <td>
+                <b>{row.title}</b> <small>{row.seen}</small>
+              </td>
+              <td className="strip">{row.traffic && <DayStrip calendar={calendar} days={row.traffic.days} />}</td>
+              <td className="short">
+                <span className={`badge ${row.daysLeft < 0 ? 'bad' : row.daysLeft <= fewDays ? 'warn' : 'plain'}`}>
+                  {pluralize(Math.abs(row.daysLeft), 'day')} {row.daysLeft < 0 ? 'overdue' : 'left'}
+                </span>{' '}
+                {printDate(row.dueOn)}
+              </td>
+              <td className="answer">
+                <RowAnswers
+                  row={row}
+                  chosen={chosen}
+                  choose={canDecide ? (answer) => store.update((one) => withRowToggled(one, row, answer)) : undefined}
+                />
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+      <details>
+        <summary>The sheet, in Markdown</summary>
+        <pre>{sheet}</pre>
+      </details>
+    </section>
+  )
+}
