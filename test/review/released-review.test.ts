@@ -10,6 +10,15 @@ const recorded = JSON.parse(gunzipSync(readFileSync('test/recordings/0.8.0/revie
 /** Everything but the sentences, and the lines of files. */
 const fieldsOf = ({ title, evidence, rules, command, ...fields }) => fields
 
+/** In this case, shop/web ran for two months before it first called the database. 0.8.0 took that call as usual. */
+const unexplainedNow = { 'code/failover': 'febf6d34' }
+
+/** An item that is not usual comes first. */
+function expectedItems(name: string, items) {
+  const late = items.filter(({ id }) => id === unexplainedNow[name])
+  return [...late.map((item) => ({ ...item, isUsual: false })), ...items.filter((item) => !late.includes(item))].map(fieldsOf)
+}
+
 describe.each(Object.keys(recorded))('%s', (name) => {
   const { first, closed } = recorded[name]
 
@@ -18,7 +27,7 @@ describe.each(Object.keys(recorded))('%s', (name) => {
     const { status, namespace, directions, enforced, period, needs } = first
     expect(result).toMatchObject({ status, namespace, directions, enforced, period, needs })
     // Wide rules are new, and do not affect the status.
-    expect(result.items.filter(({ code }) => code !== 'rule-wide')).toMatchObject(first.items.map(fieldsOf))
+    expect(result.items.filter(({ code }) => code !== 'rule-wide')).toMatchObject(expectedItems(name, first.items))
   })
 
   if (closed === undefined) return
