@@ -17,6 +17,7 @@ import { withPluginDeviations } from './platform/deviations'
 import { unenforcedFindings } from './platform/enforcement'
 import { pluginViewOf } from './platform/plugin-view'
 import { evaluateFromRealSource } from './platform/real-source'
+import { skippedPolicyFindings } from './platform/skipped-policies'
 import { badRequest } from './query-error'
 
 export type PreparedPolicies = {
@@ -69,6 +70,7 @@ export function policyFindings(context: Context): readonly Finding[] {
   return [
     ...findings.filter(({ code }) => !/^service\.|^pod\.no-ready-condition$/.test(code)),
     ...unenforcedFindings(context),
+    ...skippedPolicyFindings(context),
     ...policyEngineFindings(preparedPoliciesOf(context).base),
     ...preparedPoliciesOf(context).findings,
   ]

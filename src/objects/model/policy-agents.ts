@@ -15,6 +15,8 @@ export type PolicyDeviations = {
   readonly sharesExcepts?: string
   /** A pod that no policy selects is closed in both directions. */
   readonly closesUnselected?: string
+  /** A policy with an IPv6 block is skipped whole, so it allows and isolates nothing. */
+  readonly skipsIpv6Policies?: string
 }
 
 /** How to recognize the netfilter rules of an agent. */
@@ -127,5 +129,9 @@ export const policyAgents: readonly PolicyAgentRow[] = [
       deviations: { closesUnselected: 'NETWORK_POLICY_ENFORCING_MODE in the README of amazon-vpc-cni-k8s 1.23' },
     },
   },
-  { title: 'Azure Network Policy Manager', agent: 'azure-npm' },
+  {
+    title: 'Azure Network Policy Manager',
+    agent: 'azure-npm',
+    deviations: { skipsIpv6Policies: 'ipBlockRule and syncAddAndUpdateNetPol of Azure/azure-container-networking' },
+  },
 ]

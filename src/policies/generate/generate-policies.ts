@@ -139,7 +139,7 @@ export function generatePolicies(
         allowsDns === true || target.hasSidecar || (hasFqdns(egress) && dnsPorts.size === 0),
     ),
   )
-  if (options.view?.sharesExcepts) for (const rules of all) fitRanges(rules, { sharesExcepts: true })
+  if (options.view?.sharesExcepts || options.view?.lacksIpv6) for (const rules of all) fitRanges(rules, options.view)
   const render = kind === 'networkpolicy' ? renderNetworkPolicy : renderCiliumPolicy
   const policies = all.map((rules): GeneratedPolicy => {
     const { target } = rules

@@ -81,7 +81,8 @@ export function allowingPolicies(
       ])
     if (!isCilium) allowTunnelAddresses(rules.ingress, tunnelAddresses)
     if (rules[direction].size === 0) return []
-    if (base.semantics.view?.sharesExcepts) fitRanges(rules, { sharesExcepts: true })
+    const { view } = base.semantics
+    if (view?.sharesExcepts || view?.lacksIpv6) fitRanges(rules, view)
     const { apiVersion, kind, ...whole } = (isCilium ? renderCiliumPolicy : renderNetworkPolicy)(rules)
     const selector = Object.fromEntries(Object.entries(whole.spec).filter(([key]) => key.endsWith('Selector')))
     const spec = { ...selector, ...(!isCilium && { policyTypes: [direction === 'egress' ? 'Egress' : 'Ingress'] }) }

@@ -13,7 +13,7 @@ export function fitToCluster(cluster: Cluster, drafts: WorkloadRuleDrafts): void
   const { hasEntities, view } = cluster.policyIndex.semantics
   // Under Cilium, no range matches a pod or a node.
   if (hasEntities) dropUnusedFamily(drafts, familiesOf(cluster))
-  else fitRanges(drafts, { ownRanges: ownRangesOf(cluster.context), sharesExcepts: view?.sharesExcepts })
+  else fitRanges(drafts, { ...view, ownRanges: ownRangesOf(cluster.context) })
 }
 
 /** On a cluster with one IP family, Cilium takes the other family's `/0` for the whole world, private ranges included. */

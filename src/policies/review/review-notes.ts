@@ -8,6 +8,7 @@ import { gapFinding } from '#diagnosis/context/coverage/coverage'
 import { gapMayHidePods } from '#diagnosis/context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
+import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
 import type { Period } from '#flows/directory'
 import { printDay } from '#flows/instant'
 import { printLength } from '#flows/recorded-period'
@@ -44,7 +45,8 @@ export function blindFindings(
     (gap) =>
       gapMayHidePods(gap, namespace) || (gapMayHidePolicy(context, gap) && (gap.namespace ?? namespace) === namespace),
   )
-  return [...[...gaps, ...flowGaps(context, parseFindings)].map(gapFinding), ...parsed.doubts]
+  const skipped = skippedPolicyFindings(context).filter(({ object }) => object?.namespace === namespace)
+  return [...skipped, ...[...gaps, ...flowGaps(context, parseFindings)].map(gapFinding), ...parsed.doubts]
 }
 
 /** The warnings of the front end about the objects that it has read. */

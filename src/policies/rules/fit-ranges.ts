@@ -1,4 +1,4 @@
-/** Adapts the wide rules of a NetworkPolicy to the cluster's own addresses, and to what its plugin does with `except`. */
+/** Adapts the wide rules of a NetworkPolicy to the cluster's own addresses, and to what its plugin does with `except` and IPv6. */
 
 import { containsPrefix, type Prefix, parsePrefixOrIp } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
@@ -10,6 +10,7 @@ import type { WorkloadRuleDrafts } from './workload-drafts'
 export type RangeOptions = {
   /** The ranges of the pods, Services and nodes. They are not part of the internet, even if they are global. */
   readonly ownRanges?: readonly Prefix[] | undefined
+  readonly lacksIpv6?: boolean | undefined
   readonly sharesExcepts?: boolean | undefined
 }
 
@@ -18,11 +19,15 @@ export function fitRanges({ ingress, egress }: WorkloadRuleDrafts, options: Rang
     for (const [key, draft] of drafts) drafts.set(key, { ...draft, peer: fitPeer(draft.peer, options) })
 }
 
-function fitPeer(peer: RulePeer, { ownRanges = [], sharesExcepts }: RangeOptions): RulePeer {
+function fitPeer(peer: RulePeer, { ownRanges = [], sharesExcepts, lacksIpv6 }: RangeOptions): RulePeer {
   if (peer.kind !== 'ranges' && peer.kind !== 'world') return peer
   const given = peer.kind === 'ranges' ? peer.blocks : parseBlocks(blocksOfWorld(peer))
   const isPublicOnly = peer.kind === 'ranges' || peer.isPublicOnly
-  const blocks = given.map((block) => (isPublicOnly && block.cidr.length === 0 ? excepting(block, ownRanges) : block))
+  const supported = lacksIpv6 ? given.filter(({ cidr }) => cidr.ip.family === 'ipv4') : given
+  // A rule without any peer would admit everyone.
+  const blocks = (supported.length > 0 ? supported : given).map((block) =>
+    isPublicOnly && block.cidr.length === 0 ? excepting(block, ownRanges) : block,
+  )
   return { kind: 'ranges', blocks: sharesExcepts ? blocks.flatMap(withoutExcept) : blocks }
 }
 

@@ -6,6 +6,7 @@ import { joinWithLimit } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
 import { contextWithMesh, isMeshGap } from '#diagnosis/context/mesh'
 import { unenforcedFindings } from '#diagnosis/context/platform/enforcement'
+import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
 import { evaluateConnection } from '#diagnosis/context/policies'
 import type { Backend } from '#diagnosis/dependencies/dependency'
 import { listDependencies } from '#diagnosis/dependencies/list-dependencies'
@@ -39,7 +40,11 @@ export const policiesRule: Rule = {
     // The result says once what the role hides. That leaves it unknown only if policies of the readable pods are hidden.
     const isHidden = (gap: Gap): boolean => gap.reason === 'unreadable' && (gap.exceptNamespaces?.length ?? 0) > 0
     const stated = new Set(context.gaps.filter(isHidden).map(({ message }) => message))
-    for (const finding of [...unenforcedFindings(context), ...unexplainedLint(context)])
+    for (const finding of [
+      ...unenforcedFindings(context),
+      ...skippedPolicyFindings(context),
+      ...unexplainedLint(context),
+    ])
       if (!stated.has(finding.message)) yield weigh(scope, finding)
   },
 }

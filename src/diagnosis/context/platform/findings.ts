@@ -16,6 +16,11 @@ export const platformFindings = {
     meaning: 'No agent in the cluster enforces policies of this kind, so they protect nothing.',
     fix: 'Turn on policy enforcement in the network plugin, or install a policy agent.',
   },
+  'platform.policy-skipped': {
+    severity: 'error',
+    meaning: 'The network plugin skips a whole policy because of one field, so the policy allows and isolates nothing.',
+    fix: 'Delete the named field.',
+  },
   'platform.agent-down': {
     severity: 'warning',
     meaning:

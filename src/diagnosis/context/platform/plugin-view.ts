@@ -26,6 +26,7 @@ export const pluginViewOf = memoizePerObjects((context): PluginView => {
   return {
     seesClusterIps: options.semantics === undefined && deviationsOf(cluster).seesClusterIps !== undefined,
     sharesExcepts: options.semantics === undefined && deviationsOf(cluster).sharesExcepts !== undefined,
+    lacksIpv6: options.semantics === undefined && deviationsOf(cluster).skipsIpv6Policies !== undefined,
     resolver,
     heldAddresses: [...new Set([...caches, ...(resolver?.isCertain ? resolver.addresses : [])])],
     redirect: pod && { addresses, pod },

@@ -7,6 +7,8 @@ export type PluginView = {
   readonly seesClusterIps?: boolean | undefined
   /** The `except` of one rule also closes that range for the pod's other rules. */
   readonly sharesExcepts?: boolean | undefined
+  /** An IPv6 block makes the plugin skip its whole policy. */
+  readonly lacksIpv6?: boolean | undefined
   readonly resolver?: NodeResolver | undefined
   /** Addresses whose port 53 a resolver on the node answers, so that DNAT never happens. */
   readonly heldAddresses?: readonly string[]

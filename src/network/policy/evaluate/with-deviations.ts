@@ -1,6 +1,8 @@
 /** Adapts an engine's semantics to the known deviations of the agent that enforces the policies. */
+
 import { groupBy } from '#base/group-by'
 import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
+import type { IpBlockPeer, NetworkPolicy } from '#objects/model/network-policy'
 import type { PolicyDeviations } from '#objects/model/policy-agents'
 import { sharingExcepts } from './aws-except'
 import { describeEndpoint } from './describe-policy'
@@ -10,10 +12,31 @@ import type { DirectionRules, ExplainedDecision, RuleAtPort, Semantics } from '.
 export function withDeviations(semantics: Semantics, agent: string, deviations: PolicyDeviations): Semantics {
   const { filtersBeforeSnat, filtersOwnNode, sharesChain, sharesExcepts, closesUnselected } = deviations
   let adapted = filtersBeforeSnat === undefined ? semantics : { ...semantics, filtersBeforeSnat: true }
+  if (deviations.skipsIpv6Policies !== undefined) adapted = skippingIpv6Policies(adapted)
   if (filtersOwnNode !== undefined) adapted = filteringOwnNode(adapted)
   if (sharesChain !== undefined) adapted = sharingChains(adapted, agent)
   if (sharesExcepts !== undefined) adapted = sharingExcepts(adapted, agent)
   return closesUnselected === undefined ? adapted : closingUnselected(adapted, agent)
+}
+
+/** Returns the first IPv6 block among the rules that apply. */
+export function ipv6BlockOf({ ingress, egress, policyTypes }: NetworkPolicy): IpBlockPeer | undefined {
+  return policyTypes
+    .flatMap((type) => (type === 'Ingress' ? ingress : egress))
+    .flatMap(({ peers }) => peers)
+    .filter((peer) => peer.kind === 'ipBlock')
+    .find(({ cidr }) => cidr.ip.family === 'ipv6')
+}
+
+function skippingIpv6Policies(semantics: Semantics): Semantics {
+  return {
+    ...semantics,
+    compile: (cluster) =>
+      semantics.compile(cluster).filter(({ source: { object } }) => {
+        const policy = cluster.networkPolicies.get(`${object.namespace}/${object.name}`)
+        return object.kind !== 'NetworkPolicy' || policy === undefined || ipv6BlockOf(policy) === undefined
+      }),
+  }
 }
 
 function filteringOwnNode(semantics: Semantics): Semantics {
