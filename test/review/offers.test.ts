@@ -79,3 +79,11 @@ test('the move of a private name to the internet has a risk, and is neither sugg
   expect(item).toMatchObject({ code: 'server-moved', isRoutine: false })
   expect(item.choices[0]).toMatchObject({ isSuggested: false, risks: [{ kind: 'moved-to-internet' }] })
 })
+
+test('the id of a range works beside a pattern that takes one of its clients away', async () => {
+  const calls = workloads.flatMap((client) => days.map((day): Call => [client, `10.30.0.${day}`, 5432, [day]]))
+  const shop = shopWith(...calls)
+  const { args } = choiceOf(itemOf(await shop.close(), '10.30.0.0/24'), 'allow-range')
+  expect(await shop.review('--allow', 'shop/db -> 10.30.0.0/16:5432', ...args)).toMatchObject({ err: '' })
+  expect(await shop.evaluate('shop/deploy/web', '10.30.0.200:5432')).toBe(0)
+})

@@ -23,9 +23,14 @@ import { type Need, ownersOf, subjectOf } from '#policies/needs/need'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import type { Choices, Review } from '#policies/plans/choose-items'
 import { chooseItems, reasonsOf } from '#policies/plans/choose-items'
-import { decidePatterns, rejectBrokenGuarantees, writeStoredPatterns } from '#policies/plans/decide-patterns'
+import {
+  type DecidedPatterns,
+  decidePatterns,
+  rejectBrokenGuarantees,
+  writeStoredPatterns,
+} from '#policies/plans/decide-patterns'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
-import { findOpenItem, only } from '#policies/plans/find-item'
+import { findOpenItem, needOfId, only } from '#policies/plans/find-item'
 import { updateQuestions } from '#policies/plans/open-questions'
 import { askedItem, updateWaits } from '#policies/plans/update-waits'
 import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
@@ -75,7 +80,11 @@ export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<st
   const outcome =
     stated === undefined
       ? decideIds(given, judged, setting)
-      : decideIds(setting.assess(stated.workspace, judged), judged, { ...setting, ...stated.ids })
+      : decideIds(setting.assess(stated.workspace, judged), judged, {
+          ...setting,
+          ...stated.ids,
+          shown: shownBefore(given, judged, setting, stated),
+        })
   const { assessment, items, edited, repeatable = [] } = outcome
   const ofPatterns = patternsInScope(assessment, setting.namespace).flatMap((one) =>
     patternItems(assessment, one, statesOfReview(assessment)),
@@ -90,6 +99,19 @@ export function closeNamespaces(given: ClusterAssessment, judged: ReadonlySet<st
     // A withdrawn pattern gives connections their rules back, which is no news for another cluster.
     repeatable: stated?.ids.allow?.some((id) => !setting.allow?.includes(id)) ? [] : repeatable,
   }
+}
+
+/** Returns the review without the patterns of this command, if one of them can change the members of an allowed item. */
+function shownBefore(
+  given: ClusterAssessment,
+  judged: ReadonlySet<string>,
+  setting: Setting,
+  { allowed, ids }: DecidedPatterns,
+): Review['shown'] {
+  const ofGroups = (ids.allow ?? []).filter((id) => id !== 'usual' && id !== 'all' && needOfId(given, id) === undefined)
+  if (allowed.length === 0 || ofGroups.length === 0) return undefined
+  const listing = decide(given, judged, { assess: setting.assess, direction: setting.direction })
+  return { listing, ids: new Set([...ofGroups, ...(setting.ask ?? [])]) }
 }
 
 function decideIds(given: ClusterAssessment, judged: ReadonlySet<string>, setting: Setting): Outcome {
