@@ -117,3 +117,30 @@ test('a move whose repair states a pattern is not among the usual connections, b
   await shop.decide('--allow', 'usual')
   expect(shop.review.items.find(({ code }) => code === 'server-moved')).toMatchObject({ section: 'question' })
 })
+
+test('a range of ports is one item, also if the namespace of its client allows one of them', async () => {
+  const spec = { podSelector: {}, egress: [{ ports: [{ port: 33977 }] }] }
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [web, { ...db, namespace: 'data' }],
+    calls: [
+      { client: 'shop/web', server: 'data/db', ports: [33977, 46001, 37841, 50051, 41234, 58111], days: everyDay },
+    ],
+    policies: [{ ...defaultDenyOf('shop'), spec }],
+  })
+  await shop.decide(...choiceOf(shop, 'shop/web → data/db:32768-60999', 'allow').args)
+  expect(shop.attempts.every(shop.access())).toBe(true)
+})
+
+test('on GKE, a pattern for the nodes is refused before it is stored', async () => {
+  const shop = await reviewed({ platform: 'gke', calls: [call('shop/web', 'shop/db', 5432)] })
+  expect(await shop.decide('--allow', 'nodes -> shop/web:8080')).toContain('no rule can name the nodes')
+})
+
+test('the DNS proxy is not offered against a guarantee', async () => {
+  const shop = await reviewed({ platform: 'cilium', calls: [call('shop/web', 'kube-system/kube-dns', 53)] })
+  const codes = () => shop.review.items.map(({ code }) => code)
+  expect(codes()).toContain('dns-proxy-offered')
+  await shop.decide('--deny', 'shop/web -> kube-system/*:53/UDP')
+  expect(codes()).not.toContain('dns-proxy-offered')
+})

@@ -24,13 +24,19 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
   }
 }
 
-/** Deletes the lines of the guarantees that do not hold, as the manual advises. Returns whether there were any. */
+/** Deletes the lines of the guarantees that do not hold, or that leave an item without a choice. Returns whether there were any. */
 function liftGuarantees(session: Session): boolean {
-  const broken = session.review.summary.patterns.guarantees.filter(({ status }) => status !== 'holds')
+  const named = session.review.items
+    .filter((item) => isBlocking(item) && item.choices.length === 0)
+    .flatMap(({ facts }) => facts.flatMap(Object.values))
+  const broken = session.review.summary.patterns.guarantees.filter(
+    ({ status, pattern }) => status !== 'holds' || named.includes(pattern),
+  )
   const normalize = (text: string): string =>
     text
       .replace(/\s*(?:→|->)\s*/, ' -> ')
       .replace(/\s*[|#].*/, '')
+      .replace(/[\d,]+(?=\s*$)/, (ports) => ports.split(',').sort().join())
       .trim()
       .replace(/:\*$/, '')
   for (const { pattern } of broken) {

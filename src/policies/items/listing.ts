@@ -33,7 +33,8 @@ export function isListedHere(assessed: Assessed, need: Need): boolean {
   const awaited = awaitedWorkload(assessed, need) ?? ownersOf(need).find((owner) => trialOf(assessed, owner))
   if (awaited !== undefined) return namespace === awaited.namespace
   if (need.standIn !== undefined && need.group?.widening) return namespace === homeOf(need.standIn)
-  if (!hasPassed(need)) return namespace === client
+  // The ports of a range are one item, whichever end denies each of them.
+  if (!hasPassed(need) || need.group?.widening?.ports !== undefined) return namespace === client
   if (denying.size === 1) return denying.has(namespace)
   const isFanOut = (fanOutsOf(assessed.clusterNeeds).get(fanOutKey(need))?.length ?? 0) >= minSharing
   // An unusual connection stays with its client, where it can be part of a scan.

@@ -131,6 +131,8 @@ export function whyUnwritable(
     return `a rule of ${namePolicyKind.kind} has only single TCP or UDP ports; list the ports, or write :* for all`
   const kinds = [client.kind, server.kind]
   const isEntity = policyIndex.semantics.hasEntities
+  if (kinds.includes('nodes') && policyIndex.semantics.view?.lacksEntityRules)
+    return 'no rule can name the nodes on this platform; allow the id of the recorded connection, whose rule has only the port'
   if (kinds.includes('nodes') && inventory.index.nodes.length === 0)
     return 'the input has no nodes; add the cluster with --context or --from, or write their subnet'
   if (kinds.includes('api-server') && !isEntity && inventory.index.apiServers.size === 0)

@@ -1,11 +1,13 @@
 /** `dns-proxy-offered`: on Cilium, Hubble names a blocked call only if its lookup passed the DNS proxy. */
 
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
+import { dnsPort } from '#flows/identify-peer'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { closedToday } from '#policies/assessment/denied-today'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
 import { itemId } from '#policies/decisions/ids'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { choice } from '../choices'
 import type { ListedItem } from '../item'
 
@@ -16,7 +18,7 @@ export const dnsProxyId = itemId('fragile', '', 'dns proxy')
 /** `views` are the namespaces that are being closed. */
 export function dnsProxyItems(views: readonly Assessed[]): readonly ListedItem<DnsProxyOffered>[] {
   const first = views.find((view) => lacksDnsProxy(view) && !closedToday(view).includes('egress'))
-  if (first === undefined || first.decisions.byId.has(dnsProxyId)) return []
+  if (first === undefined || first.decisions.byId.has(dnsProxyId) || views.some(hasForbiddenLookup)) return []
   return [
     {
       id: dnsProxyId,
@@ -35,6 +37,13 @@ export function dnsProxyItems(views: readonly Assessed[]): readonly ListedItem<D
       offer: 'dns-proxy',
     },
   ]
+}
+
+/** Whether a guarantee forbids a lookup, which the rule for every pod would allow. */
+function hasForbiddenLookup(view: Assessed): boolean {
+  return view.needs.some(
+    (need) => need.port === dnsPort && need.target.owner !== undefined && guaranteeAgainst(view, need) !== undefined,
+  )
 }
 
 export function lacksDnsProxy(view: NamespacePolicies & Pick<Assessed, 'context' | 'input' | 'parsed'>): boolean {
