@@ -138,7 +138,9 @@ test('a wait can be answered after its flows have left the record', async () => 
 test('denying a waiting name behind a rule for the internet cuts no wanted server, and is not called blocked', async () => {
   const { company, closed } = await closedByProposals(payments, upload)
   expect(closed).toMatchObject({ status: 'ready', items: [] })
+  expect((await company.print('--owner', 'shop')).out).toMatch(/If an intruder.*The rule admits the internet/s)
   const denied = await company.review('--deny', closed.waiting[0].id)
+  expect(denied.items[0].choices.flatMap(({ warnings }) => warnings).join()).toContain('pay.example.org')
   expect(denied).toMatchObject({ status: 'not-ready', waiting: [], codes: ['connection-admitted'] })
   expect(await company.evaluate('shop/deploy/api', '21.1.1.1:443')).toBe(0)
 })

@@ -66,6 +66,7 @@ export type Risk =
   | {
       readonly kind:
         | 'address-can-change'
+        | 'address-will-change'
         | 'port-can-change'
         | 'moved-to-internet'
         | 'next-member-fails'
@@ -81,6 +82,8 @@ export type Risk =
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
   /** The plugin cannot filter by name, so a rule for one of these servers of the same client can undo a denial. */
   | { readonly kind: 'undone-by-wide-rule' | 'undone-by-shared-address'; readonly servers: readonly string[] }
+  /** These have no other rule, and fail until they get one. */
+  | { readonly kind: 'cuts-others'; readonly connections: readonly string[] }
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }
   /** `others` have the labels of a family, and not its connection. */
   | { readonly kind: 'admits-other-members'; readonly others: readonly string[] }

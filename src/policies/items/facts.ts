@@ -34,7 +34,8 @@ export type Fact =
     }
   /** Only this connection was recorded, before one of its ends was replaced. */
   | { readonly kind: 'inherited'; readonly from: string }
-  | { readonly kind: 'scan'; readonly openPorts: number }
+  /** `servers` has the open ports first. */
+  | { readonly kind: 'scan'; readonly openPorts: number; readonly servers: readonly string[] }
   /** Why several peers or ports are one decision. */
   | { readonly kind: 'grouped'; readonly reason: string }
   | BlockedFact

@@ -47,7 +47,11 @@ export function joinedAddressOffers(joined: Item, members: readonly ListedItem[]
   return [{ ...joined, ...withOnlyId(idOfAllOffers(offers)), members: offers, choices }]
 }
 
-function choiceOfRecorded({ widening }: Item, needs: readonly Need[], risks: readonly Risk[]): Choice | undefined {
+function choiceOfRecorded(
+  { widening, connections }: Item,
+  needs: readonly Need[],
+  risks: readonly Risk[],
+): Choice | undefined {
   if (needs.length === 0 || needs.some((need) => need.source.owner === undefined || isGuessed(need))) return undefined
   if (widening?.ports !== undefined) {
     const ports = [...new Set(needs.map(({ port }) => port))].sort((a, b) => a - b)
@@ -56,15 +60,18 @@ function choiceOfRecorded({ widening }: Item, needs: readonly Need[], risks: rea
   }
   const { length } = addressesOfAll(needs)
   return widening?.peer?.kind === 'ranges' && length > 0 && length <= maxListed
-    ? allowingAddresses(needs, risks)
+    ? allowingAddresses(needs, risks, connections.some(predictsAddress))
     : undefined
 }
 
+const predictsAddress = (need: Need): boolean => isPrediction(need) || need.uses.some(({ isPredicted }) => isPredicted)
+
 /** The choice of a rule that lists the addresses of the servers. */
-export function allowingAddresses(needs: readonly Need[], risks: readonly Risk[]): Choice {
+export function allowingAddresses(needs: readonly Need[], risks: readonly Risk[], isChanging = false): Choice {
   const addresses = addressesOfAll(needs)
   const effect = { kind: 'allow-addresses', count: addresses.length, addresses } as const
-  return choice('allow', effect, [...risks, { kind: 'address-can-change' }])
+  const kind = isChanging ? 'address-will-change' : 'address-can-change'
+  return choice('allow', effect, [...risks, { kind }])
 }
 
 function addressesOfAll(needs: readonly Need[]): readonly string[] {

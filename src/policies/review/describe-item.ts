@@ -108,10 +108,15 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Desc
     !facts.some(({ kind }) => kind === 'declared')
   const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
   if (asking === undefined) return item
-  const isSuggested =
-    !item.choices.some((own) => own.isSuggested) &&
-    !asking.risks.some(({ kind }) => kind === 'admits-denied' || kind === 'moved-to-internet')
+  const isSuggested = !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
   return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
+}
+
+const risksForPerson: ReadonlySet<string> = new Set(['admits-denied', 'moved-to-internet', 'address-will-change'])
+
+/** False for a choice that undoes a denial, trusts a doubtful address, or will soon cut its connection. */
+export function canBeProposed({ risks }: ReviewChoice): boolean {
+  return !risks.some(({ kind }) => risksForPerson.has(kind))
 }
 
 /** Returns the choice that writes the item's own rule, or its addresses if that would undo a denial, and asks its owner. */

@@ -69,7 +69,7 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'use-dns-proxy':
       return 'Send all lookups through the proxy. A blocked call then has a name, and not only an address.'
     case 'skip-dns-proxy':
-      return 'Leave the lookups as they are. This blocks nothing.'
+      return 'Send only the lookups of workloads with a rule for a name through the proxy. This blocks nothing.'
     case 'remove-rule':
       return wordRemoval(effect.count, effect.isUsed)
     case 'enforce-denial':
@@ -118,6 +118,10 @@ export function wordRisk(risk: Risk): string {
   switch (risk.kind) {
     case 'address-can-change':
       return 'The call fails when the server gets another address.'
+    case 'address-will-change':
+      return "The server kept getting new addresses during the record, so expect the call to fail soon. A pattern with its provider's range lasts."
+    case 'cuts-others':
+      return `The files then deny ${joinWithLimit(risk.connections, 5)}, until you choose another rule.`
     case 'port-can-change':
       return 'The call fails when the server gets another port.'
     case 'moved-to-internet':

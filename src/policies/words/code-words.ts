@@ -95,7 +95,7 @@ const wordings: Wordings = {
         `team ${owner} was asked about it on ${since}, and the answer ${daysLeft < 0 ? 'was' : 'is'} due on ${dueOn}`,
       ),
       note(daysLeft < 0 ? 'it still works' : 'it works meanwhile, and after that date the review fails'),
-      { label: 'Line', text: `deleting ${joinWithLimit(places, 3)} also keeps it for good` },
+      { label: 'Line', text: `to allow it without Portolan, delete its wait line, ${joinWithLimit(places, 3)}` },
     ],
     accepting: 'Allow it for good. It keeps its present rule.',
   }),

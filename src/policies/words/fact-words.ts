@@ -34,7 +34,10 @@ export function wordFact(fact: Fact): readonly FactLine[] {
     case 'inherited':
       return [note(`recorded only as ${fact.from}, before a workload was replaced`)]
     case 'scan':
-      return [{ label: 'Unusual', text: `it looks like a scan, which found ${counted(fact.openPorts, 'open port')}` }]
+      return [
+        { label: 'Unusual', text: `it looks like a scan, which found ${counted(fact.openPorts, 'open port')}` },
+        { label: 'Tried', text: joinWithLimit(fact.servers, 12) },
+      ]
     case 'grouped':
       return [note(fact.reason)]
     case 'blocked':
@@ -67,7 +70,7 @@ export function wordFact(fact: Fact): readonly FactLine[] {
     case 'ping-unsupported':
       return [note('no rule can allow a ping, so it will fail')]
     case 'no-name-rules':
-      return [note('this cluster has no rules for names')]
+      return [note('the network plugin cannot filter by name')]
     case 'only-through-trial':
       return [note('it works only through a trial')]
     case 'against-guarantee':

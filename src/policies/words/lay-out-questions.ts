@@ -14,7 +14,9 @@ export function headingOf({ section }: Question, { owners }: Card, place: number
     owners.length > 2
       ? counted(owners.length, 'team')
       : `${owners.length === 1 ? 'team' : 'teams'} ${joinWithLimit(owners, 2)}`
-  return { kind: 'heading', text: `${place} of ${total}: ${sectionHeadings[section]}`, hint }
+  // These are about the whole cluster, whichever namespace lists them.
+  const isOfTeam = section !== 'baseline' && section !== 'unseen' && section !== 'usual'
+  return { kind: 'heading', text: `${place} of ${total}: ${sectionHeadings[section]}`, ...(isOfTeam && { hint }) }
 }
 
 /** `keysOf` gives the flags or the keys of an answer. Without `listsUsual`, many usual rows are summarized. */
@@ -42,7 +44,13 @@ export function layOutCard(
 function linesOfRow({ section, topic }: Question, row: RowWords, at: number): readonly FactLine[] {
   const label = `Row ${at + 1}`
   const { title, seen, days, notes, proposal, risks } = row
-  const showsTraffic = seen !== null && (section === 'suspicious' || topic === 'new-workloads' || topic === 'overdue')
+  const showsTraffic =
+    seen !== null &&
+    (section === 'suspicious' ||
+      topic === 'new-workloads' ||
+      topic === 'overdue' ||
+      topic === 'other-connections' ||
+      topic === 'outside-servers')
   const details = [
     ...notes,
     ...(proposal === null || topic === 'usual' ? [] : [`Proposed: ${proposal}`]),

@@ -139,12 +139,20 @@ function notesOf(question: Question): readonly FactLine[] {
       connections[0]?.destinationKind === 'name' && choices.some(({ effect }) => effect.kind === 'allow-addresses'),
   )
   return question.topic === 'outside-servers' && hasNameWithoutRule
-    ? [note('the network plugin cannot filter by name, so a rule has addresses or the whole internet')]
+    ? [
+        note('the network plugin cannot filter by name, so a rule has addresses or the whole internet'),
+        note('to give a server only its recorded addresses, decide its row separately'),
+      ]
     : []
 }
 
 function wordAnswer(question: Question, { kind, ...answer }: Answer, owners: readonly string[]): CardAnswer {
-  const risks = answer.picks.flatMap(({ choice }) => choice.risks)
+  // Beside a rule for the internet, no new address can cut a call of that client and port.
+  const portOf = ({ connections: [first] }: QuestionItem): string => `${first?.source} ${first?.port}`
+  const open = new Set(answer.picks.filter(opensInternet).map(({ item }) => portOf(item)))
+  const risks = answer.picks.flatMap(({ item, choice }) =>
+    choice.risks.filter((risk) => risk.kind !== 'address-can-change' || !open.has(portOf(item))),
+  )
   // The rows have the particular risks of their proposals.
   const shown = answer.isProposed
     ? risks.filter(isGeneralRisk)
@@ -158,11 +166,18 @@ function wordAnswer(question: Question, { kind, ...answer }: Answer, owners: rea
   }
 }
 
+function opensInternet({ choice }: Answer['picks'][number]): boolean {
+  return choice.risks.some(({ kind }) => kind === 'data-can-leave')
+}
+
 function textOf(question: Question, answer: Answer, owners: readonly string[]): string {
   const { rows } = question
   const asked = rows.filter(({ isNeighbor }) => !isNeighbor).length
   const subject = asked === rows.length ? 'them all' : asked === 1 ? 'row 1' : `rows 1 to ${asked}`
-  const rest = asked === rows.length ? '' : ' The wanted servers get the rules shown.'
+  const rest =
+    asked === rows.length
+      ? ''
+      : ` The other rows are allowed for good${answer.picks.some((pick) => pick.choice.verb === 'allow' && opensInternet(pick)) ? ', with the whole internet on their port' : ''}.`
   switch (answer.kind) {
     case 'mixed':
       return `Take the proposal of each row: ${wordProposals(rows)}.`
@@ -193,7 +208,7 @@ function wordAllowing({ topic }: Question, { picks }: Answer): string {
   if (topic === 'unseen') return 'Go on without them. A call that is neither recorded nor declared will fail.'
   if (topic === 'open-rules') return 'Keep these rules. They go on allowing all of that traffic.'
   if (topic === 'shared-peers') return 'Write each rule for every pod of every namespace that has a default deny.'
-  const open = clientsOf(picks.flatMap(({ item, choice }) => (choice.effect.kind === 'allow-internet' ? item : [])))
+  const open = clientsOf(picks.filter(opensInternet).map(({ item }) => item))
   const wide =
     open.length === 0 ? '' : ` ${counted(open.length, 'workload gets', 'workloads get')} the whole internet on a port.`
   return `Allow them all, so that they keep working.${wide}`

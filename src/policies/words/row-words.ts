@@ -41,7 +41,7 @@ export function wordRow({ period, topic }: Question, row: QuestionRow): RowWords
     days: (recorded && period && markDays(recorded, period)) ?? null,
     seen: recorded === undefined ? null : wordTraffic(recorded),
     notes: row.isNeighbor
-      ? ['probably wanted, and its rule can admit a call above']
+      ? ['an established call, listed here because its rule would also let an unexplained one through']
       : topic === 'usual'
         ? []
         : notesOfRow(row),

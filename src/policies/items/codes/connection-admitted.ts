@@ -11,9 +11,9 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
-import { addNeed, anyAddress, isGuessed, type Need, needTitle, publicClients } from '#policies/needs/need'
+import { addNeed, anyAddress, isCurrent, isGuessed, type Need, needTitle, publicClients } from '#policies/needs/need'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
-import { acceptance, choice } from '../choices'
+import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
 import type { Item } from '../item'
 import { isListedHere } from '../listing'
@@ -65,6 +65,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
         acceptance,
         {
           ...choice('remove', { kind: 'enforce-denial', count: (isWide ? wide : parts).length, isUsed: isWide }),
+          risks: isWide ? risksOfDeleting(assessed, need, wide) : [],
           // Deleting a wide rule also cuts the wanted servers behind it.
           isSuggested: !isWide,
         },
@@ -93,6 +94,19 @@ function rulesThatGoWhole(assessed: Assessed, need: Need): readonly WideRule[] {
       other.port === need.port,
   )
   return isEntrance ? wide : []
+}
+
+/** Names the client's other calls that only these wide rules admit. */
+function risksOfDeleting(view: Assessed, denied: Need, wide: readonly WideRule[]): readonly Risk[] {
+  const dependsOnThem = (need: Need): boolean => {
+    const matched = allowingRules(view, need, ['egress']).flatMap((rules) => rules.matched)
+    return matched.length > 0 && matched.every(({ rule }) => wide.some((one) => one.rule === rule))
+  }
+  const connections = view.needs
+    .filter((need) => need.source.key === denied.source.key && isCurrent(need) && !isDeniedByUser(view, need))
+    .filter(dependsOnThem)
+    .map(needTitle)
+  return connections.length === 0 ? [] : [{ kind: 'cuts-others', connections }]
 }
 
 /** No rule of a pattern can leave out one connection, so only withdrawing the pattern blocks it. */

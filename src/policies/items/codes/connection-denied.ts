@@ -20,6 +20,7 @@ import {
   namespacesOf,
   needTitle,
   ownersOf,
+  portTitle,
   theNodes,
 } from '#policies/needs/need'
 import { countQuietDays, type Irregularity } from '#policies/needs/routine'
@@ -215,7 +216,7 @@ const maxFactsOfNeeds = 5
 function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly Fact[] {
   const { needs, isScan, evidence } = group
   const facts: Fact[] = []
-  if (isScan) facts.push({ kind: 'scan', openPorts: needs.filter(hasPassed).length })
+  if (isScan) facts.push(scanFact(needs))
   if (traits.blocked.length > 0) facts.push(blockedFact(traits.blocked), ...declaredFacts(needs))
   else {
     const quietDays =
@@ -240,6 +241,12 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   )
   if (isPing(needs[0]) && !traits.canAllow) facts.push({ kind: 'ping-unsupported' })
   return facts
+}
+
+function scanFact(needs: readonly Need[]): Fact {
+  const open = needs.filter(hasPassed)
+  const servers = [...new Set([...open, ...needs])].map((need) => need.target.title + portTitle(need))
+  return { kind: 'scan', openPorts: open.length, servers }
 }
 
 function factsOfIrregularity(irregularity: Irregularity, quietDays: number): readonly Fact[] {

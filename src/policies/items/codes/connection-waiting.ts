@@ -4,20 +4,22 @@ import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
 import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
 import { presentTimeOf, waitDays, waitOf } from '#policies/decisions/waits'
 import { homeOf, isPrediction, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { partsOfAllowed } from '../allowed-parts'
-import { acceptance, blocking, choice } from '../choices'
-import { evidenceFacts } from '../facts'
+import { acceptance, blocking, choice, type Risk } from '../choices'
+import type { Fact } from '../facts'
+import { alone } from '../group-needs'
 import type { Item, ListedItem, RulePart } from '../item'
 import { allowingRules, keyOfPart, partsOf } from '../rule-parts'
 import { teamOf, teamsOf } from '../teams'
+import { wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
-import { internetChoiceOf, isPinnedToPublicAddresses } from './connection-denied'
+import { deniedItem, internetChoiceOf, isPinnedToPublicAddresses } from './connection-denied'
 
 /** `since` and `dueOn` are UTC dates. `places` are its lines in the decisions files. */
 export type ConnectionWaiting = {
@@ -64,6 +66,15 @@ function withWholeRanges({ needs }: Assessed, waiting: readonly Need[]): readonl
   return [...new Set([...waiting, ...needs.filter((need) => ranges.has(rangeOf(need) ?? ''))])]
 }
 
+/** The owner sees what made the connection a question. */
+const factsForOwner: ReadonlySet<Fact['kind']> = new Set([
+  'unusual',
+  'traffic',
+  'not-recorded',
+  'declared',
+  'undeclared',
+])
+
 function waitingItem(
   view: Assessed,
   lines: readonly [Wait, ...Wait[]],
@@ -76,6 +87,9 @@ function waitingItem(
   const widening = connections[0]?.group?.widening
   const { parts, isEnough } = partsToBlock(view, { connections, widening })
   const denial = isEnough ? blocking(lines.length, false) : choice('deny', { kind: 'mark-unwanted' })
+  const [need, ...others] = connections
+  const original = need && deniedItem(view, { ...alone(need), ...(widening && { widening }), needs: [need, ...others] })
+  const risks: readonly Risk[] = [{ kind: 'may-be-intruder' }, ...(need ? risksOfWideRules(view, need) : [])]
   const ofTeam = partsOfTeam(view, connections, parts)
   const item: ListedItem<ConnectionWaiting> = {
     id: first.id,
@@ -91,8 +105,8 @@ function waitingItem(
       daysLeft,
       places: lines.map(({ place }) => place),
     },
-    facts: evidenceFacts(connections),
-    choices: connections.length === 0 ? [acceptance] : [acceptance, denial],
+    facts: original?.facts.filter(({ kind }) => factsForOwner.has(kind)) ?? [],
+    choices: connections.length === 0 ? [acceptance] : [denial, { ...acceptance, risks }],
     connections,
     parts: ofTeam ?? parts,
     widening,
@@ -103,6 +117,14 @@ function waitingItem(
   const isPinned =
     isEnough && widening === undefined && connections.every((need) => isPinnedToPublicAddresses(view.context, need))
   return isPinned ? { ...item, alternative: { ...internetChoiceOf(item), adds: 'lasting' } } : item
+}
+
+function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
+  const rules = allowingRules(view, need, ownDirections(view, need)).flatMap(({ matched }) =>
+    matched.map(({ rule }) => rule),
+  )
+  const titles = wideRulesOf(view).flatMap(({ rule, peerTitle }) => (rules.includes(rule) && peerTitle) || [])
+  return [...new Set(titles)].map((peers) => ({ kind: 'admits-peers', peers, includesPods: false }))
 }
 
 /** Returns the rules that only these connections use. They are not enough if the rule for another outside server admits one. */

@@ -1,7 +1,7 @@
 /** Says what each answer means for a row, and proposes one. No proposal cuts a connection that works, except a scan. */
 
 import type { Risk } from '#policies/items/choices'
-import { askingChoiceOf, type ReviewChoice } from '../describe-item'
+import { askingChoiceOf, canBeProposed, type ReviewChoice } from '../describe-item'
 import { type AnswerKind, answerKinds, type QuestionItem, type QuestionRow, type Sign } from './question'
 
 export function rowOf(items: QuestionRow['items'], signs: readonly Sign[] = []): QuestionRow {
@@ -18,7 +18,7 @@ export function rowOf(items: QuestionRow['items'], signs: readonly Sign[] = []):
 /** Returns the row of a wanted server beside an unexplained one. To block that, this one gets a rule for its addresses. */
 export function neighborRowOf(item: QuestionItem, canBeSeparated: boolean): QuestionRow | undefined {
   const lasting = lastingChoiceOf(item)
-  if (lasting === undefined) return undefined
+  if (lasting === undefined || !canBeProposed(lasting)) return undefined
   const byAddress = canBeSeparated ? item.choices.find(({ effect }) => effect.kind === 'allow-addresses') : undefined
   const choices = { block: [byAddress ?? lasting], allow: [lasting], ask: [lasting] }
   return { items: [item], choices, proposed: 'ask', signs: [], isNeighbor: true }
@@ -43,7 +43,9 @@ function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
   const isPublicName =
     item.connections.every(({ destinationKind }) => destinationKind === 'name') &&
     allowing.some(({ effect }) => effect.kind === 'allow-internet')
-  const lasting = safe.filter((choice) => !isPublicName || !hasRisk(choice, 'address-can-change'))
+  const lasting = safe.filter(
+    (choice) => !isPublicName || !(hasRisk(choice, 'address-can-change') || hasRisk(choice, 'address-will-change')),
+  )
   return lasting.find(({ effect }) => effect.kind === 'allow-family') ?? lasting[0] ?? narrowest
 }
 
@@ -71,5 +73,5 @@ function proposalOf(item: QuestionItem): AnswerKind | null {
   if (kind !== 'denied' || section === 'blocked' || section === 'suspicious') return null
   const allowing = lastingChoiceOf(item)
   const needsPerson = choices.some((choice) => hasRisk(choice, 'moved-to-internet'))
-  return allowing === undefined || needsPerson || hasRisk(allowing, 'admits-denied') ? null : 'allow'
+  return allowing === undefined || needsPerson || !canBeProposed(allowing) ? null : 'allow'
 }
