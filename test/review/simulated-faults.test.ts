@@ -30,7 +30,8 @@ async function reviewed({ workloads = [web, db], ...given }: Partial<Scenario>):
   const root = mkdtempSync(join(tmpdir(), 'portolan-faults-'))
   onTestFinished(() => rmSync(root, { recursive: true }))
   const usual = { platform: 'calico', namespaces: { 'kube-system': {}, shop: {} }, hosts, days: 10, policies: [] }
-  const session = new Session({ ...usual, workloads: [clusterDns, ...workloads], ...given }, root)
+  const resolvers = given.platform === 'eks-auto' ? [] : [clusterDns]
+  const session = new Session({ ...usual, workloads: [...resolvers, ...workloads], ...given }, root)
   await session.refresh()
   return session
 }
@@ -143,4 +144,15 @@ test('the DNS proxy is not offered against a guarantee', async () => {
   expect(codes()).toContain('dns-proxy-offered')
   await shop.decide('--deny', 'shop/web -> kube-system/*:53/UDP')
   expect(codes()).not.toContain('dns-proxy-offered')
+})
+
+test('a pattern for the internet keeps the rule for a declared name, whose address can be private', async () => {
+  const shop = await reviewed({
+    platform: 'eks-auto',
+    hosts: [{ id: 'orders', kind: 'outside', name: 'orders.db.example.com', addresses: ['10.20.1.15'] }],
+    calls: [call('shop/web', 'shop/db', 5432), { ...call('shop/web', 'orders', 5432), days: [], setting: 'DB_URL' }],
+  })
+  await shop.decide(...choiceOf(shop, 'shop/web → orders.db.example.com:5432', 'allow').args)
+  expect(await shop.decide('--allow', 'shop/* -> internet:5432')).toBeUndefined()
+  expect(JSON.stringify(shop.policies())).toContain('orders.db.example.com')
 })

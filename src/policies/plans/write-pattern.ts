@@ -17,7 +17,7 @@ import { wideItems } from '#policies/items/codes/rule-wide'
 import type { Acceptance, RulePart } from '#policies/items/item'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
 import { wideRulesOf } from '#policies/items/wide-rules'
-import { type Need, needTitle } from '#policies/needs/need'
+import { knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
 import { isPods, type Pattern } from '#policies/patterns/pattern'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
 import { portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
@@ -108,6 +108,11 @@ function coveredRules(
   const wide = new Set(wideRulesOf(view).map(({ rule }) => rule))
   const found = view.needs
     .filter((need) => need.group?.widening === undefined && !need.group?.isStandard)
+    // A name that was never recorded can have any address, so no rule for addresses replaces its own.
+    .filter(
+      (need) =>
+        need.target.kind !== 'name' || stated.pattern.server.kind === 'name' || knownAddressesOf(need).length > 0,
+    )
     .filter((need) => overlapsNeed(view, stated.pattern, need) && view.verdictOf(need).kind === 'allowed')
     .filter((need) => !others.some(({ pattern }) => overlapsNeed(view, pattern, need)))
     .map((need) => ({
