@@ -38,6 +38,7 @@ export const ClusterReviewRequest = Type.Object(
     directory: Type.Optional(policyFilePath),
     files: Type.Optional(policyFiles),
     listsUsual: Type.Optional(Type.Boolean({ description: 'Adds a question for each usual connection' })),
+    omitsPullRequest: Type.Optional(Type.Boolean({ description: 'Leaves pullRequest empty, which saves time' })),
     isFresh: Type.Optional(Type.Boolean({ description: 'Reads the record again, and a checkout too' })),
   },
   { additionalProperties: false, description: 'A server with a checkout ignores directory and files' },
@@ -237,7 +238,7 @@ export const ReviewFilesRecord = Type.Object({
       after: nullableText('Null for a deleted file'),
     }),
   ),
-  pullRequest: Type.String({ description: 'The review in Markdown' }),
+  pullRequest: Type.String({ description: 'What policy review --base -o md prints for the change' }),
   commands: Type.Array(Type.String(), { description: 'They make the same decisions, one after the other' }),
   archive: Type.Optional(Type.String({ description: 'The whole directory, as a tar.gz file in base64' })),
 })

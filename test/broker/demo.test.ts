@@ -195,6 +195,10 @@ test('check --broker names the five problems of the live demo once each, and top
   expect(await review(...suspicious.flatMap(({ id }) => ['--deny', id]), '--allow', 'usual')).toMatchObject({ code: 0 })
   const { blocked } = await (await fetch(`${url}/api/v1/applied-review`)).json()
   expect(blocked).toMatchObject([{ title: 'analytics/report → shop/db:5432' }])
+  const { out: report } = await runWords(['policy', 'review', policies, '-A', '--broker', url, '-o', 'md'])
+  expect(report).toMatch(/Cluster.*the broker.*127\.0\.0\.1.*Commit.*unknown.*Period\W+20[\d-]+ to 20/s)
+  // The scan has failed attempts too, which no policy denies.
+  expect(/Blocked attempts[^#]*/.exec(report)?.[0].match(/[\w/]+ → [\w/:]+/g)).toEqual([blocked[0].title])
   const explain = (...words: string[]) => runWords(['explain', 'analytics/report', 'shop/svc/db:5432', ...words])
   expect((await explain('--broker', url)).out).toContain(blocked[0].command)
   const repair = mkdtempSync(join(dirname(kubeconfig), 'repair-'))

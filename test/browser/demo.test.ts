@@ -41,8 +41,12 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   await textOf(summary(page)).toMatch(/^READY/)
   const replay = textOf(page.getByRole('region', { name: 'Replay' }).getByRole('row', { name: /^marketing\/blog/ }))
   await replay.toMatch(/^.*on 4 ports.*Gets through.*Fails.*cdn\.metrics-sync\.example:443.*Gets through.*Fails/s)
-  await button(page, 'Copy the pull request text').click()
-  await expect.poll(() => page.evaluate('navigator.clipboard.readText()'), patiently).toMatch(/^### READY.*Apply/s)
+  await button(page, 'Pull request text').click()
+  await button(page, 'Copy').click()
+  await expect
+    .poll(() => page.evaluate('navigator.clipboard.readText()'), patiently)
+    .toMatch(/^### READY: The change closes/)
+  await page.keyboard.press('Escape')
 
   const directory = mkdtempSync(join(tmpdir(), 'portolan-review-'))
   onTestFinished(() => rmSync(directory, { recursive: true }))

@@ -47,6 +47,13 @@ const list = (page: Page) => page.getByRole('navigation', { name: 'Questions' })
 const newDirectory = () => join(mkdtempSync(join(root, 'case-')), 'policies')
 const progress = (page: Page) => textOf(page.locator('.inbox-bar [role=status]'))
 
+async function pullRequestText(page: Page) {
+  await button(page, 'Pull request text').press('Enter')
+  const text = await page.locator('dialog pre').textContent()
+  await page.keyboard.press('Escape')
+  return text
+}
+
 test('the keys alone close the company, and write the files of the same decisions on the command line', async () => {
   const directory = newDirectory()
   const { page } = await open((await serve(directory)).url.href)
@@ -79,9 +86,14 @@ test('the keys alone close the company, and write the files of the same decision
   await page.getByText('The same decisions on the command line').click()
   const commands = await page.locator('details .command-line code').allTextContents()
   expect(existsSync(directory)).toBe(false)
+  const text = await pullRequestText(page)
 
   await button(page, 'Write files').press('Enter')
   await textOf(summary(page)).toMatch(/^READY.*Wrote \d+ files/s)
+  const base = newDirectory()
+  mkdirSync(base)
+  expect(text).toBe((await runWords([...reviewWords(directory), '--base', base, '-o', 'md'])).out)
+  expect(await pullRequestText(page)).toBe(text)
   const byCommand = newDirectory()
   await runCommands(commands.map((line) => line.replace(directory, byCommand).replace('--flows -', `--flows ${flows}`)))
   expect(readTree(directory)).toEqual(readTree(byCommand))

@@ -7,6 +7,7 @@ import { microsPerSecond, printInstant } from '#flows/instant'
 import type { ClusterReviewRequest } from '#wire/cluster-review-record'
 import type { UiBackend } from '../ui/ui-backend'
 import { readRecordedFlows } from '../ui/workload-flows'
+import type { FilesRequest } from './open-inbox'
 import { packFiles } from './pack-files'
 import type { ReviewDesk } from './review-desk'
 import type { ClusterRecord, Upload } from './uploaded-inbox'
@@ -53,7 +54,8 @@ export function openBrokerDesk(backend: UiBackend): ReviewDesk {
     },
     async files(request) {
       const read = readRecord(request)
-      const asked = { id: read.id, upload: uploadOf(request), session: sessionOf(request) }
+      const session: FilesRequest = { ...sessionOf(request), omitsPullRequest: request.omitsPullRequest }
+      const asked = { id: read.id, upload: uploadOf(request), session }
       const result = await ask(read, (given) => backend.analyze(backend.current(), 'inboxFiles', asked, given))
       const { directory, files = [] } = asked.upload
       const texts = new Map<string, string | null>([

@@ -19,6 +19,7 @@ import {
   type Scope,
   type Session,
 } from '#query/inbox/prove-session'
+import { writePullRequest } from '#query/inbox/write-pull-request'
 import { printDecisionFlags } from '#query/review/given-decisions'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
@@ -32,6 +33,8 @@ export type InboxSources = {
   readonly cluster: Cluster
   /** Undefined if the review judges the applied policies. */
   readonly files: { readonly store: Pick<PolicyStore, 'filesOf'>; readonly directory: string } | undefined
+  /** The files before this run first wrote them, if they can differ from `files`. */
+  readonly base?: Pick<PolicyStore, 'filesOf'>
   readonly flags: ApplyFlags
   /** Repeats the review, without its scope and its decisions. */
   readonly command: string
@@ -47,11 +50,13 @@ export type ReviewFiles = {
   readonly commands: readonly string[]
 }
 
+export type FilesRequest = Session & { readonly omitsPullRequest?: boolean | undefined }
+
 export type ScreenResult = { readonly screen: ReviewScreen } | { readonly refusal: Refusal }
 
 export type Inbox = {
   readonly screen: (session: Session, listsUsual: boolean) => ScreenResult
-  readonly files: (session: Session) => ReviewFiles
+  readonly files: (request: FilesRequest) => ReviewFiles
   readonly access: (session: Session, question: AccessQuestion) => Access
   readonly review: (session: Session) => ClusterReview
   readonly changedPaths: (session: Session) => readonly string[]
@@ -70,6 +75,13 @@ export function openInbox(sources: InboxSources): Inbox {
       changes: files === undefined ? [] : distinct(listChangedFiles(decided, files.store)),
     }
   })
+  const textOf = memoize((proven: Proven): string => {
+    const { command } = sources
+    if (files !== undefined) return writePullRequest(proven.review, (sources.base ?? files.store).filesOf, command)
+    // The applied policies have no change to describe.
+    const layout = { command, clusterCommand: command, isWide: false, listsUsual: false, written: [], deleted: [] }
+    return writeMarkdown(layOutReview(describe(proven).review, layout))
+  })
   const requireProof = (session: Session): Proven => {
     const result = prove(session)
     if ('message' in result) throw new QueryError('usage.bad-argument', result.message)
@@ -85,12 +97,11 @@ export function openInbox(sources: InboxSources): Inbox {
     },
     files(session) {
       const proven = requireProof(session)
-      const { review, plan, changes } = describe(proven)
+      const { changes } = describe(proven)
       const command = sources.command + printScope(proven.scope)
-      const layout = { command, clusterCommand: command, isWide: false, listsUsual: false, written: [], deleted: [] }
       return {
         changes,
-        pullRequest: writeMarkdown(layOutReview(review, { ...layout, apply: plan })),
+        pullRequest: session.omitsPullRequest ? '' : textOf(proven),
         commands: session.rounds.map((decisions) => command + printDecisionFlags(decisions)),
       }
     },

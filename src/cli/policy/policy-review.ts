@@ -92,7 +92,7 @@ export async function runReview(
     return reviewInBrowser(io, directory, withLabel, command)
   }
   // Import lazily, because no other command needs the YAML editor.
-  const [{ openPolicies }, { context, reading }] = await Promise.all([
+  const [{ openPolicies }, { context, reading, origin }] = await Promise.all([
     import('#sources/policies/open-policies'),
     openReviewInput(io, directory, flags),
   ])
@@ -113,7 +113,16 @@ export async function runReview(
   const files =
     directory === undefined ? undefined : { directory, store: await openPolicies(directory, reading, namespace) }
   const { reviewDirectory } = await import('./review-directory')
-  const printing = { files, flags: withLabel, output, command, clusterCommand: commandFor('-A'), listsUsual, write }
+  const printing = {
+    origin,
+    files,
+    flags: withLabel,
+    output,
+    command,
+    clusterCommand: commandFor('-A'),
+    listsUsual,
+    write,
+  }
   return reviewDirectory(io, context, decisions, printing)
 }
 

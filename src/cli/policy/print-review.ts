@@ -5,9 +5,11 @@ import type { Status } from '#diagnosis/context/report'
 import type { Cluster } from '#objects/model/cluster'
 import { hasRealPods } from '#objects/model/pod'
 import type { ChangeReview } from '#policies/change/review-change'
+import { listBlockedAttempts } from '#policies/review/blocked-attempts'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { type Review, summarizeReview } from '#policies/review/summarize-review'
 import { type ChangeLayout, layOutChange } from '#policies/words/lay-out-change'
+import type { ReportFacts } from '#policies/words/lay-out-report'
 import { layOutReview } from '#policies/words/lay-out-review'
 import type { Block } from '#policies/words/layout'
 import type { Commands } from '#policies/words/next-step'
@@ -18,6 +20,7 @@ import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
 import type { PolicyStore } from '#sources/policies/open-policies'
+import { readCommit } from '#sources/repository/read-commit'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
 import { isDataFormat } from '../output'
@@ -26,6 +29,8 @@ import { howToRecord } from './how-to-record'
 
 export type PrintSetting = Commands & {
   readonly cluster: Cluster
+  /** Where its objects came from, in words. */
+  readonly origin: string
   /** Undefined if the review judges the applied policies. */
   readonly files: { readonly store: PolicyStore; readonly directory: string } | undefined
   readonly flags: ApplyFlags
@@ -77,11 +82,20 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
       apply: planned?.plan,
+      report: output === 'markdown' ? readReportFacts(decided, setting) : undefined,
       recordingAdvice: lacksRecord ? howToRecord(cluster) : undefined,
     })
   return printReport(io, { result, findings, status: statuses[review.status] }, output, () =>
     (setting.write ?? writerOf(io, output))(layOut()),
   )
+}
+
+function readReportFacts({ outcome, reports }: ClusterReview, { origin, files }: PrintSetting): ReportFacts {
+  return {
+    cluster: origin,
+    commit: files && readCommit(files.directory),
+    attempts: listBlockedAttempts(outcome.assessment, new Set(reports.map(({ namespace }) => namespace))),
+  }
 }
 
 export function printChange(

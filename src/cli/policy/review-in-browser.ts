@@ -69,13 +69,14 @@ async function openCheckout(io: Io, directory: string, flags: ReviewFlags, comma
   const { context, reading } = await openReviewInput(io, directory, flags)
   const { cluster, hasObjects } = context
   const { openPolicies } = await import('#sources/policies/open-policies')
-  let store = await openPolicies(directory, reading, flags.namespace)
+  const base = await openPolicies(directory, reading, flags.namespace)
+  let store = base
   const latestFiles: PolicyStore = { ...store, candidateOf: (name, candidate) => store.candidateOf(name, candidate) }
   const { decide, findings } = await openReviewer(io, context, flags, latestFiles)
   const readAt = new Date().toISOString()
   const scope = { start: flags.start, direction: flags.direction }
   const review = (): Opened => {
-    const inbox = openInbox({ decide, scope, cluster, files: { store, directory }, flags, command, findings })
+    const inbox = openInbox({ decide, scope, cluster, files: { store, directory }, base, flags, command, findings })
     // A mistake in the input ends the command here, as it does without a browser.
     inbox.review({ rounds: [] })
     return { inbox, store, hasObjects, readAt, reopen }

@@ -13,6 +13,7 @@ import type { ReviewOptions } from '#policies/review/close-namespaces'
 import type { ClusterRequest } from '#policies/review/review-cluster'
 import type { OpenOptions } from '#sources/policies/open-policies'
 import { kindOfPath } from '#sources/read-text'
+import { parseBrokerUrl } from '../broker/broker-address'
 import type { BrokerFlags } from '../broker/broker-client'
 import { type FlowSourceFlags, openFlowSource } from '../input/flow-source'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
@@ -31,12 +32,12 @@ export type ReviewFlags = FlowSourceFlags &
     readonly output: string
   }
 
-/** The objects, and the options with which the policy files are read. */
+/** The objects, where they came from, and the options with which the policy files are read. */
 export async function openReviewInput(
   io: Io,
   directory: string | undefined,
   flags: ReviewFlags,
-): Promise<{ readonly context: Context; readonly reading: OpenOptions }> {
+): Promise<{ readonly context: Context; readonly reading: OpenOptions; readonly origin: string }> {
   const { namespace, charts, download, values } = flags
   const { readMarks } = await import('#sources/policies/applied-marks')
   // The options for charts go to the objects if those come from another repository.
@@ -54,7 +55,16 @@ export async function openReviewInput(
     snapshots: snapshotsIn(context.cluster, directory, flags),
     ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),
   }
-  return { context, reading }
+  return { context, reading, origin: originOf(objects, flags) }
+}
+
+/** A cluster has no name of its own, so this names its source, without a password. */
+function originOf(objects: LoadedObjects | undefined, { from, broker = '' }: ReviewFlags): string {
+  if (objects === undefined) return 'unknown, because the review has no objects of a cluster'
+  if (objects.live !== undefined) return `the context ${objects.live.context}`
+  if (from === undefined) return `that of the broker ${parseBrokerUrl(broker)}`
+  const sources = from.map((path) => (path === '-' ? 'standard input' : path))
+  return `the objects in ${joinWithLimit(sources, 5)}`
 }
 
 export async function openRecord(

@@ -26,6 +26,7 @@ import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
 import { withCounterexamples } from '#policies/review/final-items'
 import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
+import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
 import { printSubject } from '#policies/trial/trial-marks'
 import { assessChange, type Change } from './assess-change'
@@ -150,6 +151,15 @@ export function queryChange(
       return { result: judge(assessChange(decided, ofBase, ofHead), findings, request, context).result, edited }
     },
   }
+}
+
+/** Reviews a change that edits only policies and decisions, with the record of an earlier review. */
+export function reviewDifference(
+  difference: Difference,
+  { evidence, findings, applied }: ClusterReview['input'],
+  namespace: string | undefined,
+): ChangeReview {
+  return judge(assessChange(difference, evidence, evidence), findings, { namespace }, applied).result
 }
 
 function judge(

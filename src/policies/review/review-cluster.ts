@@ -47,6 +47,8 @@ export type ClusterReview = Edited & {
   readonly reports: readonly NamespaceReport[]
   readonly outcome: Outcome
   readonly isCluster: boolean
+  /** The record, its problems and the cluster, with which other files can be reviewed. */
+  readonly input: { readonly evidence: Evidence } & Pick<ReportSetting, 'findings' | 'applied'>
 }
 
 /**
@@ -115,6 +117,7 @@ function reviewOne(evidence: Evidence, setting: Setting, namespace: string): Clu
     ...outcome.edited,
     outcome,
     isCluster: false,
+    input: { evidence, findings: setting.findings, applied: setting.applied },
     reports: [
       reportNamespace(outcome, namespace, { ...setting, files: outcome.edited.workspace, isStarted: isStarted(alone) }),
     ],
@@ -183,7 +186,13 @@ function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
       isStarted: started.has(name),
     }),
   )
-  return { ...outcome.edited, outcome, reports, isCluster: true }
+  return {
+    ...outcome.edited,
+    outcome,
+    reports,
+    isCluster: true,
+    input: { evidence, findings: setting.findings, applied: setting.applied },
+  }
 }
 
 /** Whether the files or the cluster have a default deny, or the files show an earlier decision. */

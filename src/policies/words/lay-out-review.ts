@@ -17,6 +17,7 @@ import { denialResults, layOutDenials } from './denial-words'
 import { isOnTrial, maxListedItems, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
 import { layOutQuestions } from './lay-out-questions'
+import { layOutAttempts, layOutReportHead, type ReportFacts } from './lay-out-report'
 import { layOutSheet } from './lay-out-sheet'
 import { type Block, countLines, field, gap } from './layout'
 import { type Commands, layOutNextStep } from './next-step'
@@ -44,6 +45,8 @@ export type ReviewLayout = ItemOptions &
     readonly isBrief?: boolean
     /** Set if this command has made decisions. */
     readonly hasDecided?: boolean
+    /** Set for the report in Markdown. */
+    readonly report?: ReportFacts | undefined
     /** Absent without files. */
     readonly apply?: ApplyPlan | undefined
     /** Replaces the next decision if nothing was recorded. */
@@ -69,6 +72,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
   const trials = new Map(review.reports.flatMap((report) => report.trials).map((trial) => [trial.id, trial]))
   return [
     verdict,
+    ...(layout.report ? layOutReportHead(review, layout.report) : []),
     ...details,
     gap,
     ...(countLines(details) > maxLinesBeforeSummary ? [verdict] : []),
@@ -83,6 +87,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
     ...layOutTrialWarning(review.summary.patterns, layout.apply?.watch ?? []),
     ...layOutTrials([...trials.values()]),
+    ...(layout.report ? layOutAttempts(layout.report) : []),
     ...layOutAudit(review),
   ]
 }

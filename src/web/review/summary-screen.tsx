@@ -1,18 +1,18 @@
 /** The last screen of a review: what the files gain and cost, their diff, and how they get into the cluster. */
-import { Download, Save } from 'lucide-react'
-import { type ReactNode, useEffect, useRef } from 'react'
+import { Download, GitPullRequest, Save } from 'lucide-react'
+import { type ReactNode, useEffect, useRef, useState } from 'react'
 import { Link } from 'wouter'
 import { pluralize } from '#base/text'
 import type { ReviewFilesRecord } from '#wire/cluster-review-record'
 import { useServer } from '../api/use-server'
 import { CommandLine } from '../parts/command-line'
-import { CopyButton } from '../parts/copy-button'
 import { download } from '../parts/download'
 import { Folded } from '../parts/folded'
 import { Notice } from '../parts/states'
 import { BlockList } from './block-list'
 import { ExposureFigures } from './exposure-figures'
 import { FileChanges } from './file-changes'
+import { PullRequestDialog } from './pull-request-dialog'
 import { ReplayTable } from './replay-table'
 import { RefreshButton } from './review-frame'
 import { statusTones } from './section-tone'
@@ -85,7 +85,7 @@ export function SummaryScreen({ screen, show }: Props): ReactNode {
           <FileChanges changes={files.data.changes} />
         </Part>
       )}
-      {files.data && <Texts files={files.data} />}
+      {files.data && <Commands commands={files.data.commands} />}
       <RefreshButton readAt={screen.readAt} />
     </article>
   )
@@ -105,6 +105,7 @@ type ActionProps = { readonly screen: Screen; readonly files: ReviewFilesRecord 
 function Actions({ screen: { changedFiles, readAt, status }, files }: ActionProps): ReactNode {
   const [{ written }] = useSession()
   const { review, source } = useServer().data ?? {}
+  const [showsText, setShowsText] = useState(false)
   const write = useWrite()
   const count = pluralize(changedFiles, 'file')
   const nextStep =
@@ -134,7 +135,9 @@ function Actions({ screen: { changedFiles, readAt, status }, files }: ActionProp
             <Download /> Download files
           </button>
         )}
-        {files && <CopyButton label="Copy the pull request text" text={files.pullRequest} />}
+        <button type="button" className="button" onClick={() => setShowsText(true)}>
+          <GitPullRequest /> Pull request text
+        </button>
         <span className="muted" role="status">
           {written !== undefined
             ? `Wrote ${pluralize(written, 'file')} to ${source}. ${nextStep}`
@@ -145,6 +148,7 @@ function Actions({ screen: { changedFiles, readAt, status }, files }: ActionProp
                 : `Your decisions change ${count}. The archive has the whole directory, and replaces yours.`}
         </span>
       </div>
+      {showsText && <PullRequestDialog onClose={() => setShowsText(false)} />}
       {write.error && (
         <Notice tone="bad">
           <span className="fix">{write.error.message}</span>. Your decisions are kept. <RefreshButton readAt={readAt} />
@@ -154,21 +158,14 @@ function Actions({ screen: { changedFiles, readAt, status }, files }: ActionProp
   )
 }
 
-function Texts({ files: { pullRequest, commands } }: { readonly files: ReviewFilesRecord }): ReactNode {
+function Commands({ commands }: Pick<ReviewFilesRecord, 'commands'>): ReactNode {
+  if (commands.length === 0) return null
   return (
-    <div className="box padded stack tight">
-      <details>
-        <summary>The text for the pull request</summary>
-        <pre>{pullRequest}</pre>
-      </details>
-      {commands.length > 0 && (
-        <details>
-          <summary>The same decisions on the command line</summary>
-          {commands.map((command) => (
-            <CommandLine key={command} command={command} />
-          ))}
-        </details>
-      )}
-    </div>
+    <details className="box padded">
+      <summary>The same decisions on the command line</summary>
+      {commands.map((command) => (
+        <CommandLine key={command} command={command} />
+      ))}
+    </details>
   )
 }

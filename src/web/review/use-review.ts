@@ -79,8 +79,20 @@ export function useFiles(isEnabled: boolean): UseQueryResult<ReviewFilesRecord> 
   const [session, store] = useSession()
   return useQuery({
     queryKey: ['review-files', keyOf(session)],
-    queryFn: () => bodyOf(api.POST('/api/v1/cluster-review/files', { body: requestOf(store, session) })),
+    queryFn: () =>
+      bodyOf(
+        api.POST('/api/v1/cluster-review/files', { body: { ...requestOf(store, session), omitsPullRequest: true } }),
+      ),
     enabled: isEnabled,
+    staleTime,
+  })
+}
+
+export function usePullRequest(): UseQueryResult<Pick<ReviewFilesRecord, 'pullRequest'>> {
+  const [session, store] = useSession()
+  return useQuery({
+    queryKey: ['review-pull-request', keyOf(session)],
+    queryFn: () => bodyOf(api.POST('/api/v1/cluster-review/files', { body: requestOf(store, session) })),
     staleTime,
   })
 }
