@@ -1,4 +1,4 @@
-/** Benchmarks `policy review --web` in Chromium: the step to the next item, and writing, against the same command. */
+/** Benchmarks `policy review --web` in Chromium: the step to the next question, and writing, against the same command. */
 import { deepStrictEqual } from 'node:assert'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -44,7 +44,7 @@ export async function benchInbox(
   deepStrictEqual(readTree(path('web')), readTree(path('cli')))
   return [
     [
-      `from a decision to the next item, ${workloads} workloads: the median and the slowest of ${stepsMs.length}`,
+      `from an answer to the next question, ${workloads} workloads: the median and the slowest of ${stepsMs.length}`,
       `${Math.round(median(stepsMs))} ms, ${Math.round(Math.max(...stepsMs))} ms`,
       '',
       '',

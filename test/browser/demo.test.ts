@@ -264,9 +264,10 @@ test('there are four tabs, Traffic keeps its selection and period, and the box o
   expect(page.url()).toContain('since=-6h')
 
   await link(page, /^Problems/).click()
+  await textOf(page.locator('.findings > li', { hasText: 'Decide in Review' })).toMatch(/^Blocked now/)
   await page.getByLabel('Target or error text').fill('analytics/report shop/svc/db:5432')
   await page.keyboard.press('Enter')
-  await link(page, 'Decide in Review').click()
+  await link(page.locator('.allow-rule'), 'Decide in Review').click()
   await textOf(item(page)).toMatch(/^Blocked now.*analytics\/report → shop\/db:5432/s)
 })
 

@@ -53,7 +53,12 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
           </p>
           <progress aria-label="Share that is enforced" value={enforced} max={Math.max(1, namespaces.length)} />
         </section>
-        <ExposureFigures now={exposure.applied} after={after?.exposure.files} afterLabel={afterLabel} />
+        <ExposureFigures
+          now={exposure.applied}
+          after={after?.exposure.files}
+          isPending={hasFiles && after === undefined}
+          afterLabel={afterLabel}
+        />
       </div>
       <div className="overview-columns">
         <Topics screen={screen} open={open} />

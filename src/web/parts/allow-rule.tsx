@@ -7,6 +7,7 @@ import type { Question } from '#wire/dependency-record'
 import { api, bodyOf } from '../api/client'
 import { useServer } from '../api/use-server'
 import { download } from './download'
+import { reviewLinkOf } from './explain-link'
 
 export function AllowRule({ question }: { readonly question: Question }): ReactNode {
   const { data } = useQuery({
@@ -43,11 +44,10 @@ export function AllowRule({ question }: { readonly question: Question }): ReactN
     </section>
   )
   if (!server?.hasFlows || server.review === undefined) return rule
-  const client = question.source?.replace(/\/[^/]+\//, '/') ?? ''
   return (
     <div className="stack tight allow-rule">
       <div>
-        <Link className="button primary" href={`/review?find=${encodeURIComponent(client)}`}>
+        <Link className="button primary" href={reviewLinkOf(question)}>
           Decide in Review
         </Link>
       </div>

@@ -5,7 +5,7 @@ import { type ObjectRef, printRef } from '#base/finding'
 import type { FindingRecord } from '#wire/analysis-record'
 import type { ProblemRecord } from '#wire/dependency-record'
 import { useUrl } from '../shell/use-url'
-import { explainParams } from './explain-link'
+import { explainParams, reviewLinkOf } from './explain-link'
 import { Badge } from './verdict'
 
 const severities = { error: ['bad', 'Error'], warning: ['warn', 'Warning'], info: ['plain', 'Note'] } as const
@@ -83,6 +83,14 @@ function Problem({ finding, showsObject, isSaid, isOnOwnPage }: ProblemProps): R
             <Link className="link" href={link('/path', explainParams(question))}>
               Explain {name}
             </Link>
+            {isBlockedNow(finding) && (
+              <>
+                {' · '}
+                <Link className="link" href={reviewLinkOf(question)}>
+                  Decide in Review
+                </Link>
+              </>
+            )}
           </p>
         ))}
       <details open={isOnOwnPage}>

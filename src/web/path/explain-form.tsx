@@ -63,7 +63,7 @@ export function ExplainForm({ isBrief, request, targets, onSubmit, children }: P
           Explain
         </button>
         {isBrief && (
-          <Link className="link" href={link('/path')}>
+          <Link className="button not-on-phone" href={link('/path')}>
             Options
           </Link>
         )}

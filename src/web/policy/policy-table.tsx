@@ -18,12 +18,12 @@ export function PolicyTable({
     <section className="box section">
       <header>
         <h2>Policies ({policies.length})</h2>
-        {hasFlows && (
-          <span className="muted">
-            A rule without a flow in this time range can still be needed. Review lists the unused rules.
-          </span>
-        )}
       </header>
+      {hasFlows && (
+        <p className="muted">
+          A rule without a flow in this time range can still be needed. Review lists the unused rules.
+        </p>
+      )}
       <table>
         <thead>
           <tr>

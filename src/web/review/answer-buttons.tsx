@@ -9,7 +9,7 @@ type Choosing = { readonly chosen: Chosen; readonly choose: ((answer: InboxAnswe
 
 const keyOf = ({ letter, decisions }: InboxAnswer): string => letter ?? `${decisions[0]?.verb} ${decisions[0]?.id}`
 
-/** Each verb has the same place on every card. */
+/** The verbs have the same order on every card. */
 function inFixedOrder(answers: readonly InboxAnswer[]): readonly InboxAnswer[] {
   const order: readonly InboxAnswer['letter'][] = ['a', null, 'b', 'o', 't']
   return answers.toSorted((a, b) => order.indexOf(a.letter) - order.indexOf(b.letter))

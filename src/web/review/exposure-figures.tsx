@@ -1,5 +1,5 @@
 /** How much can connect now, and with the policy files. */
-import { ArrowRight } from 'lucide-react'
+import { ArrowRight, LoaderCircle } from 'lucide-react'
 import type { ReactNode } from 'react'
 import type { Exposure } from '#policies/review/exposure'
 
@@ -9,6 +9,7 @@ type Props = {
   readonly after: Exposure | undefined
   /** Completes "now, and …". */
   readonly afterLabel: string
+  readonly isPending?: boolean
 }
 
 const figures = [
@@ -16,12 +17,13 @@ const figures = [
   ['internetClients', 'Workloads with the whole internet'],
 ] as const
 
-export function ExposureFigures({ now, after, afterLabel }: Props): ReactNode {
+export function ExposureFigures({ now, after, afterLabel, isPending }: Props): ReactNode {
   return figures.map(([name, title]) => (
     <section key={name} className="box figure" aria-label={title}>
       <h3>{title}</h3>
       <p className="row">
         <Amount count={now[name]} label="now" />
+        {isPending && <LoaderCircle className="spin" role="img" aria-label="Computing the gain" />}
         {after !== undefined && (
           <>
             <ArrowRight />
