@@ -87,12 +87,15 @@ test('the keys alone close the company, and write the files of the same decision
   const commands = await page.locator('details .command-line code').allTextContents()
   expect(existsSync(directory)).toBe(false)
   const text = await pullRequestText(page)
+  expect(text).toMatch(/^### READY/)
 
   await button(page, 'Write files').press('Enter')
   await textOf(summary(page)).toMatch(/^READY.*Wrote \d+ files/s)
   const base = newDirectory()
   mkdirSync(base)
-  expect(text).toBe((await runWords([...reviewWords(directory), '--base', base, '-o', 'md'])).out)
+  expect(text.replace('--flows -', `--flows ${flows}`)).toBe(
+    (await runWords([...reviewWords(directory), '--base', base, '-o', 'md'])).out,
+  )
   expect(await pullRequestText(page)).toBe(text)
   const byCommand = newDirectory()
   await runCommands(commands.map((line) => line.replace(directory, byCommand).replace('--flows -', `--flows ${flows}`)))

@@ -55,7 +55,7 @@ export function createAssessor(evidence: Evidence): Assessor {
       last = compile(evidence, workspace, judged, last)
     last = { ...last, workspace, judged }
     const decisions = decisionsOfWorkspace(workspace)
-    return withStandings({ ...last, decisions, verdictOf: withoutDeclinedRanges(last, decisions) })
+    return withStandings({ ...last, decisions })
   }
 }
 
@@ -68,7 +68,8 @@ function withoutDeclinedRanges({ verdictOf }: Ledger, decisions: Decisions): Led
   }
 }
 
-export function withStandings(sources: Omit<ClusterAssessment, 'standingOf'>): ClusterAssessment {
+export function withStandings(given: Omit<ClusterAssessment, 'standingOf'>): ClusterAssessment {
+  const sources = { ...given, verdictOf: withoutDeclinedRanges(given, given.decisions) }
   return { ...sources, standingOf: memoize((need: Need) => standingOf(sources, need)) }
 }
 
