@@ -1,7 +1,7 @@
 # The namespaces of `portolan demo` that have no policies yet. An intruder has taken over marketing/blog.
 apiVersion: v1
 kind: Namespace
-metadata: { name: billing }
+metadata: { name: billing, labels: { team: money } }
 ---
 apiVersion: v1
 kind: Service
@@ -55,7 +55,7 @@ status: { phase: Running, podIP: 10.244.1.41, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: accounts }
+metadata: { name: accounts, labels: { team: customers } }
 ---
 apiVersion: v1
 kind: Service
@@ -107,7 +107,7 @@ status: { phase: Running, podIP: 10.244.1.43, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: marketing }
+metadata: { name: marketing, labels: { team: growth } }
 ---
 apiVersion: v1
 kind: Service
@@ -136,7 +136,7 @@ status: { phase: Running, podIP: 10.244.2.44, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: search }
+metadata: { name: search, labels: { team: growth } }
 ---
 apiVersion: v1
 kind: Service
@@ -163,7 +163,7 @@ status: { phase: Running, podIP: 10.244.1.45, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: shipping }
+metadata: { name: shipping, labels: { team: logistics } }
 ---
 apiVersion: v1
 kind: Pod
@@ -184,7 +184,7 @@ status: { phase: Running, podIP: 10.244.2.46, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: support }
+metadata: { name: support, labels: { team: customers } }
 ---
 apiVersion: v1
 kind: Service
@@ -213,7 +213,7 @@ status: { phase: Running, podIP: 10.244.1.47, conditions: [{ type: Ready, status
 ---
 apiVersion: v1
 kind: Namespace
-metadata: { name: monitoring }
+metadata: { name: monitoring, labels: { team: platform } }
 ---
 apiVersion: v1
 kind: Pod

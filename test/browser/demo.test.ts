@@ -60,6 +60,10 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   const withoutCounts = (tree: object) => JSON.stringify(tree).replaceAll(/\d+ connections?/g, '')
   expect(withoutCounts(readTree(unpacked))).toBe(withoutCounts(readTree(byCommand)))
 
+  await link(page, 'Waiting').click()
+  await textOf(page.getByRole('region', { name: /^Team/ }).locator('h2, b')).toBe(
+    'Team customers\naccounts/profiles → sftp.partner.example:22',
+  )
   await link(page, 'Traffic').click()
   await link(page, 'Access').click()
   await textOf(page.getByRole('list', { name: 'Servers' }).locator('b')).toBe('search/index')

@@ -2,6 +2,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setFlagsFromString } from 'node:v8'
 import { systemClock } from '#broker/clock'
 import { openStore } from '#broker/store/open-store'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
@@ -37,6 +38,7 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     }
     const objects = await feedFromFiles(large ? [source] : [source, sampleDirectory('demo-teams')])
     cleanups.push(objects.close)
+    if (large === undefined) optimizeOnlyHotCode()
     const store = await openStore({ data: options.data })
     cleanups.push(store.close)
     const { cluster } = objects.read()
@@ -63,6 +65,12 @@ For the command-line tour, run: portolan demo --tour
   } finally {
     for (const cleanup of cleanups.reverse()) await cleanup()
   }
+}
+
+/** With V8's defaults, optimizing PostgreSQL's WebAssembly takes more CPU time than the small sample's queries. */
+function optimizeOnlyHotCode(): void {
+  setFlagsFromString('--wasm-tiering-budget=500000000')
+  setFlagsFromString('--wasm-lazy-validation')
 }
 
 /** The repository of the demo's cluster: the policies that the shop has already, and a few earlier decisions. */

@@ -5,7 +5,7 @@ import type { Directory } from '#flows/directory'
 import type { IncomingFlow } from '#flows/flow'
 import type { Instant } from '#flows/instant'
 import { scanFlows, theftFlows } from './sample-intrusion'
-import { type SamplePod, sampleFlowAt, sampleFlowsOfPod } from './sample-traffic'
+import { exportFlows, type SamplePod, sampleFlowAt, sampleFlowsOfPod } from './sample-traffic'
 
 const second = 1e6
 const minute = 60 * second
@@ -51,9 +51,18 @@ function flowsOfPeriod(directory: Directory, time: Instant, seconds: number): In
 /** Plays the first minutes of the incidents, so that they have a history when the demo opens. */
 async function playOnset({ store, directory }: Player, now: Instant): Promise<void> {
   const seconds = 30
-  for (let time = now - incidentMinutes * minute; time <= now; time += seconds * second)
-    await store.ingest({ rows: flowsOfPeriod(directory, time, seconds), now: time })
+  const steps = (incidentMinutes * 60) / seconds
+  const rows = Array.from({ length: steps + 1 }, (_, step) => {
+    const flows = flowsOfPeriod(directory, now - (steps - step) * seconds * second, seconds)
+    return step === steps ? flows : flows.filter(isOfShop)
+  })
+  await store.ingest({ rows: rows.flat(), now })
   await store.passes.foldEdges(now)
+}
+
+/** True for the calls among which the incidents happen. The others get fewer samples, because each row delays the start. */
+function isOfShop({ pod, peerPort }: IncomingFlow): boolean {
+  return ['shop', 'payments', 'analytics'].includes(pod.namespace ?? '') && peerPort !== 53
 }
 
 async function playHistory(player: Player, now: Instant): Promise<void> {
@@ -62,7 +71,7 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
   await putServices(store, directory, start)
   const running = directory.pods.filter(({ addresses }) => !addresses.includes(recycledAddress))
   for (const pod of running) await startPod(store, pod, start)
-  await playEarlierDays(player, running, now)
+  const rows = await playEarlierDays(player, running, now)
   for (let age = 24; age >= 0; age--) {
     const time = now - age * hour - (incidentMinutes + 1) * minute
     if (age % 4 === 3)
@@ -72,25 +81,31 @@ async function playHistory(player: Player, now: Instant): Promise<void> {
       (0.85 + 0.4 * Math.cos((age - 3) / 3.8) + 0.06 * Math.sin(age * 5)) * (age === 0 ? (time % hour) / hour : 1)
     const count = (perHour: number): number => Math.ceil(perHour * load)
     const pods = age > reportAgeHours ? running : directory.pods
-    await store.ingest({ rows: pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count })), now: time })
+    const flows = pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count }))
+    rows.push(...(age % 4 === 1 ? flows : flows.filter(isOfShop)))
   }
+  await store.ingest({ rows, now })
 }
 
-/** One sample for each day before the last, which the map shows hour by hour. */
-async function playEarlierDays(player: Player, pods: readonly SamplePod[], now: Instant): Promise<void> {
-  const { store, directory } = player
-  const intrusions = new Map([
+/** Runs the backups, and returns one sample for each day before the last, which the map shows hour by hour. */
+async function playEarlierDays(player: Player, pods: readonly SamplePod[], now: Instant): Promise<IncomingFlow[]> {
+  const { directory } = player
+  const rows: IncomingFlow[] = []
+  const events = new Map([
+    [8, exportFlows],
     [3, scanFlows],
     [2, theftFlows],
+    [1, exportFlows],
   ])
   for (let age = earlierDays; age >= 1; age--) {
     // The first sample follows the start of the pods, so that the record has what they call when they start.
     const time = now - age * day - hour + 5 * second
     const count = (perHour: number): number => Math.ceil(perHour * 20)
     const usual = pods.flatMap((pod) => sampleFlowsOfPod(pod, directory, { time, count }))
-    await store.ingest({ rows: [...usual, ...(intrusions.get(age)?.(directory, time) ?? [])], now: time })
+    rows.push(...usual, ...(events.get(age)?.(directory, time) ?? []))
     await runBackup(player, '10.244.1.30', time + minute)
   }
+  return rows
 }
 
 async function recycleAddress({ store, directory: { pods } }: Player, now: Instant): Promise<void> {

@@ -20,11 +20,13 @@ const calls: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   profiles: { users: 500, 'kube-dns': 20 },
   exporter: { index: 10, 'kube-dns': 10 },
   blog: { index: 120, 'kube-dns': 20 },
-  parcels: { profiles: 150, 'kube-dns': 20 },
-  helpdesk: { invoices: 40, 'kube-dns': 20 },
+  parcels: { profiles: 150, 'api.carrier.example': 60, 'kube-dns': 20 },
+  helpdesk: { invoices: 40, 'hooks.chat.example': 10, 'kube-dns': 20 },
 }
 const externalHosts: Readonly<Record<string, string>> = {
   'api.bank.example': '198.51.100.80',
+  'api.carrier.example': '198.51.100.130',
+  'hooks.chat.example': '198.51.100.170',
   'api.tax.example': '198.51.100.44',
   's3.cloud.example': '198.51.100.20',
 }
@@ -59,6 +61,14 @@ export function sampleFlowsOfPod(pod: SamplePod, directory: Directory, moment: S
       ? teamPodsOf(directory).flatMap((server) => directCall(pod, server, { time, hits: count(60), port: metricsPort }))
       : []
   return [...inbound, ...outbound, ...scrapes].filter(({ hits }) => hits !== 0)
+}
+
+/** A rare export that no setting names. Only the team of accounts/profiles can say whether it is wanted. */
+export function exportFlows({ pods }: Directory, time: Instant): readonly IncomingFlow[] {
+  const upload = { time, hits: 2, peer: '198.51.100.240', port: 22, detail: { dnsName: 'sftp.partner.example' } }
+  return pods
+    .filter(({ labels }) => labels.app === 'profiles')
+    .map((pod) => ({ ...sampleFlowAt(pod, 'EGRESS', upload), bytes: 18e6 }))
 }
 
 /** The pods of the teams that have no policies yet. Prometheus scrapes each of them. */
