@@ -4,7 +4,9 @@ import { scenarioOf } from '../simulation/scenario'
 import { printFailure, shrink, simulate } from '../simulation/simulate'
 
 const first = Number(process.env.PORTOLAN_SEED ?? 1)
-const seeds = Array.from({ length: 40 }, (_, at) => first + at)
+/** Each of these has found a fault that no other test covers. */
+const regressions = [382, 516]
+const seeds = [...Array.from({ length: 40 }, (_, at) => first + at), ...regressions]
 
 test.each(seeds)('every claim of the review is true of its files (npm run fuzz:review -- %i)', async (seed) => {
   const failure = await simulate(scenarioOf(seed))

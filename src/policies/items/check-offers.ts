@@ -9,8 +9,9 @@ import { classifyAddress } from '#flows/address'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { DecidedConnection } from '#policies/decisions/decisions'
+import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { exceptionsTo, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
-import { type Need, needTitle } from '#policies/needs/need'
+import { anyClient, type Need, needTitle } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { isNarrower, ownersOfEnd } from '#policies/patterns/pattern-scope'
@@ -27,9 +28,7 @@ export function withCheckedOffers<Checked extends Item>(assessment: ClusterAsses
   const broken: Fact[] = []
   const check = <Offer extends Item>(offer: Offer): Offer => {
     if (!canAdmitOthers(offer)) return offer
-    const patterns = admittedBy(assessment, offer).flatMap(({ text, isPattern }) =>
-      isPattern ? parsePattern(text, 'an offer') : [],
-    )
+    const patterns = patternsOf(assessment, offer)
     const guarantee = guaranteeBrokenBy(assessment, patterns)
     if (guarantee === undefined)
       return { ...offer, choices: offer.choices.map((own) => withDenials(assessment, offer, patterns, own)) }
@@ -51,9 +50,29 @@ const widerEffects: ReadonlySet<Choice['effect']['kind']> = new Set([
   'allow-family',
 ])
 
-function canAdmitOthers({ choices }: Item): boolean {
+const isForAnyClient = ({ source }: Need): boolean => source.title === anyClient
+
+/** No pattern names any client, so these stand for it. Whether a pod gets through also depends on its own egress. */
+const outsideClients = ['nodes', 'api-server', '0.0.0.0/0'].map(
+  (text) => parsePattern(`${text} -> *`, 'an offer').client,
+)
+
+function patternsOf(assessment: ClusterAssessment, offer: Item): readonly Pattern[] {
+  const texts = [
+    ...admittedBy(assessment, offer).flatMap(({ text, isPattern }) => (isPattern ? text : [])),
+    ...offer.connections
+      .filter(isForAnyClient)
+      .flatMap((need) =>
+        outsideClients.flatMap((source) => patternOfNeed(assessment.inventory, need, undefined, { source }) ?? []),
+      ),
+  ]
+  return texts.map((text) => parsePattern(text, 'an offer'))
+}
+
+function canAdmitOthers({ kind, choices, connections }: Item): boolean {
+  if (kind === 'denied' && connections.some(isForAnyClient)) return true
   return choices.some(
-    ({ effect, risks }) => widerEffects.has(effect.kind) || risks.some(({ kind }) => kind === 'admits-every-address'),
+    ({ effect, risks }) => widerEffects.has(effect.kind) || risks.some((risk) => risk.kind === 'admits-every-address'),
   )
 }
 
