@@ -22,7 +22,7 @@ inputs:
     description: Also run `portolan policy review` with these arguments, such as `policies -n shop`. `true` reviews every namespace of `path`. Only READY passes.
     default: ""
   review-changes:
-    description: Also judge what the change does to network access, with these arguments of `portolan policy review`. `true` judges every namespace of `path`.
+    description: Also judge what the change does to network access, with these arguments of `portolan policy review`. `true` judges every namespace of `path`. Without a broker or flows, it checks no traffic.
     default: ""
   upload-sarif:
     description: Upload the findings to code scanning. The job needs the permission `security-events` with write access.

@@ -102,7 +102,7 @@ async function readSingle(path: string, options: ReadOptions, progress: Progress
 }
 
 async function readDirectory(directory: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
-  const hasFlag = (options.values ?? options.charts ?? options.download) !== undefined
+  const hasFlag = (options.values ?? options.charts ?? options.download ?? options.isRepository) !== undefined
   if (!hasFlag && options.findsUnits !== true) return readPlainDirectory(directory, options, progress)
   if (!hasFlag && !(await isRepository(directory))) {
     const plain = await readPlainDirectory(directory, options, progress)
@@ -110,7 +110,7 @@ async function readDirectory(directory: string, options: ReadOptions, progress: 
   }
   const tree = await readAsSingleUnit(directory, options)
   const isEmpty = tree.value.length === 0 && tree.findings.every(({ code }) => code === 'source.units-combined')
-  if (isEmpty) throw nothingIn(directory, [])
+  if (isEmpty && !options.isRepository) throw nothingIn(directory, [])
   return tree
 }
 

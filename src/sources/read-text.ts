@@ -35,6 +35,8 @@ export type ReadOptions = {
   readonly download?: boolean | undefined
   /** Reads a directory that is a repository or a source tree as its units, as `check` does. */
   readonly findsUnits?: boolean
+  /** Reads a directory within the boundary and the settings of a repository, even if it has only plain manifests. */
+  readonly isRepository?: true
   /** Receives the logs that the input has. Without it, they are not read. */
   readonly savedLogs?: SavedLog[] | undefined
   readonly parse?: typeof parseManifestText

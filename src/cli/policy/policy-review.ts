@@ -27,6 +27,10 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
   const command = policy
     .command('review')
     .description('Take namespaces to default deny, and keep them there')
+    .addHelpText(
+      'after',
+      '\nWithout --flows or --broker, it judges only what needs no traffic: exposure,\nopen rules, declared connections and guarantees. Try: portolan policy review .',
+    )
     .argument('[DIR]', 'A repository, or the policies in it; may be empty or new. Default: the applied policies')
     .option('-n, --namespace <name>', 'The namespace to review', asNamespace)
     .addOption(new Option('-A, --all-namespaces', 'Review every namespace in one pass').conflicts('namespace'))
@@ -106,6 +110,7 @@ export async function runReview(
       command,
       context,
       reading,
+      isUnrecorded: !namesRecord(flags),
       choices: choicesOf(decisions),
       openRecord: () => openRecord(io, withLabel),
     })
@@ -141,8 +146,8 @@ function rejectMisuse(
 ): void {
   const { namespace, allNamespaces, start, direction, failOn, base, interactive, output, web } = flags
   const { allow, deny, remove, ask } = choicesOf(decisions)
-  if (namespace === undefined && !allNamespaces && base === undefined && !web && flags.owner === undefined)
-    throw badArgument('-n NAMESPACE or -A is required')
+  const hasScope = (namespace ?? allNamespaces ?? base ?? web ?? flags.owner) !== undefined
+  if (!hasScope && namesRecord(flags)) throw badArgument('-n NAMESPACE or -A is required')
   if (flags.owner !== undefined && allow?.some((id) => id === 'usual' || id === 'all'))
     throw badArgument('--allow usual and --allow all decide for every team, so they cannot be combined with --owner')
   if (
@@ -156,8 +161,6 @@ function rejectMisuse(
     throw badArgument(
       `${directory} does not exist; correct the path, or create the directory (--start NAMESPACE creates it, and closes that namespace)`,
     )
-  if (directory !== undefined && !namesRecord(flags))
-    throw badArgument('--flows FILE or --broker URL is required; portolan policy review -A says how to record')
   if (interactive && output !== 'text' && output !== 'wide')
     throw badArgument(`-i cannot be combined with -o ${output}`)
   if (interactive && !(io.isTerminal && io.hasKeyboard?.()))
@@ -168,6 +171,19 @@ function rejectMisuse(
     ) ?? []
   if (directory === undefined && flag !== undefined)
     throw badArgument(`--${flag} needs DIR, the directory of the policy files; it may be new`)
+  if (!namesRecord(flags)) rejectFlagsForRecord(flags, ask)
+}
+
+function rejectFlagsForRecord(
+  { start, direction, interactive, web, owner, failOn }: ReviewFlags,
+  ask: readonly string[] | undefined,
+): void {
+  const given = { start, direction, interactive, web, owner, ask, 'fail-on unused': failOn?.includes('unused') }
+  const [flag] = Object.entries(given).find(([, value]) => value) ?? []
+  if (flag !== undefined)
+    throw badArgument(
+      `--${flag} needs recorded traffic; add --flows FILE or --broker URL (portolan policy review -A says how to record)`,
+    )
 }
 
 /** The options of the command line that change the input, without a password. */

@@ -11,6 +11,7 @@ import { type Review, summarizeReview } from '#policies/review/summarize-review'
 import { type ChangeLayout, layOutChange } from '#policies/words/lay-out-change'
 import type { ReportFacts } from '#policies/words/lay-out-report'
 import { layOutReview } from '#policies/words/lay-out-review'
+import { layOutUnrecorded } from '#policies/words/lay-out-unrecorded'
 import type { Block } from '#policies/words/layout'
 import type { Commands } from '#policies/words/next-step'
 import { writeMarkdown } from '#policies/words/write-markdown'
@@ -53,6 +54,7 @@ const statuses: Readonly<Record<Review['status'], Status>> = {
 export function printReview(io: Io, decided: ClusterReview, setting: PrintSetting): ExitCode {
   const { cluster, files, output, findings } = setting
   const review = summarizeReview(decided)
+  const { isUnrecorded } = decided.outcome
   const isWide = output === 'wide'
   const planned = files && planApply({ ...setting, ...files, review: decided, isWide })
   const changes = files === undefined ? [] : listChangedFiles(decided, files.store)
@@ -74,7 +76,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
   // Manifests have no pods, and their declared connections can be reviewed without a record.
   const lacksRecord = hasRealPods(cluster) && review.reports.every(({ period }) => period === null)
   const layOut = (): readonly Block[] =>
-    layOutReview(review, {
+    (isUnrecorded ? layOutUnrecorded : layOutReview)(review, {
       ...setting,
       isWide,
       isBrief: output === 'text' && !setting.listsUsual,
@@ -83,7 +85,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
       apply: planned?.plan,
       report: output === 'markdown' ? readReportFacts(decided, setting) : undefined,
-      recordingAdvice: lacksRecord ? howToRecord(cluster) : undefined,
+      recordingAdvice: isUnrecorded || lacksRecord ? howToRecord(cluster) : undefined,
     })
   return printReport(io, { result, findings, status: statuses[review.status] }, output, () =>
     (setting.write ?? writerOf(io, output))(layOut()),

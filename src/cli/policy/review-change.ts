@@ -10,13 +10,14 @@ import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
-import { noChange, queryChange } from '#policies/change/review-change'
+import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
 import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
 import { policiesByName } from '#policies/files/deployed-state'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Choices } from '#policies/plans/choose-items'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
+import { objectNotes } from '#policies/review/review-notes'
 import { namespacesOfRepository } from '#sources/policies/group-pieces'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
 import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
@@ -36,6 +37,7 @@ type ChangeSetting = {
   /** Repeats the review without its base and its decisions. */
   readonly command: string
   readonly choices: Choices
+  readonly isUnrecorded: boolean
   readonly context: Context
   readonly reading: OpenOptions
   readonly openRecord: () => Promise<{
@@ -45,7 +47,7 @@ type ChangeSetting = {
 }
 
 export async function reviewChange(io: Io, setting: ChangeSetting): Promise<ExitCode> {
-  const { context, namespace } = setting
+  const { context, namespace, isUnrecorded } = setting
   const trees = await pairTrees(setting.base, setting.directory)
   const stores = await openSides(trees, setting)
   const [base, head] = stores
@@ -74,10 +76,27 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     ...changedSettings(trees),
     ...changedInputs(base.repository, head.repository),
   ]
+  // Without a record, nothing shows that a change which was left out is for another cluster.
+  const statusOf = ({ status }: ChangeReview, names: readonly string[]): ChangeReview['status'] =>
+    status === 'ready' &&
+    isUnrecorded &&
+    unjudgedChanges(base.repository, head.repository, compareEach(names), namespace).length > 0
+      ? 'unknown'
+      : status
   const ofObjects = directoryOfCluster(context.cluster)
   const listed = context.hasObjects ? namesIn(ofObjects) : []
   if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)
-    return printChange(io, { ...noChange, findings: unjudgedIn(listed) }, [], { ...setting, written: [] })
+    return printChange(
+      io,
+      {
+        ...noChange,
+        status: statusOf(noChange, listed),
+        ...(isUnrecorded && { isUnrecorded }),
+        findings: [...(isUnrecorded ? objectNotes(context) : []), ...unjudgedIn(listed)],
+      },
+      [],
+      { ...setting, written: [] },
+    )
 
   const { source, request } = await setting.openRecord()
   const known = joinDirectories(ofObjects, source.directory)
@@ -93,7 +112,12 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
     return queryChange(
       context,
       difference,
-      { ...request, ...setting.choices, namespace, isBaseUnknown: errors.size > 0 && !hasApplied },
+      {
+        ...request,
+        ...setting.choices,
+        namespace,
+        isBaseUnknown: errors.size > 0 && (!hasApplied || setting.reading.isOwnCluster === true),
+      },
       known,
     )
   })
@@ -117,7 +141,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
   const findings = [...ofBase, ...result.findings, ...unjudgedIn(names)]
-  return printChange(io, { ...result, findings }, warnings, { ...setting, written })
+  return printChange(io, { ...result, status: statusOf(result, names), findings }, warnings, { ...setting, written })
 }
 
 async function openSides(

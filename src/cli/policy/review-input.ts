@@ -42,7 +42,11 @@ export async function openReviewInput(
   const { readMarks } = await import('#sources/policies/applied-marks')
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
-  const { objects, doubts } = await readReviewObjects(io, flags)
+  const isAlone =
+    directory !== undefined && !namesRecord(flags) && flags.from === undefined && !selectsLiveCluster(flags)
+  const { objects, doubts } = isAlone
+    ? await (await import('./read-own-objects')).readOwnObjects(directory, flags)
+    : await readReviewObjects(io, flags)
   if (directory === undefined && objects === undefined)
     throw badArgument(
       [...doubts, 'without DIR, the review needs the applied policies; add --context or --from'].join('; '),
@@ -52,10 +56,11 @@ export async function openReviewInput(
     charts,
     download,
     values,
+    isOwnCluster: isAlone,
     snapshots: snapshotsIn(context.cluster, directory, flags),
     ...(tree ? { meantFor: tree } : objects && readMarks(objects.cluster, namespace)),
   }
-  return { context, reading, origin: originOf(objects, flags) }
+  return { context, reading, origin: originOf(objects, isAlone ? { ...flags, from: [directory] } : flags) }
 }
 
 /** A cluster has no name of its own, so this names its source, without a password. */
@@ -90,7 +95,7 @@ export async function openRecord(
   const times = { since, now, clock: Date.now() * 1000 }
   const listsAccess = output === 'markdown' || flags.web === true
   const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, ...times, listsAccess }
-  return { source, request }
+  return { source, request: { ...request, isUnrecorded: !namesRecord(flags) } }
 }
 
 /** Returns `ownerLabel` of the nearest settings file, in the directory or above it in its Git repository. */

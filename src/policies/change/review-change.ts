@@ -25,6 +25,7 @@ import { type DenialResult, resultOfDecision } from '#policies/review/checked-de
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
 import { withCounterexamples } from '#policies/review/final-items'
+import { withoutRemoval } from '#policies/review/judge-unrecorded'
 import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
@@ -46,6 +47,7 @@ import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
+import { countsWithoutRecord, unjudgedPolicyItems } from './unrecorded-change'
 
 /** Every code of an item: those of any review, and those that only a change has. */
 export type ChangeSituation =
@@ -62,6 +64,8 @@ export type ChangeSituation =
 /** The review of a change as one serializable value. */
 export type ChangeReview = {
   readonly status: ReviewStatus
+  /** Set if no traffic was checked. */
+  readonly isUnrecorded?: true
   readonly trials: readonly { readonly id: string; readonly subject: string | null; readonly until: string | null }[]
   /** Each one blocks. */
   readonly items: readonly ChangeItem[]
@@ -165,7 +169,7 @@ export function reviewDifference(
 function judge(
   change: Change,
   findings: readonly Finding[],
-  { isBaseUnknown = false, namespace: only }: ChangeRequest,
+  { isBaseUnknown = false, isUnrecorded = false, namespace: only }: ChangeRequest,
   applied: Context,
 ): { readonly result: ChangeReview; readonly items: readonly ListedItem[] } {
   const access = changedAccess(change)
@@ -181,7 +185,7 @@ function judge(
     ].map((item) => ({ ...item, namespace })),
   )
   const distinct = [...groupBy(ofNamespaces, ({ id }) => id).values()].map(([item]) => item)
-  const items = [
+  const all = [
     ...withCounterexamples(change.after.lasting, changedPatternItems(change, only), {
       namespace: only,
       base: change.before.lasting,
@@ -192,7 +196,10 @@ function judge(
     ...newTrialItems(change),
     ...lostDenialItems(change),
     ...distinct,
-  ].sort((a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind))
+  ]
+  const items = (isUnrecorded ? itemsWithoutRecord(change, all) : all).toSorted(
+    (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind),
+  )
   const exposure = measureChange(change)
   const result: ChangeReview = {
     status: items.some(({ kind }) => kind !== 'unseen')
@@ -200,6 +207,7 @@ function judge(
       : items.length > 0 || isBaseUnknown
         ? 'unknown'
         : 'ready',
+    ...(isUnrecorded && { isUnrecorded }),
     trials: newTrials(change).map(({ id, subject, untilMs }) => ({
       id,
       subject: subject === undefined ? null : printSubject(subject),
@@ -221,6 +229,18 @@ function judge(
     summary: summarizeChange(change),
   }
   return { result, items }
+}
+
+function itemsWithoutRecord(
+  change: Change,
+  items: readonly ListedItem<ChangeSituation>[],
+): readonly ListedItem<ChangeSituation>[] {
+  return [
+    ...items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval),
+    ...change.touched.flatMap((namespace) =>
+      unjudgedPolicyItems(change, namespace).map((item) => ({ ...item, namespace })),
+    ),
+  ]
 }
 
 function describeAdded({ after, lingering = after }: Change, decision: Decision): ChangedDecision {

@@ -51,6 +51,8 @@ export type ReviewOptions = TeamOptions & {
   readonly failOn?: readonly ('unused' | 'unapplied')[] | undefined
   /** The files that the user named as the cluster's objects. */
   readonly objectFiles?: readonly string[] | undefined
+  /** Set if the user has named no record. Only what needs no traffic is then judged. */
+  readonly isUnrecorded?: boolean | undefined
   /** Fills `access` and `decisions` of the report. */
   readonly listsAccess?: boolean | undefined
 }
@@ -61,6 +63,8 @@ export type Outcome = Omit<Review, 'items'> &
     /** The directions whose default deny is still only assumed. */
     readonly assumed: ClosedDirections
     readonly edited: Edited
+    /** Set if only what needs no traffic was judged. */
+    readonly isUnrecorded?: true
     /** Set if the decisions concerned only blocked connections. */
     readonly isRepair?: boolean
     /** The patterns of the undeclared connections between workloads that an id has allowed. */

@@ -36,6 +36,7 @@ import { describeItem, type ReviewItem } from './describe-item'
 import { describeTrial, type TrialReport } from './describe-trial'
 import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
+import { unmatchedNotes } from './unmatched-notes'
 
 export type ReviewStatus = 'ready' | 'not-ready' | 'unknown'
 
@@ -104,12 +105,15 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const covered = coveredTimeOf(coverage, period)
   const blind = blindFindings(view, setting.findings)
   const lacksFlows = period === undefined && !isSilenceAccepted(view)
-  const ofFiles = statusOf(
-    view,
-    items.filter((item) => !isViolatedBesideFiles(item)),
-    setting,
-    blind.length > 0 || lacksFlows,
-  )
+  const { isUnrecorded = false } = outcome
+  const ofFiles = isUnrecorded
+    ? statusWithoutRecord(items)
+    : statusOf(
+        view,
+        items.filter((item) => !isViolatedBesideFiles(item)),
+        setting,
+        blind.length > 0 || lacksFlows,
+      )
   const unapplied = unappliedOf(namespace, setting.files.get(namespace) ?? input, setting)
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && !input.isApplied && unapplied?.length !== 0
   const { decided, obsolete } = countNeeds(view.needs.map(view.standingOf))
@@ -120,6 +124,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     isStarted: setting.isStarted,
     affectsStatus:
       setting.isStarted ||
+      (isUnrecorded && !input.isApplied) ||
       (!judged.has(namespace) &&
         (ofFiles === 'not-ready' || isViolated || items.some(({ section }) => section === 'guarantee'))) ||
       (failsAsUnapplied && unapplied !== null),
@@ -142,7 +147,8 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     findings: [
       ...blind,
       ...objectNotes(setting.applied),
-      ...(lacksFlows && judged.has(namespace) && !items.some(isBlocking) ? [silenceNote(view)] : []),
+      ...(isUnrecorded ? unmatchedNotes(view) : []),
+      ...(lacksFlows && !isUnrecorded && judged.has(namespace) && !items.some(isBlocking) ? [silenceNote(view)] : []),
       ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting),
     ],
     written: [...(outcome.edited.paths.get(namespace) ?? [])]
@@ -195,6 +201,10 @@ const itemsByNamespace = memoize(({ items }: Outcome) => {
   for (const item of items) for (const namespace of namespacesOfItem(item)) addToGroup(found, namespace, item)
   return found
 })
+
+function statusWithoutRecord(items: readonly Item[]): ReviewStatus {
+  return items.some(({ kind }) => kind === 'denied' || kind === 'open') ? 'not-ready' : 'unknown'
+}
 
 /** The standings decide about the needs. The items add only what concerns the rules and the record. */
 function statusOf(

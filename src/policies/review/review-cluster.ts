@@ -6,7 +6,7 @@ import type { Context } from '#diagnosis/context/context'
 import { QueryError } from '#diagnosis/context/query-error'
 import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { type Assessor, createAssessor } from '#policies/assessment/assess-cluster'
+import { type Assessor, type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence, type Evidence } from '#policies/assessment/collect-evidence'
 import { closedToday } from '#policies/assessment/denied-today'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
@@ -26,6 +26,7 @@ import type { FlowQuery } from '#policies/record/flow-query'
 import { blockedOf } from '#policies/standing/blocked'
 import { directions } from '#policies/standing/judge-need'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
+import { judgeUnrecorded } from './judge-unrecorded'
 import { keepClusterClosed } from './keep-cluster-closed'
 import { namespacesToStart } from './namespaces-to-start'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
@@ -112,6 +113,7 @@ function reviewOne(evidence: Evidence, setting: Setting, namespace: string): Clu
   }
   const workspace = new Map([[namespace, input], ...neighborsOf(alone, setting)])
   const given = setting.assess(workspace, judged)
+  if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
   const outcome = input.isApplied ? judgeApplied(given, [namespace], setting) : closeNamespaces(given, judged, setting)
   return {
     ...outcome.edited,
@@ -159,6 +161,7 @@ function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
   // These are usually the started ones, and the policies are then compiled only once.
   const written = [...workspace].flatMap(([name, input]) => (hasOwnPolicies(name, input) ? name : []))
   const given = setting.assess(workspace, new Set(written))
+  if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
   const isApplied = [...workspace.values()].some((input) => input.isApplied)
   const wanted = namespacesToStart(given, setting.start ?? [])
   const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
@@ -191,6 +194,20 @@ function reviewAll(evidence: Evidence, setting: Setting): ClusterReview {
     outcome,
     reports,
     isCluster: true,
+    input: { evidence, findings: setting.findings, applied: setting.applied },
+  }
+}
+
+function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting: Setting): ClusterReview {
+  const outcome = judgeUnrecorded(given, setting)
+  const { edited, assessment } = outcome
+  return {
+    ...edited,
+    outcome,
+    reports: [...evidence.namespaces].map((name) =>
+      reportNamespace(outcome, name, { ...setting, files: edited.workspace, isStarted: assessment.judged.has(name) }),
+    ),
+    isCluster: setting.namespace === undefined,
     input: { evidence, findings: setting.findings, applied: setting.applied },
   }
 }

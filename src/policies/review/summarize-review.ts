@@ -54,7 +54,9 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
   const { assessment } = outcome
   const { today, clusterNeeds, standingOf } = assessment
   const scope = isCluster ? undefined : new Set(reports.map(({ namespace }) => namespace))
-  const closing = reports.filter(({ namespace, isStarted }) => isStarted || assessment.judged.has(namespace))
+  const closing = reports.filter(
+    ({ namespace, isStarted }) => outcome.isUnrecorded || isStarted || assessment.judged.has(namespace),
+  )
   const views = closing.map(({ namespace }) => viewOf(assessment, namespace))
   const decisions = [...new Map(views.map(({ input }) => [input.decisions.path, input.decisions])).values()]
   const files = measureExposure(assessment, scope)

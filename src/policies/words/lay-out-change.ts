@@ -36,11 +36,15 @@ export type ChangeLayout = {
 }
 
 export function layOutChange(change: ChangeReview, layout: ChangeLayout): readonly Block[] {
-  const { status, exposure, items, findings } = change
+  const { status, exposure, items, findings, isUnrecorded = false } = change
   const access = foldAccess(change.access)
   const hasGain = exposure && JSON.stringify(exposure.applied) !== JSON.stringify(exposure.files)
   return [
-    verdictBlock(status, [...wordWeakenedGuarantees(change.summary.patterns), ...wordHeadline(change, access)]),
+    verdictBlock(status, [
+      ...(isUnrecorded ? ['No traffic was checked.'] : []),
+      ...wordWeakenedGuarantees(change.summary.patterns),
+      ...wordHeadline(change, access),
+    ]),
     ...field('Wrote', wordWritten(layout.written)),
     gap,
     ...layOutSummary(change, access),
@@ -53,7 +57,7 @@ export function layOutChange(change: ChangeReview, layout: ChangeLayout): readon
         ]
       : []),
     ...layOutProblems(items, layout.isWide),
-    ...layOutAccess(access, layout.isWide),
+    ...layOutAccess(access, layout.isWide, !isUnrecorded),
     gap,
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutNextSteps(items, layout),
@@ -110,13 +114,15 @@ function countWideRules(wide: ChangeSummary['wide']): number {
 }
 
 function layOutSummary(
-  { summary, decisions, trials }: ChangeReview,
+  { summary, decisions, trials, isUnrecorded }: ChangeReview,
   access: readonly FoldedAccess[],
 ): readonly Block[] {
   const all = Number.POSITIVE_INFINITY
   // A recorded connection that only the next pods lose is an item, and is not among those that stop.
   const losesOnlyUnused =
-    access.some(({ change }) => change !== 'added') && access.every(({ lastUsed }) => lastUsed === undefined)
+    !isUnrecorded &&
+    access.some(({ change }) => change !== 'added') &&
+    access.every(({ lastUsed }) => lastUsed === undefined)
   const unproven = (result: DenialResult): readonly string[] =>
     wordUnprovenDenials(
       decisions.flatMap((one) => (one.verb === 'deny' && one.result === result ? { ...one, result } : [])),
@@ -235,7 +241,7 @@ function layOutProblems(items: readonly ChangeItem[], isWide: boolean): readonly
 
 const maxRows = 30
 
-function layOutAccess(access: readonly FoldedAccess[], isWide: boolean): readonly Block[] {
+function layOutAccess(access: readonly FoldedAccess[], isWide: boolean, hasRecord: boolean): readonly Block[] {
   const table = (change: FoldedAccess['change'], text: string, lastUse?: string): readonly Block[] => {
     const all = access
       .filter((row) => row.change === change)
@@ -256,8 +262,8 @@ function layOutAccess(access: readonly FoldedAccess[], isWide: boolean): readonl
   }
   return [
     ...table('added', 'Access gained'),
-    ...table('removed', 'Access lost', 'LAST USED'),
-    ...table('changed', 'Ports changed', 'LAST USE OF A LOST PORT'),
+    ...table('removed', 'Access lost', hasRecord ? 'LAST USED' : undefined),
+    ...table('changed', 'Ports changed', hasRecord ? 'LAST USE OF A LOST PORT' : undefined),
   ]
 }
 

@@ -162,7 +162,7 @@ function comparesFiles({ hasFiles, status }: Review): boolean {
   return hasFiles && status !== 'not-started'
 }
 
-function layOutExposure(review: Review): Block {
+export function layOutExposure(review: Review): Block {
   const { applied, files } = review.exposure
   const differs = applied.pairs !== files.pairs || applied.internetClients !== files.internetClients
   const heading = review.summary.stopping.undecided.length === 0 ? 'with these policies' : 'with the rules so far'

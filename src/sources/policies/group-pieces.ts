@@ -5,7 +5,7 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
-import { inNamespace, isClusterWide, isNetworkPolicy, namespaceOf } from '#policies/files/policy-manifest'
+import { inNamespace, isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Marks, markOfPiece, supersededPieces } from './applied-marks'
@@ -36,6 +36,8 @@ export type Repository = Traced & {
   readonly listedPaths: readonly string[]
   readonly marks: Marks
   readonly applied: Cluster
+  /** Set if `applied` has the repository's own manifests, and so shows where those without a namespace go. */
+  readonly isOwnCluster?: boolean
   /** The repository before a change or an edit. */
   readonly base?: Repository | undefined
 }
@@ -139,10 +141,13 @@ export const isUnplaced = (object: RawObject): boolean =>
   !isClusterWide(object) && (namespaceOf(object) ?? unplaced) === unplaced
 
 /** Whether the objects of a piece that name no namespace go to this one. */
-export function claims({ directory, root, pieces }: Repository, piece: Piece, { namespace, isOnly }: Scope): boolean {
+export function claims(repository: Repository, piece: Piece, { namespace, isOnly }: Scope): boolean {
+  const { directory, root, pieces, isOwnCluster } = repository
   const [top] = piece.slots
   const given = top?.namespace ?? (piece.by ?? piece.installed)?.namespace
   if (top === undefined || given !== undefined) return given === namespace
+  const placed = isOwnCluster ? placementsIn(repository)(piece) : []
+  if (placed.length === 1) return placed[0] === namespace
   const [named, second] = namespacesIn(piece)
   if (isOnly && piece.by === undefined && isWithin(top.directory, directory) && piece.objects.some(isUnplaced))
     return true
@@ -158,6 +163,15 @@ export function claims({ directory, root, pieces }: Repository, piece: Piece, { 
     only === piece && other === undefined && !pieces.some((one) => one !== piece && namespacesIn(one).has(namespace))
   )
 }
+
+/** The namespaces whose applied objects include one that a piece leaves without a namespace. */
+const placementsIn = memoize(({ marks }: Repository) =>
+  memoize(({ objects }: Piece): readonly string[] =>
+    [...marks].flatMap(([namespace, applied]) =>
+      objects.some((one) => isUnplaced(one) && applied.has(keyOfObject(inNamespace(one, namespace)))) ? namespace : [],
+    ),
+  ),
+)
 
 /** Any text of a kustomization can be a path, such as that of a patch or of `KEY=PATH` in a generator. */
 function filesOf({ files, directory, spec = {}, kustomization }: Slot): readonly string[] {

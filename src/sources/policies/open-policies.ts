@@ -66,6 +66,8 @@ export type OpenOptions = ReadOptions &
     readonly meantFor?: string
     /** The files that have the state of the cluster. The repository does not deploy them. */
     readonly snapshots?: readonly string[] | undefined
+    /** Set if the applied objects are the repository's own manifests. */
+    readonly isOwnCluster?: boolean
     /** Set for both sides of a change. */
     readonly tree?: Tree
     /** Set for its head. */
@@ -97,10 +99,12 @@ export async function openPolicies(
   await rejectUnreachable(given)
   if (isFile(given)) throw badArgument(`${given} is a file; specify the directory of the policies`)
   const opened = await readDirectory(given, options)
+  // As with kubectl, manifests without a namespace go to `default`.
+  const usual = only ?? (options.isOwnCluster && options.marks?.has('default') ? 'default' : undefined)
   const renderings = new Map<string, ReturnType<typeof renderNamespace>>()
   const scopeOf = (namespace: string, candidate: number): Scope => ({
     namespace,
-    isOnly: namespace === only,
+    isOnly: namespace === usual,
     candidate,
   })
   const render = (namespace: string, candidate: number): ReturnType<typeof renderNamespace> =>
@@ -134,6 +138,7 @@ export async function openPolicies(
 async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const {
     meantFor,
+    isOwnCluster = false,
     marks = new Map(),
     applied = emptyCluster,
     releases = [],
@@ -163,7 +168,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<Opened> {
   const state = await readDirectoryState(directory, isRead)
   const rejectChanges: Opened['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
-  const surroundings = { root, directory, marks, applied, base, listedPaths: settings.paths }
+  const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
   const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
   const plain = await readPolicyFiles(given, mayRead, isSkipped).then(
     (files) => {

@@ -1,0 +1,33 @@
+/** Reads the manifests of the reviewed directory as the cluster, for a review that has neither a record nor other objects. */
+
+import { badArgument } from '#base/failure'
+import { isDirectory } from '#sources/optional-files'
+import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
+import { readFrom } from '#sources/read-from'
+import type { ReadOptions } from '#sources/read-text'
+import type { LoadedObjects } from '../input/read-inputs-objects'
+
+type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & { readonly base?: string }
+
+/** For a change, the objects are those of its base. `doubts` name what was left out. */
+export async function readOwnObjects(
+  directory: string,
+  { base, charts, download, values }: Flags,
+): Promise<{ readonly objects: LoadedObjects; readonly doubts: readonly string[] }> {
+  const trees = base === undefined ? undefined : await pairTrees(base, directory)
+  const path = trees?.base.directory ?? directory
+  const remedy = 'name the directory of your manifests, or add --context, --from, --broker or --flows'
+  if (!isDirectory(path)) throw badArgument(`${path} is not a directory; ${remedy}`)
+  const { value: cluster, findings } = await readFrom([path], {
+    charts,
+    download,
+    values: trees === undefined ? values : pathsInBase(values, trees.base, trees.head),
+    isRepository: true,
+  })
+  const doubts = findings
+    .filter(({ code }) => code === 'source.unit-skipped')
+    .map(({ message, hint }) => (hint === undefined ? message : `${message}; ${hint}`))
+  if (cluster.pods.size + cluster.workloads.size === 0)
+    throw badArgument([`${path} has no workload`, ...doubts, remedy].join('; '))
+  return { objects: { cluster, findings, namespace: 'default' }, doubts }
+}

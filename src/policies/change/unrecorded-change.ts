@@ -1,0 +1,74 @@
+/** What a change must answer for if the review has no record. */
+
+import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import { joinWithLimit } from '#base/text'
+import { textOfPeer } from '#network/policy/evaluate/peer-text'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { policiesByName } from '#policies/files/deployed-state'
+import type { Item, ListedItem } from '#policies/items/item'
+import { portMatchTitle, selectorText } from '#policies/items/rule-titles'
+import { isDeclaredCall } from '#policies/review/judge-unrecorded'
+import type { Change } from './assess-change'
+import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
+import { closedDirections } from './isolation'
+import { riskItem } from './risk-item'
+import { effectOf, type Side } from './side'
+
+/** Whether an item counts without a record. If the base was written from one, the job may have lost its broker, and all do. */
+export function countsWithoutRecord(change: Change, { situation, namespace, connections }: ListedItem): boolean {
+  const { base, before, after } = change
+  if (isWrittenFromRecord(base)) return true
+  if (situation.kind === 'connection-denied') return connections.some((need) => isDeclaredCall(after.enforced, need))
+  if (situation.kind !== 'access-lost-unrecorded')
+    return !['workload-unseen', 'record-incomplete', 'rule-wide'].includes(situation.kind)
+  // Only a record can show that a new default deny is safe.
+  const closed = closedDirections(viewOf(before.enforced, namespace))
+  return closedDirections(viewOf(after.enforced, namespace)).some((direction) => !closed.includes(direction))
+}
+
+/** Returns an item for the edits of policies whose effect the workloads of the input may not show. */
+export function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<AccessLostUnrecorded>[] {
+  const changed = [...change.policies].filter(([, { meta }]) => meta.namespace === namespace)
+  if (changed.length === 0) return []
+  const [before, after] = [viewOf(change.before.lasting, namespace), viewOf(change.after.lasting, namespace)]
+  const lacksWorkloads = [before, after].every(({ inventory }) => !inventory.byLabel.has(namespace))
+  const kept = rulesOf(after)
+  const lost = isWrittenFromRecord(change.base) ? [...rulesOf(before)].filter(([rule]) => !kept.has(rule)) : []
+  const names = lacksWorkloads ? changed.map(([name]) => name) : [...new Set(lost.map(([, name]) => name))]
+  if (names.length === 0) return []
+  const gap = lacksWorkloads
+    ? `the input has no workload in ${namespace}; add --context or --from`
+    : 'the base has rules that were written from a record; add --broker or --flows'
+  return riskItem<AccessLostUnrecorded>(after, {
+    kind: 'unseen',
+    meaning: 'edited without a record',
+    extent: changed.map(([, policy]) => effectOf(policy)),
+    title: `the input cannot show what the change to ${joinWithLimit(names, 3)} does to traffic`,
+    situation: { kind: 'access-lost-unrecorded', hasFlows: false, silent: [], unknown: [], gaps: [gap] },
+  })
+}
+
+/** Maps each combination of a subject, a peer and a port that a rule allows to the name of its policy. */
+function rulesOf({ policies, context }: Assessed): ReadonlyMap<string, string> {
+  const found = new Map<string, string>()
+  for (const policy of policies) {
+    const subject = `${policy.direction} ${selectorText(context.cluster, policy)}`
+    for (const { peers, ports } of policy.rules.filter(({ action }) => action === 'allow'))
+      for (const peer of peers === 'any' ? [peers] : peers.map(textOfPeer))
+        for (const port of ports === 'any' ? [ports] : ports.map(portMatchTitle))
+          found.set(`${subject} ${peer} ${port}`, printRef(policy.source.object))
+  }
+  return found
+}
+
+const commentOfRecordedRule = /\d connections? (?:on|from) \d{4}-\d\d-\d\d/
+
+/** The comment of a rule has the dates of its connections. A render has no comments, so there Portolan's label counts. */
+const isWrittenFromRecord = memoize(({ workspace, policies }: Side): boolean => {
+  const texts = [...new Set([...workspace.values()].map(({ files }) => files))].flatMap((files) => [...files.values()])
+  if (texts.some((text) => text.includes('[review '))) return texts.some((text) => commentOfRecordedRule.test(text))
+  return [...policiesByName(policies).values()].some(
+    ({ meta }) => meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+  )
+})

@@ -1,0 +1,147 @@
+/** The review without a record. It judges the policies as they are, and neither assumes nor writes a default deny. */
+
+import { groupBy } from '#base/group-by'
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { statesOfReview } from '#policies/assessment/judge-guarantees'
+import { type Assessed, hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
+import { choiceVerbs } from '#policies/items/choices'
+import { appliedOpenItems } from '#policies/items/codes/applied-policy-open'
+import { admittedItems } from '#policies/items/codes/connection-admitted'
+import { deniedItems } from '#policies/items/codes/connection-denied'
+import { unknownItem } from '#policies/items/codes/connection-unknown'
+import { bypassItems } from '#policies/items/codes/default-deny-bypassed'
+import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
+import { sharedExceptItems } from '#policies/items/codes/rule-except'
+import { openItems } from '#policies/items/codes/rule-open'
+import { forgottenTrialItems } from '#policies/items/codes/trial-forgotten'
+import type { Item } from '#policies/items/item'
+import type { Situation } from '#policies/items/list-items'
+import { patternItems, patternsInScope } from '#policies/items/pattern-items'
+import { type Need, namespacesOf, subjectOf } from '#policies/needs/need'
+import { applyDecisions } from '#policies/plans/apply-decisions'
+import { type Choices, reasonsOf } from '#policies/plans/choose-items'
+import { decidePatterns, rejectBrokenGuarantees } from '#policies/plans/decide-patterns'
+import { joinPaths } from '#policies/plans/edit-workspace'
+import { directions } from '#policies/standing/judge-need'
+import type { Outcome } from './close-namespaces'
+
+type Setting = Choices & { readonly assess: Assessor; readonly namespace?: string | undefined }
+
+export function judgeUnrecorded(given: ClusterAssessment, options: Setting): Outcome {
+  const setting = { ...options, reason: undefined, reasons: reasonsOf(options) }
+  const { assess, namespace } = setting
+  const judged = new Set(
+    [...given.namespaces].filter((name) => directions.some((one) => hasDefaultDeny(viewOf(given, name), one))),
+  )
+  const stated = decidePatterns(given, judged, setting)
+  const before = listUnrecorded(assess(stated?.workspace ?? given.workspace, judged), namespace)
+  const ids = { ...setting, ...stated?.ids }
+  rejectChoicesForRecord(ids)
+  const hasIds = choiceVerbs.some((verb) => ids[verb]?.length)
+  const { workspace, paths } = hasIds ? applyDecisions(before, ids, assess, []) : before.edited
+  const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
+  const { assessment } = after
+  rejectBrokenGuarantees(before.assessment, assessment)
+  const ofPatterns = patternsInScope(assessment, namespace).flatMap((pattern) =>
+    patternItems(assessment, pattern, statesOfReview(assessment)),
+  )
+  return {
+    ...after,
+    items: [...after.items, ...ofPatterns],
+    allowedNow: stated?.allowed ?? [],
+    edited: { workspace, paths: joinPaths(stated?.paths ?? new Map(), paths) },
+  }
+}
+
+function rejectChoicesForRecord({ allow = [], remove = [] }: Choices): void {
+  const [flag] = [
+    ...allow.filter((id) => id === 'usual' || id === 'all').map((id) => `--allow ${id}`),
+    ...remove.map((id) => `--remove ${id}`),
+  ]
+  if (flag !== undefined) throw badRequest(`${flag} needs recorded traffic; add --flows FILE or --broker URL`)
+}
+
+/** The directions that have a default deny, whether it comes from the files or from the cluster. */
+function closedIn(view: Assessed): readonly Direction[] {
+  const asApplied: Assessed = { ...view, input: { ...view.input, isApplied: true } }
+  return directions.filter((direction) => hasDefaultDeny(asApplied, direction))
+}
+
+/** Returns the outcome without any decision. `only` is the namespace that the user has named. */
+function listUnrecorded(assessment: ClusterAssessment, only: string | undefined): Outcome {
+  const views = [...assessment.namespaces].map((name) => viewOf(assessment, name))
+  const items = views.flatMap((view) => {
+    const { namespace, input } = view
+    // Scripts use `policy review -n NAME` to test that a namespace of the cluster is closed.
+    const lacksDefaultDeny = input.isApplied && namespace === only && closedIn(view).length === 0
+    const missing = lacksDefaultDeny ? [missingDefaultDeny(namespace, directions, false)] : []
+    return [...declaredItems(view), ...ruleItems(view), ...missing].map((item) => ({ ...item, namespace }))
+  })
+  return {
+    assessment,
+    closed: new Map(views.map((view) => [view.namespace, closedIn(view)])),
+    assumed: new Map(),
+    isUnrecorded: true,
+    items: [...items, ...forgottenTrialItems(views)],
+    taken: [],
+    settled: [],
+    leftOut: [],
+    edited: { workspace: assessment.workspace, paths: new Map() },
+  }
+}
+
+/** The rules that defeat a default deny or a denial. */
+function ruleItems(view: Assessed): readonly Item<Situation>[] {
+  const closed = closedIn(view)
+  return [
+    ...openItems(view, closed).filter(({ isAccepted }) => !isAccepted),
+    ...admittedItems(view),
+    ...appliedOpenItems(view, closed),
+    ...bypassItems(view, closed),
+    ...sharedExceptItems(view),
+  ].map(withoutRemoval)
+}
+
+/** Returns the item without the choice to delete its rules, because only a record shows what uses them. */
+export function withoutRemoval<Listed extends Item>(item: Listed): Listed {
+  return item.parts.length === 0 ? item : { ...item, choices: item.choices.filter(({ verb }) => verb !== 'remove') }
+}
+
+/** The declared connections that the policies deny, or may deny. */
+function declaredItems(view: Assessed): readonly Item<Situation>[] {
+  const declared = view.needs.filter(
+    (need) => isDeclaredCall(view, need) && namespaceOfItem(view, need) === view.namespace,
+  )
+  const denied = declared.filter((need) => view.standingOf(need) === 'denied')
+  const unknown = view.policies.length === 0 ? [] : declared.filter((need) => view.standingOf(need) === 'unknown')
+  return [
+    ...deniedItems(view, denied).map((item) => ({ ...item, takenBy: undefined, section: 'question' as const })),
+    ...[...groupBy(unknown, (need) => view.verdictOf(need).why ?? '')].map(([why, needs]) =>
+      unknownItem(view, needs, why),
+    ),
+  ]
+}
+
+/** Whether a setting states the connection. Every workload is assumed to use cluster DNS, which counts only if it calls something. */
+export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>, need: Need): boolean {
+  const { owner } = need.source
+  if (!need.group?.isStandard || owner === undefined) return isStated(need)
+  return (clusterNeeds.byNamespace.get(owner.namespace) ?? []).some(
+    (one) => one.source.owner === owner && isStated(one),
+  )
+}
+
+function isStated({ reasons, group, source, target }: Need): boolean {
+  const awaitsSecondReplica = source.owner === target.owner && source.owner?.running.size === 1
+  return reasons.size > 0 && !group?.isStandard && !awaitsSecondReplica
+}
+
+/** The first reviewed namespace whose policies stand in the way, or else that of either end. */
+function namespaceOfItem({ verdictOf, namespaces }: Assessed, need: Need): string | undefined {
+  const denying = verdictOf(need).obstacles.flatMap(
+    ({ direction }) => subjectOf(need, direction).owner?.namespace ?? [],
+  )
+  return [...denying, ...namespacesOf(need), ...namespaces].find((name) => namespaces.has(name))
+}

@@ -1,0 +1,84 @@
+/** Lays out a review without a record: what the policies allow and cut, and what a record would add. */
+
+import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
+import type { NamespaceReport } from '#policies/review/report-namespace'
+import type { Review } from '#policies/review/summarize-review'
+import { isUnmatchedNote } from '#policies/review/unmatched-notes'
+import type { AnyItem } from './item-words'
+import { layOutItems } from './lay-out-items'
+import { layOutExposure, layOutFindings, listedItems, type ReviewLayout } from './lay-out-review'
+import { type Block, field, gap } from './layout'
+import { layOutPatternSummary } from './pattern-words'
+import { counted, firstLines } from './phrases'
+import { verdictBlock, wordAccepted, wordFinding, wordWideAccess, wordWritten } from './summary-words'
+import { layOutTrials } from './trial-words'
+
+export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly Block[] {
+  const { status, reports, summary } = review
+  const limit = layout.isWide ? Number.POSITIVE_INFINITY : 6
+  const placed = listedItems(review)
+  const unmatched = reports.flatMap(({ findings }) =>
+    findings.filter(isUnmatchedNote).flatMap((one) => wordFinding(one).slice(0, 1)),
+  )
+  const withWarnings = reports.map((report) => ({
+    ...report,
+    affectsStatus: true,
+    findings: report.findings.filter((finding) => !isUnmatchedNote(finding)),
+  }))
+  const trials = new Map(reports.flatMap((report) => report.trials).map((trial) => [trial.id, trial]))
+  return [
+    verdictBlock(status, [
+      'No traffic was checked.',
+      ...wordProblems(placed.map(({ item }) => item)),
+      wordClosed(reports),
+    ]),
+    ...field('Wrote', wordWritten(layout.written)),
+    ...field('Deleted', layout.deleted),
+    ...layOutItems(placed, layout),
+    gap,
+    layOutExposure(review),
+    gap,
+    ...field('Open', wordOpenNamespaces(reports, limit)),
+    ...field('Wide', firstLines(wordWideAccess(summary.wide, limit), limit)),
+    ...field('No match', firstLines([...new Set(unmatched)], limit)),
+    ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), limit)),
+    ...layOutPatternSummary(summary.patterns, limit, false),
+    ...layOutFindings({ ...review, reports: withWarnings }, layout.isWide),
+    gap,
+    ...field('Next', layout.recordingAdvice ?? []),
+    ...layOutTrials([...trials.values()]),
+  ]
+}
+
+function wordProblems(items: readonly AnyItem[]): readonly string[] {
+  const withCode = (code: AnyItem['code']): readonly AnyItem[] => items.filter((item) => item.code === code)
+  const violated = withCode('guarantee-violated').length
+  const cut =
+    withCode('connection-denied').flatMap(({ connections }) => connections).length + withCode('pattern-denied').length
+  const open = withCode('rule-open').length
+  return [
+    violated > 0 && `${counted(violated, 'guarantee is', 'guarantees are')} violated.`,
+    cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied.`,
+    open > 0 && `${counted(open, 'rule is', 'rules are')} open.`,
+  ].filter((text) => text !== false)
+}
+
+function wordClosed(reports: readonly NamespaceReport[]): string {
+  const closed = reports.filter(({ directions }) => directions.length > 0).length
+  const [first] = reports
+  if (first === undefined) return 'The input has no namespace.'
+  if (reports.length === 1) return `Namespace ${first.namespace} has ${closed === 1 ? 'a' : 'no'} default deny.`
+  return `${closed} of ${counted(reports.length, 'namespace')} ${closed === 1 ? 'has' : 'have'} a default deny.`
+}
+
+function wordOpenNamespaces(reports: readonly NamespaceReport[], maxNames: number): readonly string[] {
+  const open = reports.filter(({ directions }) => directions.length < 2)
+  return [...groupBy(open, ({ directions }) => directions[0])].map(([closed, same]) => {
+    const names = joinWithLimit(
+      same.map(({ namespace }) => namespace),
+      maxNames,
+    )
+    return closed === undefined ? `${names}: no default deny` : `${names}: a default deny only for ${closed}`
+  })
+}

@@ -1,0 +1,122 @@
+/** `policy review` and `--base` with neither flows nor a broker. */
+import { readdirSync, rmSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { deployment, statedCluster } from '../support/stated-cluster'
+
+const policy = (name: string, spec: string): string =>
+  `---\napiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {namespace: shop, name: ${name}}\nspec: {${spec}}\n`
+const defaultDeny = policy('deny', 'podSelector: {}, policyTypes: [Ingress]')
+const dbAdmits = (client: string): string =>
+  policy(
+    client,
+    `podSelector: {matchLabels: {app: db}}, ingress: [{from: [{podSelector: {matchLabels: {app: ${client}}}}], ports: [{port: 8080}]}]`,
+  )
+const closed = defaultDeny + dbAdmits('api')
+const workloads = `${deployment('shop/web')}${deployment('shop/db')}${deployment('shop/api').replace('image: x', 'image: x, env: [{name: DB_URL, value: "http://db:8080"}]')}---
+{apiVersion: v1, kind: Service, metadata: {namespace: shop, name: db}, spec: {selector: {app: db}, ports: [{port: 8080}]}}
+`
+
+/** In both versions, shop/api declares a call to shop/db. */
+function repository(head: string, base = head, edit = (text: string) => text) {
+  const files = statedCluster({ workloads: [], calls: [] })
+  for (const [side, policies] of Object.entries({ head, base })) {
+    files.write(`${side}/apps/workloads.yaml`, edit(workloads))
+    files.write(`${side}/network/policies.yaml`, edit(policies))
+  }
+  const review = (...words: string[]) => files.run('policy', 'review', './head', ...words)
+  const firstId = async () => JSON.parse((await review('-n', 'shop', '-o', 'json')).out).items[0].id
+  return { ...files, review, firstId, compare: (...words: string[]) => review('--base', './base', ...words) }
+}
+
+const ending = (code: number, text: string) => ({ code, out: expect.stringContaining(text) })
+
+describe('a repository', () => {
+  test.each([
+    ['no policy', '', 3, 'shop: no default deny'],
+    ['correct policies', closed, 3, 'shop: a default deny only for ingress'],
+    ['a peer that matches nothing', closed + dbAdmits('wbe'), 3, 'No match'],
+    ['a cut declared connection', defaultDeny, 1, '1 declared connection is denied'],
+    ['a cut in an open namespace', dbAdmits('web'), 1, '1 declared connection is denied'],
+    ['an open rule', closed + policy('all', 'podSelector: {}, ingress: [{}]'), 1, '1 rule is open'],
+  ])('with %s', async (_, policies, code, text) => {
+    expect(await repository(policies).review()).toMatchObject(ending(code, text))
+  })
+
+  test('a guarantee is judged without an assumed default deny, and is stored', async () => {
+    const { review } = repository(closed)
+    expect(await review('--deny', 'shop/web -> shop/db')).toMatchObject(ending(3, 'holds'))
+    await review('--deny', 'shop/web -> internet')
+    expect(await review()).toMatchObject(ending(1, '1 guarantee is violated'))
+  })
+
+  test.each([
+    ['id', 'closed', defaultDeny],
+    ['id', 'open', dbAdmits('web')],
+    ['pattern', 'closed', defaultDeny],
+    ['pattern', 'open', dbAdmits('web')],
+  ])('an allowed %s repairs a cut in the %s namespace, and closes nothing', async (form, _, policies) => {
+    const { review, firstId, compare } = repository(policies)
+    const word = form === 'id' ? await firstId() : 'shop/api -> shop/db:8080'
+    expect(await review('--allow', word)).toMatchObject({ code: 3, err: '' })
+    expect(JSON.parse((await compare('-o', 'json')).out).access).toMatchObject([{ change: 'added' }])
+  })
+
+  test('an open rule can be accepted, and cannot be removed', async () => {
+    const { review, firstId } = repository(closed + policy('all', 'podSelector: {}, ingress: [{}]'))
+    const id = await firstId()
+    expect((await review('--remove', id)).err).toContain('needs recorded traffic')
+    expect(await review('--allow', id)).toMatchObject(ending(3, 'everyone → every pod of shop'))
+  })
+
+  test.each(['--start=all', '--allow=usual', '--allow=all', '--direction=egress', '--web'])(
+    '%s is refused',
+    async (flag) => {
+      expect(await repository('').review(flag)).toMatchObject({
+        code: 2,
+        err: expect.stringContaining('needs recorded traffic'),
+      })
+    },
+  )
+})
+
+describe('a change', () => {
+  test.each([
+    ['changes nothing', closed, closed, 0, 'READY      No traffic was checked.'],
+    ['opens one connection', closed, closed + dbAdmits('web'), 0, 'Access gained'],
+    ['closes an undeclared connection', closed + dbAdmits('web'), closed, 0, 'Access lost'],
+    ['adds a workload', closed, closed + deployment('shop/new'), 0, 'No traffic was checked.'],
+    ['cuts a declared connection', closed, defaultDeny, 1, 'shop/api → shop/db:8080'],
+    ['lifts a default deny', closed, dbAdmits('api'), 1, 'is removed'],
+    ['closes a namespace', '', closed, 3, 'the record cannot show'],
+    ['edits a namespace without workloads', defaultDeny.replace('shop', 'pay'), '', 3, 'no workload in pay'],
+  ])('that %s', async (_, base, head, code, text) => {
+    expect(await repository(head, base).compare()).toMatchObject(ending(code, text))
+  })
+
+  test('that violates a guarantee fails', async () => {
+    const { write, compare } = repository(closed + dbAdmits('web'), closed)
+    for (const side of ['base', 'head']) write(`${side}/portolan-decisions.txt`, 'deny shop/web -> shop/db\n')
+    expect(await compare()).toMatchObject(ending(1, 'never shop/web -> shop/db'))
+  })
+
+  test('of manifests without a namespace is judged in default', async () => {
+    const { compare } = repository(defaultDeny, closed, (text) => text.replaceAll('namespace: shop, ', ''))
+    expect(await compare()).toMatchObject(ending(1, 'default/api → default/db:8080'))
+    expect(await compare('-n', 'pay')).toMatchObject({ code: 2, err: expect.stringContaining('the namespace pay') })
+  })
+
+  test('that deletes a rule from a record is unknown, although the repository lacks its client', async () => {
+    const { close, write, copyPolicies, path, run } = statedCluster({
+      workloads: ['shop/web', 'shop/db'],
+      calls: [['shop/web', 'shop/db', 8080]],
+    })
+    await close()
+    write('policies/workloads.yaml', deployment('shop/db'))
+    copyPolicies('base')
+    for (const file of readdirSync(path('policies/shop')))
+      if (file.includes('web')) rmSync(path(`policies/shop/${file}`))
+    expect(await run('policy', 'review', './policies', '--base', './base')).toMatchObject(
+      ending(3, 'written from a record'),
+    )
+  })
+})
