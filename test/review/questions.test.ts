@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { readTree } from '../support/read-tree'
 import { copyOfCase } from '../support/review-copy'
-import { type Call, statedCluster } from '../support/stated-cluster'
+import { type Call, deployment, statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api', 'shop/db', 'reports/viewer', 'reports/store']
 const usual: Call[] = [
@@ -181,4 +181,47 @@ test('a long review prints its first questions, and -o wide every item', async (
   expect(out.match(/^\d+ of \d+: /gm)).toHaveLength(3)
   expect(out).toMatch(/more questions.*^Next .* -i$/ms)
   expect((await company.print(...all, '-o', 'wide')).out.match(/--ask /g)).toHaveLength(25)
+})
+
+test('a wait outlasts a pattern that covers it, and can be denied meanwhile', async () => {
+  const { company, closed } = await closedByProposals(intrusion)
+  const pattern = 'reports/* -> shop/db:8080'
+  await company.review('--allow', pattern)
+  expect((await company.review('--remove', pattern)).waiting).toEqual(closed.waiting)
+  await company.review('--allow', pattern)
+  expect(await company.review('--deny', closed.waiting[0].id)).toMatchObject({
+    code: 1,
+    codes: ['connection-admitted'],
+  })
+})
+
+test('the repair of a waiting server that has moved does not end its wait', async () => {
+  const { company, closed } = await closedByProposals(upload)
+  company.record({
+    workloads,
+    objects,
+    calls: [...usual, upload, ['shop/api', '98.1.1.1 stats.example.net', 443, [9]]],
+  })
+  const [{ id }] = (await company.review()).items
+  expect(await company.review('--allow', id)).toMatchObject({ status: 'ready', waiting: closed.waiting })
+})
+
+test('one far address does not turn a range into the internet', async () => {
+  const pool = [1, 2, 3, ...lateDays].map((day): Call => ['shop/api', `52.216.1.${day}`, 443, [day]])
+  const { company, closed } = await closedByProposals(...pool, ['shop/api', '45.9.9.9', 443, [8]])
+  expect(closed.waiting).toMatchObject([{ title: 'shop/api → 45.9.9.9:443' }])
+  expect(await company.evaluate('shop/deploy/api', '77.1.1.1:443')).toBe(1)
+})
+
+test('a blocked name at the address of an allowed name is not said to fail', async () => {
+  const cilium = deployment('kube-system/cilium')
+    .replace('Deployment', 'DaemonSet')
+    .replace('name: c, image: x', 'name: cilium-agent, image: "cilium/cilium:v1.18.3"')
+  const twin: Call = ['shop/api', '21.1.1.1 stats.example.net', 443, [8]]
+  const company = statedCluster({ workloads, calls: [...usual, payments, twin], objects: cilium })
+  const { id, choices } = (await company.review(...all)).items.find(({ title }) => title.includes('stats.example.net'))
+  expect(choices.find(({ verb }) => verb === 'deny').risks).toMatchObject([{ kind: 'undone-by-name-rule' }])
+  const closed = await company.review(...all, '--allow', 'all', '--deny', id)
+  expect(closed.summary.denials).toMatchObject([{ id, result: 'unknown' }])
+  expect((await company.print()).out).toMatch(/may\s+stay\s+reachable/)
 })

@@ -82,6 +82,8 @@ export type Risk =
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
   /** The plugin cannot filter by name, so a rule for one of these servers of the same client can undo a denial. */
   | { readonly kind: 'undone-by-wide-rule' | 'undone-by-shared-address'; readonly servers: readonly string[] }
+  /** A plugin enforces a rule for a name by address, and the client also calls one of these names at the same address. */
+  | { readonly kind: 'undone-by-name-rule'; readonly servers: readonly string[] }
   /** These have no other rule, and fail until they get one. */
   | { readonly kind: 'cuts-others'; readonly connections: readonly string[] }
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }

@@ -1,4 +1,4 @@
-/** Without rules for names, the rule for one outside server can admit another that the same client calls on that port. */
+/** The rule for one outside server can admit another that the same client calls on that port. */
 
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
@@ -18,6 +18,15 @@ const maxCompared = 200
 
 /** Returns the risks that a denial of these needs is undone by the rule for a server that is still undecided. */
 export function risksOfDenial(setting: Setting, needs: readonly Need[]): readonly Risk[] {
+  if (canAllowNames(setting.context)) {
+    const others = needs
+      .slice(0, maxCompared)
+      .flatMap((need) => namesAtSameAddress(setting, need))
+      .filter((one) => !needs.includes(one))
+    return others.length === 0
+      ? []
+      : [{ kind: 'undone-by-name-rule', servers: [...new Set(others.map(({ target }) => target.title))] }]
+  }
   const sharing = new Set<string>()
   const wide = new Set<string>()
   for (const need of needs.slice(0, maxCompared))
@@ -29,9 +38,24 @@ export function risksOfDenial(setting: Setting, needs: readonly Need[]): readonl
   return wide.size === 0 ? [] : [{ kind: 'undone-by-wide-rule', servers: [...wide] }]
 }
 
+/** Returns the allowed names that have an address of this need. A rule for a name admits its addresses, whichever name the client means. */
+export function allowedNamesAt(setting: Setting, need: Need): readonly Need[] {
+  if (!canAllowNames(setting.context)) return []
+  return namesAtSameAddress(setting, need).filter((other) => setting.standingOf(other) === 'allowed')
+}
+
+/** Returns the calls of the same client to other names at an address of this need, unless the user has blocked those too. */
+function namesAtSameAddress({ clusterNeeds, standingOf }: Setting, need: Need): readonly Need[] {
+  const calls = isOutsideCall(need) ? (callsByPort(clusterNeeds).get(keyOfPort(need)) ?? []) : []
+  return calls
+    .slice(0, maxCompared)
+    .filter((other) => other !== need && other.target.kind === 'name' && sharesAddress(need, other))
+    .filter((other) => standingOf(other) === 'allowed' || standingOf(other) === 'denied')
+}
+
 /** Returns the undecided calls of the same client to other outside servers, on the same port. */
-function neighborsOf({ context, clusterNeeds, standingOf }: Setting, need: Need): readonly Need[] {
-  if (!isOutsideCall(need) || canAllowNames(context)) return []
+function neighborsOf({ clusterNeeds, standingOf }: Setting, need: Need): readonly Need[] {
+  if (!isOutsideCall(need)) return []
   const calls = callsByPort(clusterNeeds).get(keyOfPort(need)) ?? []
   return calls.slice(0, maxCompared).filter((other) => other !== need && standingOf(other) === 'denied')
 }
@@ -46,7 +70,7 @@ const callsByPort = memoize(({ all }: ClusterNeeds) => groupBy([...all.values()]
 
 const addressesOf = memoize(knownAddressesOf)
 
-export function sharesAddress(first: Need, second: Need): boolean {
+function sharesAddress(first: Need, second: Need): boolean {
   return (
     keyOfPort(first) === keyOfPort(second) &&
     addressesOf(first).some((address) => addressesOf(second).includes(address))

@@ -15,7 +15,8 @@ export function guaranteeFacts(
   const facts = needs.flatMap((need): readonly Fact[] => {
     const guarantee = guaranteeAgainst(view, need)?.text
     if (guarantee === undefined) return []
-    return [{ kind: 'against-guarantee', guarantee, exception: patternOfNeed(view.inventory, need) ?? null }]
+    const exception = patternOfNeed(view.inventory, need) ?? null
+    return [{ kind: 'against-guarantee', guarantee, exception: exception === guarantee ? null : exception }]
   })
   return facts.slice(0, maxPatterns)
 }

@@ -105,7 +105,7 @@ export function isDnsOfEveryone(connections: readonly Need[]): boolean {
   )
 }
 
-function isClusterDns({ group }: Need): boolean {
+export function isClusterDns({ group }: Need): boolean {
   return group?.key === used.key || group?.key === served.key
 }
 

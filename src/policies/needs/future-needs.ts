@@ -9,7 +9,7 @@ import { type AddressIdentity, isLinkLocal } from '#flows/identify-peer'
 import type { ObservedConnection } from '#policies/record/gather-flows'
 import type { Traffic } from '#policies/record/traffic'
 import { minPublicClients } from '#policies/rules/public-clients'
-import { cover, everyPublicClient, theInternet } from './address-ranges'
+import { cover, everyPublicClient, networkOf, theInternet } from './address-ranges'
 import { countUse } from './count-use'
 import { keepsChanging } from './keeps-changing'
 import type { MovedNames } from './moved-names'
@@ -107,7 +107,7 @@ function byAddress(needs: readonly Need[]): ReadonlyMap<string, readonly Observe
 function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: string, pool: readonly Need[]): void {
   const names = pool.filter(({ target }) => target.kind === 'name')
   const isManyNames = names.filter(({ facts }) => facts.every(({ days }) => days.size <= 2)).length >= minChanging.names
-  const members = isManyNames ? pool : pool.filter(({ target }) => target.kind !== 'name')
+  const members = isManyNames ? pool : withoutStrays(pool.filter(({ target }) => target.kind !== 'name'))
   const [first] = members
   if (first === undefined) return
   const addresses = byAddress(members)
@@ -140,6 +140,19 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
   const unrecorded = { kind: 'address', address: next, ...(isManyNames && { dnsName: 'any.invalid' }) } as const
   for (const [need] of isChanging ? groupBy(members, ({ source }) => source.owner).values() : [])
     Object.assign(addNeed(needs, { ...need, [side]: peer }), { group }).uses.push(...usesAt(sources, need, unrecorded))
+}
+
+/** Leaves out one or two public servers far from the small range of all others, which would turn that range into the internet. */
+function withoutStrays(pool: readonly Need[]): readonly Need[] {
+  if (pool[0]?.target.kind !== 'public') return pool
+  const networks = groupBy(pool, ({ target }) => {
+    const ip = parseIp(target.key)
+    return ip && printPrefix(networkOf(ip))
+  })
+  const main = [...networks.values()].reduce((most, one) => (one.length > most.length ? one : most))
+  const strays = pool.length - main.length
+  const isSmall = cover(main.map(({ target }) => target.key))?.widening !== theInternet
+  return isSmall && strays <= Math.min(2, main.length / 5) ? main : pool
 }
 
 /** Only the recent record shows that a port is public. Its rule then admits the earlier visitors too. */

@@ -21,6 +21,8 @@ export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | un
   readonly reason?: string | undefined
   /** The exceptions that write no rule, by the pattern of `deny` to which they belong. */
   readonly except?: Readonly<Record<string, readonly string[]>> | undefined
+  /** The ids that the user gave to decide for good. Patterns add further ids to `allow`, which must end no wait. */
+  readonly answers?: readonly string[] | undefined
   /** The reasons of single choices, by their id, `all` or `usual`. */
   readonly reasons?: ReadonlyMap<string, string> | undefined
 }
@@ -128,7 +130,7 @@ function itemToDecide(review: Review, { verb, id }: Choice, removesRules: boolea
       .map((one) => `--${one}`)
       .join(' or ')
     throw badRequest(
-      `--${verb} ${id}: ${item.title} is ${item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
+      `--${verb} ${id}: ${item.title} is ${item.situation.kind === 'connection-waiting' ? 'waiting' : item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
     )
   }
   if (earlier !== undefined) {

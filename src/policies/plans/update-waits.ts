@@ -8,14 +8,14 @@ import { printWait, removeDecisionLines, removeWaitLines } from '#policies/decis
 import { idOfNeed } from '#policies/decisions/ids'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { choiceVerbs } from '#policies/items/choices'
-import { canWait, type ListedItem } from '#policies/items/item'
+import { canWait, hasId, type ListedItem } from '#policies/items/item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import { type Choices, type Review, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
 import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
 import { findAllowedItem, findDecidedItem, needOfId } from './find-item'
 
-/** Returns choices in which each asked id is allowed too, because its rules are the same. */
+/** Returns choices in which each asked id is allowed too, because its rules are the same, and the other ids are the `answers`. */
 export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
   const { ask = [], allow = [] } = choices
   for (const id of ask) {
@@ -23,7 +23,8 @@ export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
     const other = choiceVerbs.find((verb) => choices[verb]?.includes(id))
     if (other !== undefined) throw badRequest(`--ask ${id} conflicts with --${other} ${id}; remove one of them`)
   }
-  return ask.length === 0 ? choices : { ...choices, allow: [...allow, ...ask] }
+  const answers = choiceVerbs.flatMap((verb) => choices[verb] ?? [])
+  return { ...choices, answers, ...(ask.length > 0 && { allow: [...allow, ...ask] }) }
 }
 
 /** Returns the item of an id that was given to `--ask`. It throws if that cannot wait. */
@@ -64,7 +65,10 @@ function waitLines(
 function endWaits(before: Review, after: ClusterAssessment, choices: Choices): Edited {
   const { decisions, workspace } = after
   if (decisions.waits.length === 0) return { workspace, paths: new Map() }
-  const ids = choiceVerbs.flatMap((verb) => choices[verb] ?? []).filter((id) => !choices.ask?.includes(id))
+  // Whoever restores a waiting connection, as after its server has moved, has not answered for it.
+  const isRepair = (id: string): boolean =>
+    choices.allow?.includes(id) === true && before.items.some((item) => item.kind === 'denied' && hasId(item, id))
+  const ids = (choices.answers ?? []).filter((id) => !isRepair(id))
   const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(decisions, need) !== undefined)
   const answered = [
     ...decisions.waits.filter(({ id }) => ids.includes(id)),

@@ -11,6 +11,7 @@ import { itemId } from '#policies/decisions/ids'
 import { evaluateUnrecorded, indexDenials } from '#policies/final/match-denial'
 import type { Result } from '#policies/final/replay-record'
 import { dnsProxyId } from '#policies/items/codes/dns-proxy-offered'
+import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { countUse } from '#policies/needs/count-use'
 import { homeOf, isGuessed, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
@@ -68,7 +69,8 @@ function resultOfNeed(assessment: ClusterAssessment, need: Need): Result {
   const { kind, isPartlyAllowed } = checkedVerdictOf(assessment, need)
   if (isPartlyAllowed && kind !== 'allowed' && isGuessed(need)) return 'unknown'
   if (kind === 'unknown') return 'unknown'
-  return isPartlyAllowed || assessment.isAdmittedLater(need) ? 'passes' : 'fails'
+  if (isPartlyAllowed || assessment.isAdmittedLater(need)) return 'passes'
+  return allowedNamesAt(assessment, need).length > 0 ? 'unknown' : 'fails'
 }
 
 /** The ids of the denials that name a recorded connection which the policies allow. */

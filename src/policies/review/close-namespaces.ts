@@ -15,6 +15,7 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { choiceVerbs } from '#policies/items/choices'
+import { withoutDnsDenial } from '#policies/items/codes/connection-denied'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { type ClosedDirections, listItems, type Situation } from '#policies/items/list-items'
@@ -278,6 +279,7 @@ function repair(
   rejectBrokenGuarantees(before.assessment, after.assessment)
   return {
     ...after,
+    items: after.items.map((item) => (closing.assumed.has(item.namespace) ? withoutDnsDenial(item) : item)),
     repeatable: repeatableOf(before, setting),
     edited: { workspace, paths: joinPaths(decided.paths, paths) },
     isRepair: true,

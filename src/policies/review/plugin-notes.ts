@@ -9,9 +9,12 @@ import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Cluster } from '#objects/model/cluster'
 import type { Assessed, NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { allowedNamesAt } from '#policies/items/neighbor-servers'
 
 export function pluginNotes(
-  assessed: NamespacePolicies & NamespaceFiles & Pick<Assessed, 'context' | 'needs' | 'today'>,
+  assessed: NamespacePolicies &
+    NamespaceFiles &
+    Pick<Assessed, 'context' | 'needs' | 'today' | 'clusterNeeds' | 'standingOf'>,
 ): readonly Finding[] {
   const { policyIndex, subjects, context, needs, namespace, inventory, endpointOf } = assessed
   const list = (names: readonly string[]): string => joinWithLimit([...new Set(names)].sort(), 3)
@@ -29,7 +32,16 @@ export function pluginNotes(
     const limitsNames = (own: ReturnType<typeof lookupsOf>): boolean => !!own.limitedBy && !own.isSeen('any.invalid')
     return policies.filter((one) => limitsNames(lookupsOf([one], of))).map(({ source }) => printRef(source.object))
   })
+  const exposed = needs
+    .filter((need) => assessed.standingOf(need) === 'decided')
+    .flatMap((need) =>
+      allowedNamesAt(assessed, need).map(
+        ({ target }) => `${need.source.title} → ${need.target.title} (like ${target.title})`,
+      ),
+    )
   return [
+    exposed.length > 0 &&
+      `a rule for a name admits its addresses, so a blocked server at the address of an allowed one may stay reachable: ${list(exposed)}`,
     proxied.length > 0 &&
       `the HTTP or other request rules of ${list(proxied)} were not evaluated, so an allowed connection can still get HTTP 403`,
     cancelled.length > 0 &&

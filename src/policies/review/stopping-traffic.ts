@@ -4,6 +4,7 @@ import { printDay } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf, denialsOf, isDecided, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { recordedTrafficOf } from '#policies/items/facts'
+import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { hasWorked, type Need, portTitle } from '#policies/needs/need'
 import type { NeedVerdict } from '#policies/standing/judge-need'
 import { checkedVerdictOf } from './checked-verdict'
@@ -33,9 +34,11 @@ export type StoppingTraffic = {
 export function findStoppingTraffic(assessment: ClusterAssessment, stops: (need: Need) => boolean): StoppingTraffic {
   const { clusterNeeds, standingOf } = assessment
   const verdictOf = (need: Need): NeedVerdict => checkedVerdictOf(assessment, need)
+  const mayPass = (need: Need): boolean =>
+    verdictOf(need).isPartlyAllowed || allowedNamesAt(assessment, need).length > 0
   // Any other unknown connection is an item, or an accepted risk.
   const isUncertain = (need: Need): boolean =>
-    (verdictOf(need).kind === 'unknown' || (verdictOf(need).kind === 'denied' && verdictOf(need).isPartlyAllowed)) &&
+    (verdictOf(need).kind === 'unknown' || (verdictOf(need).kind === 'denied' && mayPass(need))) &&
     isDecided(assessment, need)
   const applied = { ...assessment, ...assessment.today }
   const worksToday = (need: Need): boolean => checkedVerdictOf(applied, need).kind !== 'denied'

@@ -16,12 +16,12 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
         return `Allow ${these(effect.count)}. ${effect.count === 1 ? 'It works' : 'They work'} once you apply the files.`
       return `Allow ${these(effect.count)}. The policies then let ${effect.count === 1 ? 'it' : 'them'} through.`
     case 'block-connections':
-      if (risks.some(({ kind }) => kind === 'undone-by-wide-rule' || kind === 'undone-by-shared-address'))
+      if (risks.some((risk) => 'servers' in risk))
         return `Block ${these(effect.count)}, unless the rule for another server lets ${effect.count === 1 ? 'it' : 'them'} through.`
       if (effect.isBlocked) return `Keep ${these(effect.count)} blocked.`
       return `Block ${these(effect.count)}. ${effect.count === 1 ? 'It fails' : 'They fail'} once the policies are enforced.`
     case 'allow-addresses':
-      return `Allow only its ${effect.count === 1 ? 'recorded address' : `${effect.count} recorded addresses`}, ${joinWithLimit(effect.addresses, 3)}.`
+      return `Allow only its ${effect.count === 1 ? 'recorded address' : `${effect.count} recorded addresses`}, so far ${joinWithLimit(effect.addresses, 3)}.`
     case 'allow-ports':
       return `Allow only ${effect.ports.length === 1 ? 'port' : 'the ports'} ${joinWithLimit(effect.ports.map(String), 8)}.`
     case 'allow-internet':
@@ -130,6 +130,8 @@ export function wordRisk(risk: Risk): string {
       return `It also lets ${joinWithLimit(risk.connections, 5)} through, which you blocked.`
     case 'undone-by-wide-rule':
       return `The network plugin cannot filter by name. To keep it blocked, allow ${joinWithLimit(risk.servers, 3)} only by address.`
+    case 'undone-by-name-rule':
+      return `It shares an address with ${joinWithLimit(risk.servers, 3)}. A rule for a name admits the addresses of that name, whichever name the client has called.`
     case 'undone-by-shared-address':
       return `It shares an address with ${joinWithLimit(risk.servers, 3)}. The network plugin cannot filter by name, so it allows both or neither.`
     case 'next-member-fails':

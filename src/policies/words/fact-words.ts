@@ -76,7 +76,9 @@ export function wordFact(fact: Fact): readonly FactLine[] {
     case 'against-guarantee':
       return [
         note(`no id allows it, because of the guarantee: never ${fact.guarantee}`),
-        ...(fact.exception === null ? [] : [patternLine('to keep it working, state an exception:', fact.exception)]),
+        ...(fact.exception === null
+          ? [note('to keep it working, narrow or delete the line of that guarantee')]
+          : [patternLine('to keep it working, state an exception:', fact.exception)]),
       ]
     case 'trial-against-guarantee':
       return [note(`its trial would break the guarantee: never ${fact.guarantee}`)]

@@ -239,7 +239,7 @@ function wordBlocking({ topic, rows }: Question, { picks }: Answer, subject: str
     )
     const others =
       picks.filter(({ choice }) => choice.verb === 'deny').length > undone.length ? ' The others fail.' : ''
-    return `Mark ${subject} as unwanted. The rule for a wanted server still lets ${titles} through, so the review asks again.${others}`
+    return `Mark ${subject} as unwanted. The rule for a wanted server can still let ${titles} through.${others}`
   }
   return neighbors.length === 0
     ? 'Block them all. They fail once the policies are enforced.'

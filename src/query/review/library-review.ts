@@ -11,7 +11,7 @@ import type { FlowQuery } from '#policies/record/flow-query'
 import { queryFilesReview } from './review-files'
 import { type ClusterResult, type ReviewResult, resultOfReview } from './review-result'
 
-export type ReviewInputs = Omit<Choices, 'reasons'> &
+export type ReviewInputs = Omit<Choices, 'reasons' | 'answers'> &
   TeamOptions & {
     /** The files of one plain directory, with `portolan-decisions.txt` among them. Without any, the directory is new. */
     readonly files?: readonly TextInput[] | undefined

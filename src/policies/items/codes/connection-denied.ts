@@ -10,7 +10,7 @@ import { itemId } from '#policies/decisions/ids'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
-import { isDnsOfEveryone } from '#policies/needs/dns-needs'
+import { isClusterDns, isDnsOfEveryone } from '#policies/needs/dns-needs'
 import {
   addressesOf,
   hasPassed,
@@ -294,4 +294,10 @@ function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Tra
   const isSuggested =
     !isBlocked && traits.isUnexplained && (isScan === true || (!needs.some(hasWorked) && risks.length === 0))
   return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
+}
+
+/** Returns an item about cluster DNS without its denial, for a namespace whose coming default deny allows DNS for every pod. */
+export function withoutDnsDenial<Given extends Item>(item: Given): Given {
+  const isOfDns = item.connections.length > 0 && item.connections.every(isClusterDns)
+  return isOfDns ? { ...item, choices: item.choices.filter(({ verb }) => verb !== 'deny') } : item
 }

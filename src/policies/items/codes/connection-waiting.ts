@@ -7,6 +7,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
+import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { presentTimeOf, waitDays, waitOf } from '#policies/decisions/waits'
 import { homeOf, isPrediction, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
@@ -15,6 +16,7 @@ import { acceptance, blocking, choice, type Risk } from '../choices'
 import type { Fact } from '../facts'
 import { alone } from '../group-needs'
 import type { Item, ListedItem, RulePart } from '../item'
+import { risksOfDenial } from '../neighbor-servers'
 import { allowingRules, keyOfPart, partsOf } from '../rule-parts'
 import { teamOf, teamsOf } from '../teams'
 import { wideRulesOf } from '../wide-rules'
@@ -86,7 +88,9 @@ function waitingItem(
   const daysLeft = Math.ceil((due - presentTimeOf(view)) / dayMicros)
   const widening = connections[0]?.group?.widening
   const { parts, isEnough } = partsToBlock(view, { connections, widening })
-  const denial = isEnough ? blocking(lines.length, false) : choice('deny', { kind: 'mark-unwanted' })
+  const denial = isEnough
+    ? { ...blocking(lines.length, false), risks: risksOfDenial(view, connections) }
+    : choice('deny', { kind: 'mark-unwanted' })
   const [need, ...others] = connections
   const original = need && deniedItem(view, { ...alone(need), ...(widening && { widening }), needs: [need, ...others] })
   const risks: readonly Risk[] = [{ kind: 'may-be-intruder' }, ...(need ? risksOfWideRules(view, need) : [])]
@@ -127,11 +131,15 @@ function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
   return [...new Set(titles)].map((peers) => ({ kind: 'admits-peers', peers, includesPods: false }))
 }
 
-/** Returns the rules that only these connections use. They are not enough if the rule for another outside server admits one. */
+/** Returns the rules that only these connections use. They are not enough if a pattern or the rule for another server admits one. */
 function partsToBlock(
   view: Assessed,
   item: Pick<Item, 'connections' | 'widening'>,
 ): { readonly parts: readonly RulePart[]; readonly isEnough: boolean } {
+  const isStated = patternsWith(view, 'allow').some(({ pattern }) =>
+    item.connections.some((need) => overlapsNeed(view, pattern, need)),
+  )
+  if (isStated) return { parts: [], isEnough: false }
   const all = partsOfAllowed(view, item)
   // A range can leave out an address.
   const outside = item.connections.filter(
