@@ -5,10 +5,15 @@ import { printFailure, shrink, simulate } from '../simulation/simulate'
 
 const first = Number(process.env.PORTOLAN_SEED ?? 1)
 /** Each of these has found a fault that no other test covers. */
-const regressions = [382, 516]
-const seeds = [...Array.from({ length: 40 }, (_, at) => first + at), ...regressions]
+const regressions = [382, 516, 883, 938]
+const seeds = Array.from({ length: 40 }, (_, at) => first + at)
 
 test.each(seeds)('every claim of the review is true of its files (npm run fuzz:review -- %i)', async (seed) => {
   const failure = await simulate(scenarioOf(seed))
+  expect(failure && printFailure(await shrink(failure))).toBeUndefined()
+})
+
+test.each(regressions)('the claims hold in the plain scenario of seed %i', async (seed) => {
+  const failure = await simulate(scenarioOf(seed, []))
   expect(failure && printFailure(await shrink(failure))).toBeUndefined()
 })

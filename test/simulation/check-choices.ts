@@ -146,6 +146,7 @@ function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
   const wider = effect.admits ?? effect.widerRule ?? ''
   return item.connections.some((listed) => {
     const [hasClient, hasServer] = [namesEnd(listed.source, client), namesEnd(listed.destination, server)]
+    if (listed.protocol !== probe.protocol) return false
     if (hasEnds(listed, probe) && isInPortRange(wider, port)) return true
     if (listed.port !== port) return false
     if (hasClient && hasServer) return true

@@ -1,7 +1,7 @@
 /** The second invariant: READY cuts nothing, each "blocked" fails, and each "holds" has no counterexample. */
 import { statedMatcherOf } from './check-choices'
 import { matcherOf } from './patterns'
-import { nextPodOf } from './probes'
+import { lookupsOf, nextPodOf } from './probes'
 import { type Guarantee, isNamedBy } from './review-output'
 import { inputs, refute, type Session, Violation } from './session'
 import { type Connection, connectionOf, type End, existsOn, podOf } from './world'
@@ -31,6 +31,7 @@ export function checkClaims(session: Session): void {
   const isCut = (connection: Connection): boolean => !allows(connection) && !isGivenUp(session, connection)
   refute('ready-cuts-recorded', 'READY', recordedConnections(session).find(isCut))
   refute('ready-cuts-declared', 'READY', declaredConnections(session).find(isCut))
+  refute('ready-cuts-lookup', 'READY', lookupsOf(session.world, session.day).find(isCut))
   refute('ready-cuts-stated', 'READY', probes.filter(statedMatcherOf(session, matcherOf)).find(isCut))
   refute('ready-admits-denied', 'READY', deniedConnections(session).find(allows))
 }
@@ -93,7 +94,9 @@ function declaredConnections(session: Session): Connection[] {
 
 function forComingPods({ world, day }: Session, connections: readonly Connection[]): Connection[] {
   const keyOf = ({ workload, id, address }: End): string => (workload ? id : address)
-  const distinct = new Map(connections.map((one) => [`${keyOf(one.client)} ${keyOf(one.server)} ${one.port}`, one]))
+  const distinct = new Map(
+    connections.map((one) => [`${keyOf(one.client)} ${keyOf(one.server)} ${one.port}/${one.protocol}`, one]),
+  )
   const comingOf = (end: End): End[] => {
     if (end.workload === undefined) return [end]
     return existsOn(end.workload, day) ? [podOf(world, end.workload, day), nextPodOf(world, end.workload, day)] : []

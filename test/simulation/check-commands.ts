@@ -15,7 +15,9 @@ export async function compareReviews(session: Session, random: Random): Promise<
     statuses.set(namespace, JSON.parse(out).status)
   }
   if (statuses.size === 0) return
-  const areReady = [...statuses.values()].every((one) => one === 'ready')
+  const areReady =
+    [...statuses.values()].every((one) => one === 'ready') &&
+    (status === 'ready' || !(await isViolatedInSystem(session)))
   if (areReady !== (status === 'ready'))
     throw new Violation('namespace-disagrees', `-A is ${status}, and -n gives ${[...statuses].join(' ')}`)
   const [namespace, expected] = random.pickFrom([...statuses])
@@ -35,8 +37,8 @@ export async function compareVerdicts(session: Session, random: Random): Promise
   const allows = session.access()
   const isRunning = ({ workload, address }: End): boolean =>
     workload !== undefined && workload.kind !== 'CronJob' && podOf(world, workload, day).address === address
-  const isAskable = ({ client, server, port }: Connection): boolean =>
-    port !== 53 &&
+  const isAskable = ({ client, server, protocol }: Connection): boolean =>
+    protocol === 'TCP' &&
     client.id !== server.id &&
     isRunning(client) &&
     (isRunning(server) || (server.kind !== 'pod' && !server.name))
@@ -76,4 +78,10 @@ export async function compareVerdicts(session: Session, random: Random): Promise
 function namesOf({ workload, namespace, name, address }: End): string[] {
   if (workload === undefined) return [address]
   return [address, `${namespace}/${name}`, `${namespace}/${workload.kind.toLowerCase()}/${workload.name}`]
+}
+
+/** `--start all` leaves kube-system out, but a guarantee about it counts. */
+async function isViolatedInSystem(session: Session): Promise<boolean> {
+  const { out } = await session.run('policy', 'review', './policies', '-n', 'kube-system', ...inputs, '-o', 'json')
+  return out !== '' && JSON.parse(out).summary.patterns.guarantees.some(({ status }) => status === 'violated')
 }

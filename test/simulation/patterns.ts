@@ -3,7 +3,7 @@ import { isInside } from '../support/plain-network-policy'
 import { hasName, isOutsideCluster } from './evaluator'
 import { type Connection, clusterDns, type End, idOf, type Platform } from './world'
 
-const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16']
+const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', '169.254.0.0/16']
 
 export function isPublic({ kind, address }: End): boolean {
   return kind === 'outside' && !privateRanges.some((range) => isInside(address, range))

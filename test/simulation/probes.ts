@@ -36,7 +36,48 @@ export function probesOf(world: World, day: number, recorded: readonly Connectio
   for (const client of [...pods, ...hosts.filter(({ name }) => name === undefined)])
     for (const server of client.kind === 'pod' ? [...pods, ...hosts] : pods)
       if (client !== server) for (const port of ports) probes.push({ client, server, port, protocol: 'TCP' })
-  return probes
+  return [...probes, ...nearMissesOf(world, day, recorded)]
+}
+
+/** One address of each range that is not the internet. */
+const reservedAddresses = ['10.77.0.1', '100.100.0.1', '169.254.7.7', '172.31.0.1', '192.168.200.1']
+/** The ports at and beside the limits of the ranges that rules have. */
+const boundaryPorts = [1023, 1024, 32767, 32768, 60999, 61000, 65535]
+
+/** The recorded connections of the present pods, each with one thing changed: the protocol, the port or an outside address. */
+function nearMissesOf(world: World, day: number, recorded: readonly Connection[]): Connection[] {
+  const keyOf = ({ workload, id, address }: End): string => (workload ? id : address)
+  const calls = new Map(recorded.map((one) => [`${keyOf(one.client)} ${keyOf(one.server)} ${one.port}`, one]))
+  return [...calls.values()].flatMap((call): Connection[] => {
+    const [client, server] = [call.client, call.server].map((end) => (end.workload ? endOf(world, end.id, day) : end))
+    if (!client || !server || client.id === server.id || call.port === 53) return []
+    const same = { client, server, port: call.port, protocol: call.protocol }
+    return [
+      { ...same, protocol: 'UDP' },
+      ...[call.port - 1, call.port + 1, ...boundaryPorts].map((port) => ({ ...same, port })),
+      ...addressesBeside(client).map((other) => ({ ...same, client: other })),
+      ...addressesBeside(server).map((other) => ({ ...same, server: other })),
+    ]
+  })
+}
+
+function addressesBeside({ kind, address }: End): End[] {
+  if (kind !== 'outside') return []
+  const neighbor = address.replace(/\d+$/, (last) => String(Number(last) ^ 1))
+  return [neighbor, ...reservedAddresses].map((other) => ({ kind, id: 'stranger', address: other }))
+}
+
+/** The lookups that each present workload must be able to make, over both protocols. */
+export function lookupsOf(world: World, day: number): Connection[] {
+  const shared = world.workloads.includes(clusterDns) ? [podOf(world, clusterDns, day)] : []
+  const present = world.workloads.filter((workload) => workload !== clusterDns && existsOn(workload, day))
+  return present.flatMap((workload) => {
+    const own: End[] = workload.nameserver ? [{ kind: 'outside', id: 'resolver', address: workload.nameserver }] : []
+    const client = podOf(world, workload, day)
+    return [...shared, ...own].flatMap((server) =>
+      (['UDP', 'TCP'] as const).map((protocol) => ({ client, server, port: 53, protocol })),
+    )
+  })
 }
 
 /** The next replica or run of a workload. A pod without an owner has none, and stands for itself. */
@@ -46,7 +87,7 @@ export function nextPodOf(world: World, workload: Workload, day: number): End {
   return workload.kind === 'Deployment' ? { ...pod, labels: { ...pod.labels, 'pod-template-hash': '7f7f7f7f7f' } } : pod
 }
 
-/** Pods of no workload: one with each of its labels but the selector, one with all of those, and a copy in another namespace. */
+/** Pods of no workload: one with each of its labels but the selector, one with all of those, one of the same chart, and a copy in another namespace. */
 function strangersOf(world: World, { namespace, selector, labels = {} }: Workload): End[] {
   const stranger = (home: string, own: Labels): End => ({
     kind: 'pod',
@@ -59,6 +100,7 @@ function strangersOf(world: World, { namespace, selector, labels = {} }: Workloa
   return [
     ...Object.entries(labels).map(([key, value]) => stranger(namespace, { [key]: value })),
     stranger(namespace, labels),
+    ...(selector.component ? [stranger(namespace, { ...labels, app: selector.app })] : []),
     stranger('later', { ...selector, ...labels }),
   ]
 }

@@ -1,6 +1,7 @@
 /** Draws a small cluster with an untidy history, its handwritten policies, and the steps of its user. */
 import { type Random, randomOf } from '../random/random'
 import type { Policy } from './evaluator'
+import { variations } from './variations'
 import {
   apiServer,
   type Call,
@@ -56,10 +57,14 @@ const visitors: Host = {
   addresses: daysBetween(1, 6).map((at) => `8${at}.2.69.${at}`),
 }
 
-export function scenarioOf(seed: number): Scenario {
+/** The variations draw their own numbers, so that a new one does not change the plain scenario of a seed. */
+export function scenarioOf(seed: number, possible = variations): Scenario {
   const random = randomOf(seed)
   const days = random.between(8, 12)
-  const world = randomWorld(random, days)
+  const varying = randomOf(seed + 1_000_003)
+  const world = possible
+    .filter(() => varying.chance(0.3))
+    .reduce((plain, vary) => vary(plain, varying), randomWorld(random, days))
   const policies = times(random.pick([0, 0, 1, 2]), (at) => randomPolicies(random, world, `old-${at}`)).flat()
   const steps = (count: number): Step[] => times(count, () => randomStep(random, world))
   const finish: Step = { kind: 'finish', pick: seed }

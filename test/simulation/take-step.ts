@@ -125,7 +125,7 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   )
   const pattern = random.pickFrom([
     ...stored,
-    ...(recorded ? [`${recorded.client.id} -> ${recorded.server.id}:${recorded.port}`] : []),
+    ...(recorded ? [`${recorded.client.id} -> ${recorded.server.id}:${recorded.port}/${recorded.protocol}`] : []),
   ])
   if (pattern === undefined || (await session.decide('--remove', pattern)) !== undefined) return
   const after = session.closedAccess()

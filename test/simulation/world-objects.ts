@@ -86,6 +86,7 @@ function podSpecOf(world: World, workload: Workload): object {
   const udp = workload.port === 53 ? [{ containerPort: 53, protocol: 'UDP' }] : []
   return {
     containers: [{ name: 'main', image: `registry.example.com/${workload.name}`, ports: [...ports, ...udp], env }],
+    ...(workload.nameserver && { dnsConfig: { nameservers: [workload.nameserver] } }),
   }
 }
 

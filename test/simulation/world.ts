@@ -22,6 +22,8 @@ export type Workload = {
   readonly firstDay?: number
   readonly lastDay?: number
   readonly schedule?: string
+  /** An address in its `dnsConfig`. */
+  readonly nameserver?: string
   readonly entrance?: 'load-balancer' | 'webhook'
 }
 
@@ -40,6 +42,7 @@ export type Call = {
   readonly server: string
   /** One port is used on each day, in turn. */
   readonly ports: readonly number[]
+  readonly protocol?: 'UDP'
   readonly days: readonly number[]
   /** The environment variable of the client that names the server. */
   readonly setting?: string
@@ -153,8 +156,8 @@ export function connectionOf(world: World, call: Call, day: number): Connection 
   const server = endOf(world, call.server, day, isAmongReplicas ? 1 : 0)
   if (client === undefined || server === undefined) return undefined
   const port = call.ports[day % call.ports.length]
-  const isThroughService = client.kind === 'pod' && port === server.workload?.port && !isAmongReplicas
-  return { client, server, port, protocol: port === 53 ? 'UDP' : 'TCP', isThroughService }
+  const isThroughService = client.kind === 'pod' && port === server.workload?.port && !isAmongReplicas && !call.protocol
+  return { client, server, port, protocol: port === 53 ? 'UDP' : (call.protocol ?? 'TCP'), isThroughService }
 }
 
 export function printConnection({ client, server, port, protocol }: Connection): string {

@@ -1,0 +1,55 @@
+/** Gives a plain cluster the ordinary traits that a rule can get wrong: protocols, shared labels and names, and resolvers. */
+import type { Random } from '../random/random'
+import { type Call, clusterDns, idOf, type Workload, type World } from './world'
+
+export type Variation = (world: World, random: Random) => World
+
+const applicationsOf = ({ workloads }: World): Workload[] => workloads.filter((one) => one !== clusterDns)
+const isPlain = ({ ports, setting, isRefused }: Call): boolean => ports[0] !== 53 && !setting && !isRefused
+
+function withWorkloads(world: World, change: (workload: Workload) => Workload): World {
+  return { ...world, workloads: world.workloads.map((one) => (one === clusterDns ? one : change(one))) }
+}
+
+/** A call uses UDP too, on its own port or on another. */
+const secondProtocol: Variation = (world, random) => {
+  const call = random.pickFrom(world.calls.filter((one) => isPlain(one) && one.ports.length === 1))
+  if (call === undefined) return world
+  return { ...world, calls: [...world.calls, { ...call, protocol: 'UDP', ports: random.pick([call.ports, [8125]]) }] }
+}
+
+/** A pair uses a second port, with one port between the two. */
+const secondPort: Variation = (world, random) => {
+  const call = random.pickFrom(world.calls.filter((one) => isPlain(one) && one.ports.length === 1))
+  return call ? { ...world, calls: [...world.calls, { ...call, ports: [call.ports[0] + 2] }] } : world
+}
+
+/** No single label tells the workloads apart, as in a chart with components that is installed twice. */
+const selectorsOfChart: Variation = (world) =>
+  withWorkloads(world, (workload) =>
+    workload.kind === 'Pod'
+      ? workload
+      : { ...workload, selector: { app: 'store', component: `part-${'abcdefgh'[workload.subnet]}` } },
+  )
+
+/** Another namespace has a workload with the same name and labels, and only one of its calls. */
+const namesake: Variation = (world, random) => {
+  const original = random.pickFrom(applicationsOf(world).filter(({ kind }) => kind === 'Deployment'))
+  const namespace = original.namespace === 'shop' ? 'data' : 'shop'
+  const copy = { ...original, namespace, subnet: 9 }
+  const call = random.pickFrom(world.calls.filter((one) => isPlain(one) && one.client === idOf(original)))
+  return {
+    ...world,
+    namespaces: { ...world.namespaces, [namespace]: { team: namespace } },
+    workloads: [...world.workloads, copy],
+    calls: call ? [...world.calls, { ...call, client: idOf(copy) }] : world.calls,
+  }
+}
+
+/** A workload lists a resolver of the company, which the record never shows. */
+const ownResolver: Variation = (world, random) => {
+  const chosen = random.pickFrom(applicationsOf(world).filter(({ kind }) => kind !== 'Pod'))
+  return withWorkloads(world, (one) => (one === chosen ? { ...one, nameserver: '10.50.0.2' } : one))
+}
+
+export const variations: readonly Variation[] = [secondProtocol, secondPort, selectorsOfChart, namesake, ownResolver]
