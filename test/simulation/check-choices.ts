@@ -80,8 +80,24 @@ export function decisionsOf({ items }: Review, args: readonly string[]): Decisio
     if (item.isUsual && text.includes('--allow usual')) return { item, choice: item.choices[0] }
     const made = item.choices.filter((choice) => text.includes(choice.args.join(' ')))
     const asked = item.choices.filter(({ verb, args: [, id] }) => verb === 'allow' && text.includes(`--ask ${id}`))
+    if (made.length + asked.length === 0 && text.includes('--allow usual')) return usualMembersOf(item)
     return (made.length > 0 ? made : asked).map((choice) => ({ item, choice }))
   })
+}
+
+/** The decisions that `--allow usual` makes for the recorded clients of an entrance. */
+function usualMembersOf(item: Item): Decision[] {
+  const usual = item.code === 'entrance-declared' ? item.facts[0].members.filter(({ isUsual }) => isUsual) : []
+  return usual.map(({ id, title }) => ({
+    item: { ...item, title, connections: item.connections.filter(({ source }) => title.startsWith(source)) },
+    choice: {
+      verb: 'allow',
+      args: ['--allow', id],
+      effect: { kind: 'allow-connections' },
+      risks: [],
+      isSuggested: false,
+    },
+  }))
 }
 
 /** The probes whose verdict changes. The default deny brings the rule for cluster DNS, so that gain does not count. */

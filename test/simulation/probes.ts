@@ -55,7 +55,10 @@ function nearMissesOf(world: World, day: number, recorded: readonly Connection[]
     return [
       { ...same, protocol: 'UDP' },
       ...[call.port - 1, call.port + 1, ...boundaryPorts].map((port) => ({ ...same, port })),
-      ...addressesBeside(client).map((other) => ({ ...same, client: other })),
+      // A link-local address is not routed, so no client has one.
+      ...addressesBeside(client)
+        .filter(({ address }) => !address.startsWith('169.254.'))
+        .map((other) => ({ ...same, client: other })),
       ...addressesBeside(server).map((other) => ({ ...same, server: other })),
     ]
   })

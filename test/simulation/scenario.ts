@@ -18,6 +18,7 @@ import {
 /** `pick` seeds whatever depends on the review's output, such as the item to decide. */
 export type Step = { readonly pick: number } & (
   | { readonly kind: 'choose' | 'allow-usual' | 'answer' | 'remove' | 'retype' | 'apply' | 'compare' | 'finish' }
+  | { readonly kind: 'try-offers' }
   | { readonly kind: 'wait' | 'choose-late'; readonly days: number }
   | { readonly kind: 'state'; readonly pattern: string }
   | { readonly kind: 'guarantee'; readonly pattern: string; readonly exception?: string; readonly isTyped: boolean }
@@ -67,12 +68,13 @@ export function scenarioOf(seed: number, possible = variations): Scenario {
     .reduce((plain, vary) => vary(plain, varying), randomWorld(random, days))
   const policies = times(random.pick([0, 0, 1, 2]), (at) => randomPolicies(random, world, `old-${at}`)).flat()
   const steps = (count: number): Step[] => times(count, () => randomStep(random, world))
+  const offers: Step = { kind: 'try-offers', pick: seed }
   const finish: Step = { kind: 'finish', pick: seed }
   return {
     ...world,
     days,
     policies,
-    steps: [...steps(random.between(1, 3)), finish, ...steps(random.between(2, 4)), finish],
+    steps: [offers, ...steps(random.between(1, 3)), finish, ...steps(random.between(2, 4)), offers, finish],
   }
 }
 

@@ -1,5 +1,5 @@
 /** The state of one simulation: its directory, its record so far, and what its user has decided. */
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { dump } from 'js-yaml'
 import { parsePolicies } from '../support/plain-network-policy'
@@ -156,6 +156,18 @@ export class Session {
     }
     if (JSON.stringify(this.files()) !== before) throw new Violation('refusal-writes', err)
     return err
+  }
+
+  /** Restores the files and the expectations after an action that gives up no connection. */
+  async undoAfter(action: () => Promise<void>): Promise<void> {
+    const { review, denied } = this
+    const files = this.files()
+    await action()
+    rmSync(this.path('policies'), { recursive: true })
+    mkdirSync(this.path('policies'))
+    for (const { name, text } of files) this.write(`policies/${name}`, text)
+    Object.assign(this, { review, denied })
+    this.log.push('# The last decision is undone.')
   }
 
   async refresh(): Promise<void> {

@@ -18,14 +18,10 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
       return decideListed(session, pickDecision(session, random))
     case 'choose-late':
       return chooseLate(session, pickDecision(session, random), step.days)
-    case 'allow-usual': {
-      const usual = session.review.items.filter(({ isUsual }) => isUsual)
-      return decideListed(
-        session,
-        usual.map((item) => ({ item, choice: item.choices[0] })),
-        ['--allow', 'usual'],
-      )
-    }
+    case 'allow-usual':
+      return decideListed(session, decisionsOf(session.review, ['--allow', 'usual']), ['--allow', 'usual'])
+    case 'try-offers':
+      return tryOffers(session)
     case 'answer':
       return answerQuestion(session, random)
     case 'state':
@@ -61,6 +57,18 @@ function pickDecision({ review }: Session, random: Random): Decision[] {
     randomOf(salt + args[0].length + Number.parseInt(args[1], 16)).below(2 ** 30)
   const listed = review.items.flatMap((item) => item.choices.map((choice) => ({ item, choice })))
   return listed.sort((left, right) => rankOf(left) - rankOf(right)).slice(0, 1)
+}
+
+/** Takes each further offer of the items, and undoes it. A random choice would rarely be one of them. */
+async function tryOffers(session: Session): Promise<void> {
+  const offers = session.review.items.flatMap((item) =>
+    item.choices
+      .filter(({ verb }) => verb === 'allow')
+      .slice(1)
+      .map((choice) => ({ item, choice })),
+  )
+  const oneOfEachKind = new Map(offers.map((offer) => [`${offer.item.code} ${offer.choice.effect.kind}`, offer]))
+  for (const offer of oneOfEachKind.values()) await session.undoAfter(() => decideListed(session, [offer]))
 }
 
 async function decideListed(session: Session, decisions: readonly Decision[], args?: readonly string[]): Promise<void> {

@@ -24,6 +24,15 @@ const secondPort: Variation = (world, random) => {
   return call ? { ...world, calls: [...world.calls, { ...call, ports: [call.ports[0] + 2] }] } : world
 }
 
+/** Further workloads make the same call, so that the review may join their items. */
+const popularServer: Variation = (world, random) => {
+  const call = random.pickFrom(world.calls.filter(isPlain))
+  const others = applicationsOf(world)
+    .map(idOf)
+    .filter((id) => call && id !== call.client && id !== call.server)
+  return { ...world, calls: [...world.calls, ...random.some(others, 3).map((client) => ({ ...call, client }))] }
+}
+
 /** No single label tells the workloads apart, as in a chart with components that is installed twice. */
 const selectorsOfChart: Variation = (world) =>
   withWorkloads(world, (workload) =>
@@ -52,4 +61,11 @@ const ownResolver: Variation = (world, random) => {
   return withWorkloads(world, (one) => (one === chosen ? { ...one, nameserver: '10.50.0.2' } : one))
 }
 
-export const variations: readonly Variation[] = [secondProtocol, secondPort, selectorsOfChart, namesake, ownResolver]
+export const variations: readonly Variation[] = [
+  secondProtocol,
+  secondPort,
+  popularServer,
+  selectorsOfChart,
+  namesake,
+  ownResolver,
+]

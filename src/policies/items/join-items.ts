@@ -95,7 +95,8 @@ function addBlocked(a: BlockedFact, b: BlockedFact): BlockedFact {
 export function joinedDenial(members: Members, count: number, isBlocked: boolean): Choice {
   const denials = members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'deny'))
   const risks = distinctValues(denials.flatMap((denial) => denial.risks))
-  return { ...blocking(count, isBlocked), risks, isSuggested: denials.every(({ isSuggested }) => isSuggested) }
+  const weakest = denials.find(({ effect }) => effect.kind === 'mark-unwanted') ?? blocking(count, isBlocked)
+  return { ...weakest, risks, isSuggested: denials.every(({ isSuggested }) => isSuggested) }
 }
 
 /** Names the ends at one side of these needs. */

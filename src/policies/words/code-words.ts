@@ -39,7 +39,7 @@ const wordings: Wordings = {
   'outside-server': () => ({ facts: [] }),
   'entrance-declared': ({ members }) => ({
     facts: firstLines(
-      members.map(({ id, title }) => `${id}  ${title}`),
+      members.map(({ id, title, isUsual }) => `${id}  ${title}${isUsual ? ' (usual)' : ''}`),
       3,
     ).map((text) => ({ label: 'Includes', text })),
   }),

@@ -286,9 +286,10 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
 function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
-  // A denial deletes no rule here, and one can admit some of its pods, or the way past the Service.
-  if (!isBlocked && !isScan && needs.some((need) => need.target.owner && assessed.verdictOf(need).isPartlyAllowed))
-    return [choice('deny', { kind: 'mark-unwanted' })]
+  // A denial deletes no rule here, and one can admit some of its pods or addresses, or the way past the Service.
+  const keepsWorking = (need: Need): boolean =>
+    (need.target.owner !== undefined || need.presentAddresses !== undefined) && assessed.verdictOf(need).isPartlyAllowed
+  if (!isBlocked && !isScan && needs.some(keepsWorking)) return [choice('deny', { kind: 'mark-unwanted' })]
   const risks = risksOfDenial(assessed, needs)
   // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except a scan.
   const isSuggested =

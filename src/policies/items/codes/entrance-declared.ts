@@ -7,10 +7,10 @@ import { evidenceFacts } from '../facts'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { joinedFields, joinItems, type Members } from '../join-items'
 
-/** `members` are the declaration and the recorded clients. The id of each decides it alone. */
+/** `members` are the declaration and the recorded clients. The id of each decides it alone, and `--allow usual` takes the usual ones. */
 export type EntranceDeclared = {
   readonly kind: 'entrance-declared'
-  readonly members: readonly { readonly id: string; readonly title: string }[]
+  readonly members: readonly { readonly id: string; readonly title: string; readonly isUsual: boolean }[]
 }
 
 /** Replaces the item of the declaration and those of its recorded clients by one. */
@@ -58,7 +58,10 @@ function entranceItem(members: Members): ListedItem<EntranceDeclared> | undefine
     ...fields,
     section: 'question',
     title: `${client} → ${declared.target.title}${portTitle(declared)}`,
-    situation: { kind: 'entrance-declared', members: members.map(({ id, title }) => ({ id, title })) },
+    situation: {
+      kind: 'entrance-declared',
+      members: members.map(({ id, title, takenBy }) => ({ id, title, isUsual: takenBy === 'usual' })),
+    },
     facts: evidenceFacts(fields.connections),
     choices: [...declaration.choices.filter(({ verb }) => verb === 'allow'), blocking(1, false)],
   }
