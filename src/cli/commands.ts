@@ -1,5 +1,7 @@
 /** Every command, grouped and ordered as in the help. A command's modules load only when it runs. */
+
 import type { AddCommand } from './command'
+import { loadPolicy } from './policy/policy'
 
 /** `summary` is the command's line in `portolan --help`, which loads no command. */
 type Entry = { readonly summary: string; readonly load: (subcommand?: string) => Promise<AddCommand> }
@@ -10,7 +12,7 @@ const groups: Readonly<Record<CommandGroup, Readonly<Record<string, Entry>>>> = 
   everyday: {
     policy: {
       summary: 'Review, write and test network policies; start with policy review',
-      load: async (subcommand) => (await import('./policy/policy')).loadPolicy(subcommand),
+      load: loadPolicy,
     },
     explain: {
       summary: 'Name why one connection fails, from an error line, a URL or a name',
@@ -126,6 +128,8 @@ const groups: Readonly<Record<CommandGroup, Readonly<Record<string, Entry>>>> = 
 const commands = Object.values(groups).flatMap((members) =>
   Object.entries(members).map(([name, entry]) => ({ name, ...entry })),
 )
+
+export const commandNames: readonly string[] = commands.map(({ name }) => name)
 
 export function printCommands(group: CommandGroup): string {
   return Object.entries(groups[group])

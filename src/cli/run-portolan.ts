@@ -1,4 +1,5 @@
 /** Runs one command line, and returns an exit code for every outcome. */
+
 import { Command, CommanderError, Option } from 'commander'
 import { badArgument } from '#base/failure'
 import { expandBareBroker } from './bare-broker'
@@ -7,6 +8,7 @@ import { commandHelp, shortenHelp } from './command-help'
 import { loadCommands } from './commands'
 import { printHelpTopic, printMainHelp } from './help-topics'
 import { type Io, wrapProse } from './io'
+import { resolveCommandName } from './near-misses'
 import { printFailure } from './print-failure'
 import { withOwnSamples } from './sample-directory'
 import { version } from './version'
@@ -21,10 +23,11 @@ export async function runPortolan(argv: readonly string[], streams: Io): Promise
       io.out(topic)
       return 0
     }
-    const program = buildProgram(await loadCommands(argv), io, (ended) => {
+    const resolved = resolveCommandName(argv)
+    const program = buildProgram(await loadCommands(resolved), io, (ended) => {
       code = ended
     })
-    const words = withoutIdleHelp(program, expandBareBroker(withOwnSamples(io, argv))).map(withKubectlSpelling)
+    const words = withoutIdleHelp(program, expandBareBroker(withOwnSamples(io, resolved))).map(withKubectlSpelling)
     if (words[0] !== 'help') shortenHelp(program)
     await program.parseAsync(expandHelp(words), { from: 'user' })
     return code

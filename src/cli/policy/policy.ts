@@ -15,6 +15,8 @@ const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   audit: async () => (await import('./policy-audit')).addPolicyAudit,
 }
 
+export const policyCommandNames: readonly string[] = Object.keys(subcommands)
+
 /** Loads only the subcommand that is called. Without a known one, the help and the errors need them all. */
 export async function loadPolicy(called = ''): Promise<AddCommand> {
   const entries = Object.entries(subcommands)

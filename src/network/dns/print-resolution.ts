@@ -41,14 +41,29 @@ function causeAndFix(
     attempts.find(({ name }) => /^[^.]+\.[^.]+\.svc\./.test(name)) ??
     attempts.find(({ name }) => name === fqdn(lookup.name))
   const cause = blocked ?? (meant ?? attempts[0])?.because
+  const advice = hints.length > 0 || blocked !== undefined ? hints : searchListAdvice({ outcome, attempts, lookup })
   const fallback =
     outcome === 'not-found'
       ? 'correct the name if it is mistyped, or else remove the cause'
       : 'check the nameservers in resolv.conf and the Corefile'
   return [
     ...printLabeledField(style, 'Cause  ', cause === undefined ? [] : [cause]),
-    ...printLabeledField(style, 'Fix    ', hints.length > 0 ? hints : [fallback]),
+    ...printLabeledField(style, 'Fix    ', advice.length > 0 ? advice : [fallback]),
   ]
+}
+
+/** Returns the fix if musl has tried a short name only as it is, where glibc would go on with the search list. */
+function searchListAdvice({
+  outcome,
+  attempts,
+  lookup,
+}: Pick<ClusterResolution, 'outcome' | 'attempts' | 'lookup'>): readonly string[] {
+  const { name, libc, conf } = lookup
+  const domain = conf.searches.find((one) => one.startsWith('svc.'))
+  const [, service] = /^([^.]+\.[^.]+)(?:\.svc)?$/.exec(name) ?? []
+  const isSkipped = libc === 'musl' && outcome === 'not-found' && attempts.every((one) => one.name === fqdn(name))
+  if (!isSkipped || domain === undefined || service === undefined) return []
+  return [`musl skips the search list for a name with at least ndots dots; use ${service}.${domain}, or raise ndots`]
 }
 
 function confLines({ lookup, asks }: ClusterResolution): readonly string[] {

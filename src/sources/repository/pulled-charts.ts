@@ -1,6 +1,8 @@
 /** Finds the charts of a registry in a directory into which the user has pulled them. */
+
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
+import { satisfies, validRange } from 'semver'
 import { errorMessageOf, Failure } from '#base/failure'
 import type { RemoteChart } from './targets'
 
@@ -22,18 +24,20 @@ export async function readPulledCharts(directory: string | undefined): Promise<C
       const own = one.startsWith(`${name}-`)
         ? /^v?(\d+\.\d+\.\d+.*)\.tgz$/.exec(one.slice(name.length + 1))?.[1]
         : undefined
-      return own !== undefined && satisfies(own, version)
+      return own !== undefined && isWanted(own, version)
     })
     return file && join(directory, file)
   }
 }
 
-/** Compares exact versions and wildcards such as `1.2.x`. Any other range accepts the version that the user pulled. */
-function satisfies(version: string, wanted: string): boolean {
+/** Whether a version is in a range. `*`, or a text that is no range, such as a variable, accepts the version that the user pulled. */
+function isWanted(version: string, wanted: string): boolean {
   // An OCI tag has an underscore in place of the plus sign.
   const plain = wanted.replace(/^v/, '').replace('_', '+')
   if (/^\d+\.\d+\.\d+(?:[-+]\S+)?$/.test(plain)) return version.replace('_', '+') === plain
-  return version.startsWith(/^((?:\d+\.)+)[x*]/.exec(plain)?.[1] ?? '')
+  // Helm also joins constraints with commas.
+  const range = validRange(plain.replaceAll(',', ' ')) ?? '*'
+  return range === '*' || satisfies(version.replace('_', '+'), range)
 }
 
 /** Returns undefined if the source is unknown, or if a shell or Helm could misread a word of the command. */

@@ -133,7 +133,7 @@ function egressIpOf(
       report(
         `the input does not list the addresses of ${device} on ${context.node}`,
         'interface',
-        `add --device ${device}=ADDRESS`,
+        `add --device ${context.node}:${device}=ADDRESS to path, or --device ${device}=ADDRESS to maps`,
       )
       return 'unknown'
     }

@@ -156,3 +156,9 @@ test('an ingress HTTP rule sends the connection through the L7 proxy before it r
   expect(found.walk.request.verdict.because.map(({ code }) => code)).toContain('cilium.redirected')
   expect(walk('D', 'C:8080').outcome).toBe('133')
 })
+
+test('the result is unknown if the input lacks the addresses of the gateway’s interface', () => {
+  const egressGateway = { nodeSelector: { matchLabels: { egress: 'true' } }, interface: 'eth1' }
+  const { walk } = preparePath([egressPolicy({ egressGateway })]).walk('A', '8.8.8.8:443')
+  expect(walk.request.verdict.kind).toBe('unknown')
+})

@@ -165,6 +165,7 @@ function masquerade(draft: PathBuilder, node: NodeTables, at: PathLocation): Nex
     addStep(draft, at, ['kept the source', why], { lookups })
     return undefined
   }
+  if (answer.kind === 'unknown') return endPath(endWithUnknown(draft, at, 'cilium.egress-ip-unknown', why))
   if (answer.kind === 'no-address') return endPath(endWithDrop(draft, at, 204, { sentence: why }))
   const ended = translate(draft, node, at, answer)
   return ended === undefined ? undefined : endPath(ended)

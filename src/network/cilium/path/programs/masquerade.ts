@@ -18,6 +18,7 @@ import { isRemoteNode } from './find-service'
 export type MasqueradeDecision =
   | { readonly kind: 'no'; readonly why: string; readonly lookups: readonly MapLookup[] }
   | ({ readonly kind: 'snat' } & SourceTranslation)
+  | { readonly kind: 'unknown'; readonly why: string; readonly lookups: readonly MapLookup[] }
   | { readonly kind: 'no-address'; readonly why: string; readonly lookups: readonly MapLookup[] }
 
 /** The first matching check decides. An egress gateway takes precedence over the exclusions. */
@@ -106,6 +107,8 @@ function egressAddress({ packet, net }: PathBuilder, node: NodeTables): Masquera
   const there = node.ipcache(destination)
   if (there.row !== undefined && isInCluster(there.row.identity)) return undefined
   const lookups = [there.lookup, lookup]
+  if (isUnspecified(row.egressIp) && row.isEgressUnknown)
+    return { kind: 'unknown', why: `the input does not show the egress IP of ${node.name}`, lookups }
   if (isUnspecified(row.egressIp)) {
     return { kind: 'no-address', why: 'the gateway does not have the policy’s egress IP', lookups }
   }

@@ -110,7 +110,9 @@ function allowedReasons(
     ? { code: 'trace.delivered', sentence: 'delivered to this node: a process must listen there' }
     : { code: 'trace.routed', sentence: routedSentence(leaves) }
   const sentence = notes.untouched()
-  return sentence === undefined ? [first] : [first, { code: 'trace.no-service-rule', sentence }]
+  if (sentence === undefined) return [first]
+  const unanswered = isLocal ? first : { ...first, sentence: `no reply comes: ${first.sentence}` }
+  return [unanswered, { code: 'trace.no-service-rule', sentence }]
 }
 
 function routedSentence(leaves: readonly OutcomeLeaf[]): string {
