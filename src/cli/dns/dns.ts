@@ -10,7 +10,13 @@ import type { CommandContext, ExitCode } from '../command'
 import { readContext } from '../input/read-context'
 import { dnsPolicyKinds } from '../input/read-inputs-kinds'
 import { type Io, terminalStyle, wrapProse } from '../io'
-import { addCoverageOption, addObjectOptions, addSlicesOption, type FromOptions } from '../options'
+import {
+  addCoverageOption,
+  addObjectOptions,
+  addRepositoryOptions,
+  addSlicesOption,
+  type FromOptions,
+} from '../options'
 import { outputOption } from '../output'
 import { printFindings } from '../print-findings'
 import { insertCoverageNote, printCoverage, printReport } from '../print-report'
@@ -30,7 +36,7 @@ export function addDns(program: Command, { io, end }: CommandContext): void {
     .command('dns')
     .description('Resolve a name as a pod would, query by query')
     .argument('[NAME]', 'Name to resolve, or an IP address with --type PTR')
-  addPodDnsOptions(addSlicesOption(addCoverageOption(addObjectOptions(command))))
+  addPodDnsOptions(addSlicesOption(addCoverageOption(addRepositoryOptions(addObjectOptions(command)))))
     .option('--type <type>', 'Record type, such as A, SRV or PTR (default: A and AAAA)', asType)
     .addOption(new Option('--libc <libc>', 'The client’s C library').choices(['glibc', 'musl']).default('glibc'))
     .option('--serve <ip[:port]>', 'Serve the cluster zone over UDP and TCP until interrupted')

@@ -79,7 +79,7 @@ export async function readObjects(io: Io, flags: ObjectFlags, wanted: ObjectSele
       stdin: io.stdin,
       say: (text) => io.err(`${text}\n`),
       ...repository,
-      findsUnits: ['check', 'explain', 'generate', 'path'].includes(wanted.command),
+      findsUnits: true,
       skipsCopies: wanted.skipsCopies === true,
       skipsTemplates: wanted.command === 'check' || wanted.command === 'explain',
     })

@@ -45,6 +45,7 @@ import { type Io, terminalStyle } from '../io'
 import { asDevices } from '../maps/maps-options'
 import {
   addObjectOptions,
+  addRepositoryOptions,
   addSlicesOption,
   asNamespace,
   asNumber,
@@ -86,7 +87,9 @@ export function addPath(program: Command, { io, end }: CommandContext): void {
     .description('Trace a packet across the cluster, node by node')
     .argument('[SOURCE]', 'NS/POD, NS/KIND/NAME, node/NAME, an address, or internet')
     .argument('[TARGET[:PORT]]', 'Like SOURCE, a Service as NS/svc/NAME, a DNS name or a URL')
-  addKubeProxyPathOptions(addSlicesOption(addEngineOptions(addNodeStateOptions(addObjectOptions(command)))))
+  addKubeProxyPathOptions(
+    addSlicesOption(addEngineOptions(addNodeStateOptions(addRepositoryOptions(addObjectOptions(command))))),
+  )
     .addOption(
       new Option('--datapath <which>', 'The nodes’ datapath (default: detected, else cilium)').choices([...datapaths]),
     )

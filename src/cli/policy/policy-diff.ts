@@ -1,15 +1,18 @@
 /** `portolan policy diff`: lists the connections whose verdict differs between two inputs. */
 
+import { existsSync } from 'node:fs'
+import { join, relative } from 'node:path'
 import type { Command } from 'commander'
 import { badArgument } from '#base/failure'
 import type { MatrixChange } from '#network/policy/matrix/diff-matrices'
 import { printDiffCsv, printDiffMarkdown, printDiffText } from '#network/policy/matrix/print-matrix'
 import { type DiffSide, queryDiff } from '#query/policy/diff'
+import { isWithin } from '#sources/repository/boundary'
 import type { CommandContext, ExitCode } from '../command'
 import { type ContextFlags, readContext } from '../input/read-context'
 import { selectsLiveCluster } from '../input/read-inputs-objects'
 import { type Io, wrapProse } from '../io'
-import { asNamespace } from '../options'
+import { addRepositoryOptions, asNamespace } from '../options'
 import { outputOption, printData } from '../output'
 import { printFindings, withoutPlaceholderNotes } from '../print-findings'
 import { exitCodes } from '../print-report'
@@ -28,7 +31,7 @@ export function addPolicyDiff(policy: Command, { io, end }: CommandContext): voi
     .description('List the connections that differ between two inputs')
     .argument('<F1>', 'Objects before the change: a file, a directory, - (stdin) or cluster[:CONTEXT]')
     .argument('<F2>', 'Objects after the change')
-  addEngineOptions(command)
+  addEngineOptions(addRepositoryOptions(command))
     .option('--kubeconfig <file>', 'Kubeconfig file for the cluster argument')
     .option('--context <name>', 'Kubeconfig context for the cluster argument')
     .option('-n, --namespace <name>', 'Only connections from or to this namespace', asNamespace)
@@ -47,14 +50,24 @@ async function runDiff(io: Io, [before, after]: readonly [string, string], optio
   if (selectsLiveCluster(options) && ![before, after].some((one) => /^cluster(?::|$)/.test(one))) {
     throw badArgument('--kubeconfig and --context apply to a live cluster; specify cluster as F1 or F2')
   }
-  const read = async (name: string): Promise<DiffSide> => ({
+  const read = async (name: string, other: string): Promise<DiffSide> => ({
     name,
-    context: await readContext(io, sideOf(name, options), { command: 'policy diff' }),
+    context: await readContext(
+      io,
+      sideOf(name, { ...options, values: options.values?.map((file) => ownVersion(file, name, other)) }),
+      { command: 'policy diff' },
+    ),
   })
-  const { result, findings, status } = queryDiff(await read(before), await read(after), options)
+  const { result, findings, status } = queryDiff(await read(before, after), await read(after, before), options)
   printFindings(io, withoutPlaceholderNotes(findings))
   io.out(print(io, result, options.output))
   return exitCodes[status]
+}
+
+/** Returns this side's version of a file of the other side, or else the file itself. */
+function ownVersion(file: string, side: string, other: string): string {
+  const own = join(side, relative(other, file))
+  return isWithin(other, file) && existsSync(own) ? own : file
 }
 
 /** `cluster` selects the live cluster. Write `./cluster` for a file of that name. */
@@ -64,6 +77,7 @@ function sideOf(path: string, { kubeconfig, context, namespace: _filter, ...opti
   const chosen = own ?? context
   return {
     ...options,
+    ...{ charts: undefined, download: undefined, values: undefined },
     ...(kubeconfig !== undefined && { kubeconfig }),
     ...(chosen !== undefined && { context: chosen }),
   }

@@ -8,7 +8,7 @@ import { parseSourceAndTarget, requireSourceAndTarget } from '../connection-argu
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import { addNodeState } from '../input/read-nodes'
 import { type Io, terminalStyle } from '../io'
-import { addObjectOptions, asNamespace, asProtocol } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace, asProtocol } from '../options'
 import { outputOption } from '../output'
 import { withoutPlaceholderNotes } from '../print-findings'
 import { insertCoverageNote, printCoverage, printReport } from '../print-report'
@@ -30,7 +30,7 @@ export function addPolicyEval(policy: Command, { io, end }: CommandContext): voi
     .description('Check whether network policies allow a connection')
     .argument('[SOURCE]', 'NS/POD, NS/KIND/NAME, node/NAME, an address, internet, or a Cilium entity')
     .argument('[TARGET[:PORT]]', 'Like SOURCE, or a Service as NS/svc/NAME')
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('--source <target>', 'SOURCE, as an option')
     .option('--to <target>', 'TARGET, as an option')
     .option('--port <port>', 'Port number or name, or ICMP type', asPort)

@@ -9,7 +9,7 @@ import { printProblems } from '../check/print-problem'
 import type { CommandContext } from '../command'
 import { type ContextFlags, readContext } from '../input/read-context'
 import { terminalStyle } from '../io'
-import { addObjectOptions, asNamespace } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace } from '../options'
 import { outputOption } from '../output'
 import { withoutPlaceholderNotes } from '../print-findings'
 import { printReport } from '../print-report'
@@ -22,7 +22,7 @@ type LintOptions = ContextFlags & {
 
 export function addPolicyLint(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('lint').description('Find mistakes in policies')
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('-n, --namespace <name>', 'Only the policies of this namespace, and cluster-wide ones', asNamespace)
     .addOption(outputOption(['wide']))
     .action(async ({ namespace, ...options }: LintOptions) => {

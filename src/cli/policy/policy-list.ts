@@ -13,7 +13,7 @@ import { selectWorkloads } from '#query/map/select-workloads'
 import type { CommandContext } from '../command'
 import { type ContextFlags, readContext } from '../input/read-context'
 import { wrapProse } from '../io'
-import { addObjectOptions, asNamespace } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace } from '../options'
 import { outputOption } from '../output'
 import { withoutPlaceholderNotes } from '../print-findings'
 import { printReport } from '../print-report'
@@ -26,7 +26,7 @@ export function addPolicyList(policy: Command, { io, end }: CommandContext): voi
     .command('list')
     .description('List the policies of a workload, or the workloads of each policy')
     .argument('[TARGET]', 'Workload, pod or Service, such as NS/NAME or NS/KIND/NAME')
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('-n, --namespace <name>', 'Only the workloads of this namespace', asNamespace)
     .addOption(outputOption())
     .action(async (given: string | undefined, options: ListOptions) => {

@@ -14,7 +14,7 @@ import { progressFromOptions } from '#sources/read-text'
 import type { CommandContext, ExitCode } from '../command'
 import { type ContextFlags, readContext } from '../input/read-context'
 import { type Io, wrapProse } from '../io'
-import { addObjectOptions, asNamespace } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace } from '../options'
 import { outputOption } from '../output'
 import { printFindings, withoutPlaceholderNotes } from '../print-findings'
 import { exitCodes } from '../print-report'
@@ -33,7 +33,7 @@ type MatrixCommandOptions = ContextFlags & {
 
 export function addPolicyMatrix(policy: Command, { io, end }: CommandContext): void {
   const command = policy.command('matrix').description('List every connection that network policies allow')
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .option('--services', 'Include Service ports that have reachable backends')
     .option('--ingress', 'Include Ingress and Gateway API routes as sources')
     .option('--ipv6', 'Include IPv6 ranges')

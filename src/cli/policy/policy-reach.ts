@@ -4,7 +4,7 @@ import { type Command, InvalidArgumentError } from 'commander'
 import type { CommandContext, ExitCode } from '../command'
 import { type ContextFlags, readContext } from '../input/read-context'
 import { type Io, terminalStyle } from '../io'
-import { addObjectOptions } from '../options'
+import { addObjectOptions, addRepositoryOptions } from '../options'
 import { outputOption } from '../output'
 import { withoutPlaceholderNotes } from '../print-findings'
 import { printReport } from '../print-report'
@@ -22,7 +22,7 @@ export function addPolicyReach(policy: Command, { io, end }: CommandContext): vo
     .argument('<PATTERN>', "Such as 'shop/web -> *' or '* -> payments/db:5432'")
     .option('--hops <count>', 'Also follow paths through other workloads, up to this length', asHops, 1)
     .addHelpText('after', `${patternHelp}\n\n${reachPatternHelp}`)
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .addOption(outputOption(['wide']))
     .action(async (text: string, flags: ReachFlags) => end(await runReach(io, text, flags)))
 }

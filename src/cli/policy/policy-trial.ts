@@ -14,7 +14,7 @@ import type { CommandContext, ExitCode } from '../command'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import { findCluster, type LoadedObjects, selectsLiveCluster } from '../input/read-inputs-objects'
 import { type Io, terminalStyle } from '../io'
-import { addObjectOptions, asNamespace, asText, repeatableOption } from '../options'
+import { addObjectOptions, addRepositoryOptions, asNamespace, asText, repeatableOption } from '../options'
 import { outputOption, printData } from '../output'
 import { printFindings } from '../print-findings'
 import { addEngineOptions } from './engine-options'
@@ -59,7 +59,7 @@ export function addPolicyTrial(policy: Command, { io, end }: CommandContext): vo
       'Keep this namespace closed to the workload; may repeat',
       repeatableOption(asNamespace),
     )
-  addEngineOptions(addObjectOptions(command))
+  addEngineOptions(addRepositoryOptions(addObjectOptions(command)))
     .addOption(outputOption(['wide']))
     .action(async (workloads: readonly string[], flags: TrialFlags) => end(await runTrial(io, workloads, flags)))
   const from = command.options.find(({ long }) => long === '--from')

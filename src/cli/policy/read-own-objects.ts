@@ -25,9 +25,11 @@ export async function readOwnObjects(
     isRepository: true,
   })
   const doubts = findings
-    .filter(({ code }) => code === 'source.unit-skipped')
-    .map(({ message, hint }) => (hint === undefined ? message : `${message}; ${hint}`))
+    .filter(({ code }) => code === 'source.unit-skipped' || code === 'source.unresolved-variable')
+    .map(({ origin, message, hint }) => `${origin ? `${origin.file}: ` : ''}${message}${hint ? `; ${hint}` : ''}`)
   if (cluster.pods.size + cluster.workloads.size === 0)
-    throw badArgument([`${path} has no workload`, ...doubts, remedy].join('; '))
+    throw badArgument(
+      [`${path} has no workload`, ...doubts, ...[...cluster.gaps.keys()].slice(0, 3), remedy].join('; '),
+    )
   return { objects: { cluster, findings, namespace: 'default' }, doubts }
 }

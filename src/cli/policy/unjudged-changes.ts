@@ -5,6 +5,7 @@ import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { sortedJson } from '#base/json'
 import { joinWithLimit } from '#base/text'
+import { templateGaps } from '#objects/manifests/gaps/template-objects'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput } from '#policies/assessment/workspace'
 import { type Difference, onlyIn } from '#policies/change/compare-sides'
@@ -33,8 +34,19 @@ export function unjudgedChanges(
     ...unjudgedPolicies(base, head, differences, namespace),
     ...unjudgedWorkloads(base, head, differences, namespace),
   ])
-  if (files.size === 0) return []
+  const ofTemplates = changedTemplates(base, head)
+  if (files.size === 0) return ofTemplates
   const message = `changed but not judged, because nothing shows that this cluster gets that version: ${joinWithLimit([...files], 5)}. If it does, review the directory that deploys it`
+  return [reviewFinding('review.not-read', { message }), ...ofTemplates]
+}
+
+function changedTemplates(base: Repository, head: Repository): readonly Finding[] {
+  const files = [base, head]
+    .flatMap((repository) => writtenIn(repository, undefined))
+    .filter(({ object, file }) => templateGaps(object).length > 0 && textOf(base, file) !== textOf(head, file))
+    .map(({ file }) => file)
+  if (files.length === 0) return []
+  const message = `changed, and not read: the OpenShift Template in ${joinWithLimit([...new Set(files)], 5)}. Review the output of oc process`
   return [reviewFinding('review.not-read', { message })]
 }
 

@@ -67,7 +67,7 @@ describe('check', () => {
     expect(cluster.check().findings.filter(({ severity }) => severity === 'error')).toMatchObject([
       { object: { name: 'typo' } },
     ])
-    expect(cluster.explain({ service: 'shop/cart' }).coverage.gaps).toMatchObject([{ kind: 'Rollout' }])
+    expect(cluster.explain({ service: 'shop/cart' }).coverage.gaps).toEqual([])
   })
 
   test('reports a root cause as one finding, with its consequences as related findings', () => {

@@ -10,6 +10,7 @@ import type { Gap } from '#objects/model/gap'
 import { keyOf } from '#objects/model/meta'
 import type { ConfigMapUse } from '#objects/model/pod-settings'
 import type { Workload } from '#objects/model/workload'
+import { isRolloutManifest, replicaSetOfRollout } from './argo-rollout'
 import { assumeNamespaces } from './assume/assume-namespaces'
 import { assumeNodes } from './assume/assume-nodes'
 import { assumePodPlacement } from './assume/assume-pod-placement'
@@ -32,6 +33,7 @@ import {
   redactedAddressGap,
 } from './gaps/invalid-object'
 import { podCreatorOf } from './gaps/pod-creator'
+import { templateGaps } from './gaps/template-objects'
 import { findNamePolicyRow, type KindRow, kindTable } from './kind-table'
 import { type CalicoKindRow, findCalicoKind } from './kinds/calico/kinds'
 import { parseSecret } from './kinds/config-map'
@@ -99,7 +101,7 @@ export function finishCluster(draft: ClusterDraft, options: BuildOptions): Parse
 /** An exception in a parser is a bug, but one object must not end the analysis of all the others. */
 export function addObject(object: RawObject, draft: ClusterDraft): void {
   try {
-    parseIntoDraft(object, draft)
+    parseIntoDraft(isRolloutManifest(object) ? replicaSetOfRollout(object) : object, draft)
   } catch (error) {
     const gap = failedObjectGap(object, error, 'parsed')
     addGap(draft, gap)
@@ -126,6 +128,7 @@ function parseIntoDraft(object: RawObject, draft: ClusterDraft): void {
   }
   if (row === undefined || (apiVersion !== '' && !row.groups.includes(groupOf(apiVersion)))) {
     addGap(draft, unsupportedPolicyGap(object))
+    for (const gap of templateGaps(object)) addGap(draft, gap)
     const creator = podCreatorOf(object)
     if (creator !== undefined) draft.podCreators.set(printRef(creator.object), creator)
     addAttachment(object, draft)

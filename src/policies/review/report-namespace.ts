@@ -6,6 +6,7 @@ import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import type { Period } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { gapMayHideKinds } from '#objects/model/gap'
 import { enforcedToday } from '#policies/assessment/denied-today'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import {
@@ -107,7 +108,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const lacksFlows = period === undefined && !isSilenceAccepted(view)
   const { isUnrecorded = false } = outcome
   const ofFiles = isUnrecorded
-    ? statusWithoutRecord(items)
+    ? statusWithoutRecord(view, items)
     : statusOf(
         view,
         items.filter((item) => !isViolatedBesideFiles(item)),
@@ -202,7 +203,10 @@ const itemsByNamespace = memoize(({ items }: Outcome) => {
   return found
 })
 
-function statusWithoutRecord(items: readonly Item[]): ReviewStatus {
+function statusWithoutRecord({ context, namespace }: Assessed, items: readonly Item[]): ReviewStatus {
+  // An unread policy can allow what seems cut, and close what seems open.
+  if (context.gaps.some((gap) => gap.reason === 'unsupported' && gapMayHideKinds(gap, ['NetworkPolicy'], namespace)))
+    return 'unknown'
   return items.some(({ kind }) => kind === 'denied' || kind === 'open') ? 'not-ready' : 'unknown'
 }
 

@@ -18,6 +18,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   const { status, reports, summary } = review
   const limit = layout.isWide ? Number.POSITIVE_INFINITY : 6
   const placed = listedItems(review)
+  const problems = wordProblems(placed.map(({ item }) => item))
   const unmatched = reports.flatMap(({ findings }) =>
     findings.filter(isUnmatchedNote).flatMap((one) => wordFinding(one).slice(0, 1)),
   )
@@ -30,7 +31,8 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   return [
     verdictBlock(status, [
       'No traffic was checked.',
-      ...wordProblems(placed.map(({ item }) => item)),
+      ...(status === 'unknown' && problems.length > 0 ? ['Some policies were not read. Without them:'] : []),
+      ...problems,
       wordClosed(reports),
     ]),
     ...field('Wrote', wordWritten(layout.written)),

@@ -6,6 +6,7 @@ import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { replicaSetOfRollout } from '#objects/manifests/argo-rollout'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Namespace } from '#objects/model/cluster'
@@ -133,9 +134,7 @@ function replicaSetOf(rollout: RawObject, objects: readonly RawObject[]): RawObj
       namespaceOf(one) === namespaceOf(rollout) &&
       refOfManifest(one).name === recordOf(own.workloadRef).name,
   )
-  const { selector, template } = { ...recordOf(lender?.value.spec), ...own }
-  const type = { apiVersion: 'apps/v1', kind: 'ReplicaSet' }
-  return { ...rollout, ...type, value: { ...type, metadata: rollout.value.metadata, spec: { selector, template } } }
+  return replicaSetOfRollout(rollout, lender)
 }
 
 type ObjectDirectory = Pick<DeployedObjects, 'workloads' | 'services'> & {

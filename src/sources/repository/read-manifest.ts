@@ -56,9 +56,11 @@ function mayAffectNetwork(text: string): boolean {
   return kinds.length === 0 || kinds.some(isRead)
 }
 
-/** A template that is not valid YAML gets a note if it has a kind that Portolan checks. */
+/** A template that is not valid YAML gets a note if it has a kind that Portolan checks, or that deploys others. */
 function templateNotes(text: string, file: string): readonly Finding[] {
-  const [kind] = [...text.matchAll(/^kind: *(\w+)/gm)].flatMap(([, one = '']) => (isCheckedKind(one) ? one : []))
+  const [kind] = [...text.matchAll(/^kind: *(\w+)/gm)].flatMap(([, one = '']) =>
+    isCheckedKind(one) || /^Application(?:Set)?$/.test(one) ? one : [],
+  )
   if (kind === undefined) return []
   return [
     sourceFinding('source.unresolved-variable', {

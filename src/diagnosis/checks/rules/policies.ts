@@ -97,7 +97,11 @@ function weigh(scope: Scope, finding: Finding): Fault {
     case 'policy.namespace-unlabelled':
     case 'policy.namespace-missing': {
       const { ingress = [], egress = [] } = (base && policyOf(base.cluster, fault)) ?? {}
-      const hadPeer = [...ingress, ...egress].some(({ peers }) => peers.some(({ path }) => path === fault.path))
+      const former = [...ingress, ...egress].flatMap(({ peers }) => peers).find(({ path }) => path === fault.path)
+      // A peer for every namespace can be narrowed to one that the input lacks.
+      const selector = former && 'namespaceSelector' in former ? former.namespaceSelector : undefined
+      const isNarrowed = finding.severity === 'info' && selector !== undefined && matchesSelector(selector, {})
+      const hadPeer = former !== undefined && !isNarrowed
       // The manifests of an application rarely include the other namespaces that its policies select.
       return hadPeer && isUnmatchedPeer(finding) ? { ...fault, proof: 'likely' } : noteIf(!hasRealPods(cluster))
     }

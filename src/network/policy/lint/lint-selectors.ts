@@ -1,5 +1,6 @@
 /** Finds pod, peer and namespace selectors that match nothing. */
 
+import { closestNames } from '#base/closest-name'
 import { type Finding, printRef } from '#base/finding'
 import { shellCommand } from '#base/shell-command'
 import { compareText, joinWithLimit } from '#base/text'
@@ -8,7 +9,7 @@ import { ciliumPeerOf, ciliumSubjectOf } from '#network/cilium/policy/compile/ru
 import type { CompiledPolicy, NamespaceMatch, PeerMatch, SubjectMatch } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf, type Labels, type Meta, refOf } from '#objects/model/meta'
-import { namePods } from '#objects/model/pod'
+import { hasRealPods, namePods } from '#objects/model/pod'
 import { findPodCreator } from '#objects/model/pod-creator'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { type LintCode, lintFinding } from '../findings'
@@ -143,6 +144,13 @@ function isReserved({ requirements }: EndpointSelector): boolean {
 
 function lintPeer({ policyIndex }: LintContext, policy: CompiledPolicy, peer: PeerMatch): readonly Finding[] {
   if (peer.kind === 'pods' && isUnseenClusterDns(policyIndex.cluster, peer)) return []
+  const absent = absentNamespaceOf(policyIndex.cluster, peer)
+  if (absent !== undefined) {
+    const message = `the input has no pods of namespace ${absent}, so the peer is not checked`
+    const details = { message, path: peer.path, hint: 'add that namespace to the input, or check the cluster' }
+    const code = peer.kind === 'pods' ? 'policy.namespace-unlabelled' : 'policy.peer-matches-nothing'
+    return [{ ...lintFinding(code, policy.source, details), severity: 'info' }]
+  }
   const unlabelled = peer.kind === 'pods' ? lintNamespaces(policyIndex.cluster, policy, peer) : []
   if (unlabelled.length > 0) return unlabelled
   const expected = expectedMiss(policyIndex.cluster, policy, peer, 'policy.peer-matches-nothing')
@@ -152,10 +160,27 @@ function lintPeer({ policyIndex }: LintContext, policy: CompiledPolicy, peer: Pe
   return [lintFinding('policy.peer-matches-nothing', policy.source, { message, path: peer.path, hint })]
 }
 
+const nameLabel = 'kubernetes.io/metadata.name'
+
+/** Returns the namespace that a peer names, if the input is a set of manifests that has neither it nor a similar one. */
+function absentNamespaceOf(cluster: Cluster, peer: PeerMatch): string | undefined {
+  const name = namespaceNamedBy(peer)
+  if (name === undefined || cluster.namespaces.has(name) || hasRealPods(cluster)) return undefined
+  return closestNames(name, cluster.namespaces.keys()).length === 0 ? name : undefined
+}
+
+function namespaceNamedBy(peer: PeerMatch): string | undefined {
+  if (peer.kind === 'pods')
+    return 'selector' in peer.namespaces ? peer.namespaces.selector.matchLabels[nameLabel] : undefined
+  const own = peer.kind === 'own' ? ciliumPeerOf(peer) : undefined
+  const requirements = own !== undefined && 'selector' in own ? own.selector.requirements : []
+  const named = requirements.find(({ key, operator }) => key === 'io.kubernetes.pod.namespace' && operator === 'In')
+  return named?.values.length === 1 ? named.values[0] : undefined
+}
+
 /** Every cluster has kube-system and its DNS pods, although the manifests of an application do not. */
 function isUnseenClusterDns(cluster: Cluster, { namespaces, pods }: Extract<PeerMatch, { kind: 'pods' }>): boolean {
-  if ('name' in namespaces || namespaces.selector.matchLabels['kubernetes.io/metadata.name'] !== 'kube-system')
-    return false
+  if ('name' in namespaces || namespaces.selector.matchLabels[nameLabel] !== 'kube-system') return false
   return matchesSelector(pods, { 'k8s-app': 'kube-dns' }) && !cluster.namespaces.has('kube-system')
 }
 
@@ -187,7 +212,10 @@ function lintNamespaces(
 
 /** A common mistake is to select `name: web`, although only `kubernetes.io/metadata.name: web` is set automatically. */
 function hintOf({ matchLabels }: LabelSelector, names: readonly string[]): string {
-  const [pair] = Object.entries(matchLabels)
+  const name = matchLabels[nameLabel]
+  // The API server sets this label itself.
+  if (name !== undefined && !names.includes(name)) return `correct the name, or create the namespace ${name}`
+  const [pair] = Object.entries(matchLabels).filter(([key]) => key !== nameLabel)
   if (pair === undefined) return 'label the intended namespace'
   const [key, value] = pair
   return names.includes(value)

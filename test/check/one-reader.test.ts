@@ -1,0 +1,69 @@
+/** Every command reads a repository as `check` does, and names what it cannot read. */
+import { expect, test } from 'vitest'
+import { deployment, statedCluster } from '../support/stated-cluster'
+
+const web = deployment('shop/web')
+const policy = (spec: string): string =>
+  `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: web}, spec: {podSelector: {}, ${spec}}}\n`
+const noEgress = policy('policyTypes: [Egress]')
+const application = `apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: shop, namespace: argocd}
+spec:
+  source: {repoURL: 'https://git.example.com/platform.git', path: app}
+  destination: {server: 'https://kubernetes.default.svc', namespace: shop}
+`
+
+/** `new` has the files of `old`, and the added ones. */
+function versions(old: Record<string, string>, added: Record<string, string> = {}) {
+  const { write, run } = statedCluster({ workloads: [], calls: [] })
+  for (const [file, text] of Object.entries(old)) write(`old/${file}`, text)
+  for (const [file, text] of Object.entries({ ...old, ...added })) write(`new/${file}`, text)
+  return run
+}
+
+test('the policy commands use the namespace that an Application sets', async () => {
+  const run = versions(
+    { 'argo/shop.yaml': application, 'app/web.yaml': web.replace('namespace: shop, ', '') },
+    { 'app/policy.yaml': noEgress },
+  )
+  expect((await run('policy', 'reach', 'shop/web -> internet', '--from', './new')).out).toMatch(/^DENIED/)
+  expect((await run('policy', 'diff', './old', './new')).out).toContain('shop/web')
+})
+
+test('an Argo Rollout is a workload', async () => {
+  const run = versions({ 'web.yaml': web.replace('apps/v1\nkind: Deployment', 'argoproj.io/v1alpha1\nkind: Rollout') })
+  expect((await run('policy', 'reach', 'shop/web -> internet', '--from', './new')).out).toMatch(/^ALLOWED/)
+})
+
+test.each(['policy list --from ./new', 'review ./new', 'review ./new --base ./old'])(
+  'a policy in an OpenShift Template makes %s unknown',
+  async (command) => {
+    const template = `apiVersion: template.openshift.io/v1\nkind: Template\nmetadata: {name: all}\nobjects:\n- ${noEgress}`
+    const run = versions(
+      { 'web.yaml': web, 'portolan-decisions.txt': 'deny shop/web -> internet\n' },
+      { 'template.yaml': template },
+    )
+    expect(await run(...command.split(' '))).toMatchObject({ code: 3, out: expect.stringContaining('OpenShift') })
+  },
+)
+
+test('an ApplicationSet that is not valid YAML is named', async () => {
+  const set = `${application.replace('Application', 'ApplicationSet')}  {{- if .auto }}\n  automated: {}\n  {{- end }}\n`
+  const run = versions({ 'web.yaml': web, 'set.yaml': set })
+  expect((await run('review', './new')).out).toContain('set.yaml')
+})
+
+test.each([
+  ['ingress-nginx', 0],
+  ['shpo', 1],
+])('a peer in the absent namespace %s gives lint the status %d', async (name, code) => {
+  const peer = policy(`ingress: [{from: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ${name}}}}]}]`)
+  const result = await versions({ 'web.yaml': web, 'policy.yaml': peer })('policy', 'lint', '--from', './new')
+  expect(result).toMatchObject({ code, out: expect.not.stringContaining('kubectl label') })
+})
+
+test('a Cilium peer in an absent namespace is no warning', async () => {
+  const cilium = `{apiVersion: cilium.io/v2, kind: CiliumNetworkPolicy, metadata: {namespace: shop, name: web}, spec: {endpointSelector: {}, ingress: [{fromEndpoints: [{matchLabels: {io.kubernetes.pod.namespace: metrics}}]}]}}`
+  expect((await versions({ 'web.yaml': web, 'policy.yaml': cilium })('policy', 'lint', '--from', './new')).code).toBe(0)
+})
