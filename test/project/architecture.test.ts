@@ -181,7 +181,7 @@ test('files are named in kebab case, and none has a generic name such as utils',
         .split('/')
         .at(-1)
         ?.replace(/(\.property)?(\.test)?\.tsx?$/, '') ?? ''
-    return !/^[a-z0-9]+(-[a-z0-9]+)*$/.test(name) || bad.test(name)
+    return !/^[a-z0-9]+(-[a-z0-9]+)*(\.d)?$/.test(name) || bad.test(name)
   })
   expect(wrong.map((file) => file.path)).toEqual([])
 })
