@@ -33,7 +33,7 @@ test('the header counts five problems, each is listed once, and its page names t
   expect((await page.locator('main').textContent()).match(/sometimes fail/g)).toHaveLength(1)
   await link(page, /^Problems/).click()
   await link(page, 'Explain analytics/report → shop/db').click()
-  await button(page, 'Download').waitFor()
+  await page.getByText('Or add a rule by hand').click()
   expect(String(await downloaded(page, 'Download'))).toMatch(/name: allow-db-from-report-5432/)
   await page.getByRole('img', { name: 'Share of failed connections over time: up to 100%' }).waitFor()
   expect(await seriousViolations(page)).toEqual([])
