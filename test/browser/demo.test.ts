@@ -244,6 +244,20 @@ test('an item links to its flows, a usual connection can be blocked, and an old 
   await textOf(summary(page)).toMatch(/^NOT READY.*search\/index:9200, blocked by you, although it was used/s)
 })
 
+test('a row keeps its own answer when one key answers the rest of its table', async () => {
+  const { page } = await open(`${demo.url}/review?find=outside+servers`)
+  await button(rows(page).filter({ hasText: 'hooks.chat.example' }), 'Block').click()
+  await page.keyboard.press('o')
+  await button(page, 'Summary').click()
+  await textOf(page.getByRole('region', { name: 'Replay' }).getByRole('row', { name: /hooks\.chat/ })).toContain(
+    'Fails',
+  )
+  await link(page, 'Waiting').click()
+  await textOf(page.locator('.row-table b')).toBe(
+    'shipping/parcels → api.carrier.example:443\nbilling/invoices → api.tax.example:443',
+  )
+})
+
 test('the Policies page opens on the blocked connection, leads to its question, and fits a phone', async () => {
   const { page } = await open(`${demo.url}/policy`, { viewport: { width: 390, height: 800 } })
   await textOf(page.locator('.summary')).toMatch(/^1 of 12 namespaces enforced\s+1 connection is blocked/)

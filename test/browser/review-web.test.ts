@@ -37,7 +37,7 @@ async function serve(directory: string, ...words: string[]) {
   }
   onTestFinished(stop)
   if (isPiped) child.stdin.end(readFileSync(flows))
-  const [line] = await once(child.stdout, 'data')
+  const [line] = await Promise.race([once(child.stdout, 'data'), closed])
   const url = new URL(/http:\S+/.exec(String(line))?.[0] ?? '')
   return { url, review: `${url.origin}/review${url.hash}`, token: url.hash.replace('#token=', ''), stop }
 }

@@ -62,7 +62,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .addOption(
       new Option('--web', 'Serve this review to a browser on loopback, which writes the files').conflicts([
         ...['base', 'interactive', 'output'],
-        ...['owner', 'ask', 'allow', 'deny', 'remove', 'reason'],
+        ...['ask', 'allow', 'deny', 'remove', 'reason'],
       ]),
     )
     .addOption(
