@@ -1,6 +1,6 @@
 /** The first invariant: a choice does what its typed effect says, and nothing else. */
 import { type Allows, isOutsideCluster } from './evaluator'
-import { isLookup, isPublic, ruleMatcherOf } from './patterns'
+import { isLookup, isPublic, matcherOf, ruleMatcherOf } from './patterns'
 import {
   type Choice,
   hasEnds,
@@ -133,6 +133,13 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       claim,
       subjects.find((one) => !allows(one) && !others.some((other) => mayClose(other, one))),
     )
+  // A range leaves out what the user has blocked.
+  if (allowing.includes(choice.effect.kind) && session.givenUp.length === 0)
+    refute(
+      'offer-lacks-access',
+      claim,
+      offeredBy(session, choice).find((one) => !allows(one)),
+    )
   if (blocking.includes(choice.effect.kind))
     refute(
       'blocked-choice-works',
@@ -140,6 +147,19 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
       subjects.find((one) => allows(one) && !others.some((other) => mayOpen(other, one))),
     )
 }
+
+/** The probes that the patterns in the `admits` of a choice have. */
+function offeredBy({ probes, world }: Session, { admits = [] }: Choice): Connection[] {
+  return admits.filter(isPattern).flatMap((text) => {
+    const matching = probes.filter(matcherOf(text, world.platform))
+    // A pod inside a range of addresses gets no rule of its own.
+    return /\.0\/\d/.test(text)
+      ? matching.filter(({ client, server }) => [client, server].some(isOutsideCluster))
+      : matching
+  })
+}
+
+const isPattern = (text: string): boolean => /^\S+ -> \S+$/.test(text)
 
 /** Whether an end stands for a peer that the input does not show. Only the other end then gets a rule. */
 function isGuess({ source, destination }: ReviewConnection): boolean {
@@ -180,7 +200,7 @@ function mayOpen({ item, choice }: Decision, probe: Connection): boolean {
 /** Whether the `admits` of a choice has the connection. A description, or a risk of admitting more, is taken to have it. */
 function isOffered({ world }: Session, { admits, risks }: Choice, probe: Connection): boolean {
   if (admits === undefined || risks.some(({ kind }) => kind.startsWith('admits-every'))) return true
-  return admits.some((text) => !/^\S+ -> \S+$/.test(text) || ruleMatcherOf(text, world.platform)(probe))
+  return admits.some((text) => !isPattern(text) || ruleMatcherOf(text, world.platform)(probe))
 }
 
 function isInPortRange(admits: string, port: number): boolean {
