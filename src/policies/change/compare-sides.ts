@@ -28,6 +28,8 @@ export type Difference = {
   readonly removedDecisions: readonly StoredDecision[]
   readonly addedPatterns: readonly StatedPattern[]
   readonly removedPatterns: readonly StatedPattern[]
+  /** The waits that only one side has, or that have another date. */
+  readonly changedWaits: Side['decisions']['waits']
   readonly changedSources: Side['unread']
   readonly removedSources: Side['unread']
   readonly newDoubts: readonly Doubt[]
@@ -48,11 +50,17 @@ export function compareSides(base: Side, head: Side): Difference {
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),
     addedPatterns: onlyIn(head.decisions.patterns, base.decisions.patterns, ({ id }) => id),
     removedPatterns: onlyIn(base.decisions.patterns, head.decisions.patterns, ({ id }) => id),
+    changedWaits: [
+      ...onlyIn(head.decisions.waits, base.decisions.waits, keyOfWait),
+      ...onlyIn(base.decisions.waits, head.decisions.waits, keyOfWait),
+    ],
     changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
     removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
     newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
   }
 }
+
+const keyOfWait = ({ id, since }: Difference['changedWaits'][number]): string => `${id} ${since}`
 
 /** A policy that gains an unknown variable, or whose source the head fails to render, is not known to be deleted. It has an item of its own. */
 function unrenderedPolicies(base: Side, head: Side): ReadonlyMap<string, Policy> {

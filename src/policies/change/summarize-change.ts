@@ -1,11 +1,13 @@
 /** What an approver must know about a change: the traffic that stops, the wide rules, and the decisions. */
 
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { classifyAddress } from '#flows/address'
+import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
@@ -51,8 +53,8 @@ export type ChangeSummary = {
   readonly answered: readonly WaitingRow[]
   /** The suspicious connections that a new rule allows. */
   readonly suspicious: readonly RecordedConnection[]
-  /** The new rules that are not wide, and that no recorded or declared connection matches. */
-  readonly unmatched: readonly { readonly title: string; readonly place: RulePlace }[]
+  /** The new rules that are not wide, and that no recorded or declared connection matches. `isPartlyUsed` marks a range or a wildcard with some. */
+  readonly unmatched: readonly { readonly title: string; readonly place: RulePlace; readonly isPartlyUsed?: true }[]
   readonly hasNewRules: boolean
 }
 
@@ -168,12 +170,16 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
   for (const { policy, rule, peers, ports } of servingRulesOf(view))
     for (const grant of grantsOf(policy, rule, peers, ports)) explained.add(textOf(view, grant))
   const suspicious: Need[] = []
+  const usedPorts = new Map<string, Set<number>>()
   for (const need of view.needs) {
     if (need.obsolete !== undefined) continue
     const grants = allowingRules(view, need, ownDirections(view, need), view.laterUsesOf(need))
       .flatMap(({ matched }) => matched)
       .flatMap(({ policy, rule, peers, ports }) => grantsOf(policy, rule, peers, ports))
-    for (const grant of grants) explained.add(textOf(view, grant))
+    for (const grant of grants) {
+      const ports = getOrAdd(usedPorts, textOf(view, grant), () => new Set<number>()).add(need.port)
+      if (isFullyExplained(grant, need, ports)) explained.add(textOf(view, grant))
+    }
     const isAdmitted = grants.some(isNew) && view.verdictOf(need).kind === 'allowed'
     if (
       isAdmitted &&
@@ -189,10 +195,26 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
   )
   return {
     wide,
-    unmatched: [...groupBy(unmatched, ({ rule }) => rule).values()].map((same) => describeGrants(view, same)),
+    unmatched: [...groupBy(unmatched, ({ rule }) => rule).values()].map((same) => ({
+      ...describeGrants(view, same),
+      ...(same.some((grant) => usedPorts.has(textOf(view, grant))) && { isPartlyUsed: true }),
+    })),
     suspicious,
     hasNewRules: true,
   }
+}
+
+/** False for a range of ports or a wildcard that admits more than was used, unless the record shows that the connection keeps changing. */
+function isFullyExplained({ peer, port }: Grant, { group }: Need, usedPorts: ReadonlySet<number>): boolean {
+  const hasUnusedPorts = port?.kind === 'range' && port.range.to - port.range.from >= usedPorts.size
+  if (hasUnusedPorts && group?.widening?.ports === undefined) return false
+  return peer === undefined || !hasWildcard(peer) || group?.widening?.peer !== undefined
+}
+
+function hasWildcard(peer: PeerMatch): boolean {
+  if (peer.kind === 'names') return peer.names.some((name) => name.includes('*'))
+  const cilium = peer.kind === 'own' ? ciliumPeerOf(peer) : undefined
+  return cilium?.kind === 'name' && cilium.fqdn.matchPattern?.includes('*') === true
 }
 
 /** A summary lists a baseline once, and not its rule in each namespace. */

@@ -4,6 +4,7 @@ import { addressBitsOf, containsPrefix } from '#base/prefix'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import { type EditScope, editableDirections } from '#policies/assessment/namespace-view'
 import { theInternet } from '#policies/needs/address-ranges'
+import { isGuessed } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import type { Item, RulePart } from './item'
 import { allowingRules, narrowestOf, prefixOf } from './rule-parts'
@@ -18,6 +19,7 @@ export function partsOfAllowed(
   const isOfItem = (peer: PeerMatch): boolean => {
     const prefix = prefixOf(peer)
     if (prefix === undefined || prefix.length === addressBitsOf(prefix.ip.family)) return false
+    if (prefix.length === 0 && connections.some(isGuessed)) return true
     return blocks.some(
       ({ cidr, except }) => containsPrefix(cidr, prefix) && !except.some((one) => containsPrefix(one, prefix)),
     )

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
 import { printPortRange } from '#base/port-range'
 import { containsIp } from '#base/prefix'
+import { joinWithLimit } from '#base/text'
 import { dnsPort } from '#flows/identify-peer'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
@@ -17,7 +18,7 @@ import { idOfNeed } from '#policies/decisions/ids'
 import type { Item } from '#policies/items/item'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import type { End, Side } from '#policies/needs/need'
-import { type Need, needTitle, ownersOf } from '#policies/needs/need'
+import { isGuessed, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
 import type { RuleDraftAddition } from '#policies/rules/rule-draft'
@@ -109,7 +110,7 @@ function isMeantToClose({ inventory }: Pick<Assessed, 'inventory'>, item: Item, 
   const isEnd = (need: Need, side: Side, { endpoint, owner: pod }: Member): boolean => {
     const { owner, kind: endKind } = need[side]
     if (owner !== undefined) return selectedWith(inventory, owner).some((one) => one === pod)
-    if (endKind === 'guess') return true
+    if (endKind === 'guess' || isGuessed(need)) return true
     if (endpoint.kind !== 'address' || endKind === 'moving' || !isAboutExactPeers(item)) return endpoint.kind !== 'pod'
     return hasAddress(need, side, printIp(endpoint.ip))
   }
@@ -197,6 +198,11 @@ function isCovered(plan: Plan, chosen: ChosenRules, change: AccessChange): boole
   })
 }
 
+function policiesOf(items: readonly Item[]): string {
+  const names = items.flatMap(({ parts }) => parts.map(({ policy }) => printRef(policy.source.object)))
+  return joinWithLimit([...new Set(names)], 3) || 'its policy'
+}
+
 /** Classes cannot tell two names with one address apart, nor a used rule from an idle one. */
 function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly Excess[] {
   const allowing = [...new Set(rules.map(({ item }) => item))]
@@ -242,7 +248,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         ? []
         : [
             {
-              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; narrow the rule by hand`,
+              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; narrow the rule by hand in ${policiesOf(removed)}`,
               items: removed,
               closes: obstacleOf(after, need)?.direction,
             },

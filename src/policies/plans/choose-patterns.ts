@@ -18,6 +18,7 @@ import {
 } from '#policies/patterns/pattern'
 import { isWithinPattern, labelSetsOf, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rejectUnknownNames } from '#policies/reach/check-names'
+import { findExample } from '#policies/reach/find-example'
 import { populationOf } from '#policies/reach/population'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, type PodInventory, selectionOf } from '#policies/record/select-pods'
@@ -95,7 +96,12 @@ function resolve(
     throw badRequest(
       `${flag} conflicts with ${allowed.places.join(' and ')}, which allows it; undo that with --remove first`,
     )
-  if (verb !== 'deny' && guarantee !== undefined)
+  // To remove the rules that violate a guarantee does not lift it.
+  const enforcesGuarantee =
+    verb === 'remove' &&
+    guarantee !== undefined &&
+    findExample(populationOf(assessment), { pattern, exceptions: [] }).kind !== 'none'
+  if (verb !== 'deny' && guarantee !== undefined && !enforcesGuarantee)
     throw badRequest(
       `${flag}: no decision accepts or lifts a guarantee; allow a narrower pattern, or delete ${guarantee.places.join(' and ')}`,
     )

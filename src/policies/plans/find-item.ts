@@ -28,6 +28,8 @@ import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf, prefixOf } from '#policies/items/rule-parts'
+import { wideRulesAdmitting } from '#policies/items/wide-rules'
+import { theInternet } from '#policies/needs/address-ranges'
 import type { ClusterNeeds } from '#policies/needs/build-needs'
 import { isGuessed, type Need, ownersOf } from '#policies/needs/need'
 
@@ -173,11 +175,21 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
     const item =
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
-      (need && deniedItem(view, alone(need)))
+      (need && itemOfAllowedNeed(view, need))
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
+}
+
+/** Returns the item of one need. If it is the only user of a rule for the internet, the item is about that whole rule. */
+function itemOfAllowedNeed(view: Assessed, need: Need): Item {
+  const item = deniedItem(view, alone(need))
+  if (need.target.kind !== 'name') return item
+  const rules = wideRulesAdmitting(view, need).filter(({ isInternet }) => isInternet)
+  const sharesRule = (other: Need): boolean =>
+    other !== need && wideRulesAdmitting(view, other).some((rule) => rules.includes(rule))
+  return rules.length === 0 || allowedNeedsOf(view).some(sharesRule) ? item : { ...item, widening: theInternet }
 }
 
 const allowedNeedsOf = memoize((view: Assessed) =>

@@ -11,6 +11,7 @@ import { itemId } from '#policies/decisions/ids'
 import { evaluateUnrecorded, indexDenials } from '#policies/final/match-denial'
 import type { Result } from '#policies/final/replay-record'
 import { dnsProxyId } from '#policies/items/codes/dns-proxy-offered'
+import { unseenIdOf } from '#policies/items/listing'
 import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { countUse } from '#policies/needs/count-use'
 import { homeOf, isGuessed, type Need } from '#policies/needs/need'
@@ -90,6 +91,8 @@ const needsByDecision = memoize((assessment: ClusterAssessment): ReadonlyMap<str
   for (const need of assessment.clusterNeeds.all.values()) {
     const ids = [...denialsOf(assessment, need), ...(needsIds ? decisionsOf(assessment, need) : [])].map(({ id }) => id)
     if (needsIds && need.group?.widening) ids.push(itemId('denied', homeOf(need), need.group.key))
+    // The denial of an unrecorded workload is about all of its own calls.
+    if (needsIds && need.source.owner && !need.group?.isStandard) ids.push(unseenIdOf(need.source.owner))
     for (const id of new Set(ids)) addToGroup(found, id, need)
   }
   return found

@@ -41,7 +41,7 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'allow-former-calls':
       return `If it replaces the deleted ${effect.predecessor}, also allow its calls to ${joinWithLimit(effect.servers, Number.POSITIVE_INFINITY)}.`
     case 'block-declared':
-      return 'Mark the workload as unwanted, and add no rule for it. Only its DNS lookups will work.'
+      return 'Mark the workload as unwanted, and add no rule for it. It keeps DNS and what existing rules allow it.'
     case 'block-unless-admitted':
       return 'Mark it as unwanted, and add no rule. It fails unless an existing rule happens to admit it.'
     case 'block-by-removing-rule':

@@ -84,7 +84,12 @@ function wordHeadline(
   const problems = items.length === 0 ? [] : [`${counted(items.length, 'item')} to decide.`]
   if (effects.length + problems.length > 0) return [...problems, ...effects, ...wordCautions(summary, access)]
   if (policies.length > 0)
-    return [`The change to ${joinWithLimit(policies, 3)} affects no connection between known workloads or addresses.`]
+    return [
+      `The change to ${joinWithLimit(policies, 3)} affects no connection between known workloads or addresses.`,
+      ...wordCautions(summary, access),
+    ]
+  if (summary.answered.length > 0)
+    return [`The change ends the wait of ${counted(summary.answered.length, 'connection')}, and removes no rule.`]
   return [findings.length > 0 ? 'What was read of the change affects no access.' : 'The change affects no access.']
 }
 
@@ -147,7 +152,8 @@ function layOutSummary(
     ...field(
       'No record',
       summary.unmatched.map(
-        ({ title, place }) => `${title} is allowed, but was never recorded or declared (${wordPlaces([place])})`,
+        ({ title, place, isPartlyUsed }) =>
+          `${title} is allowed, but ${isPartlyUsed ? 'only a part of it was' : 'was never'} recorded or declared (${wordPlaces([place])})`,
       ),
     ),
     ...field('Opens', wordUnexplained(access)),
@@ -209,6 +215,8 @@ function wordStopping(
 /** A decision that is stored again, such as with another reason, was not lifted. */
 function wordLifted({ verb, id, title, isOffer }: ChangedDecision, all: readonly ChangedDecision[]): readonly string[] {
   if (all.some((one) => one.change === 'added' && one.id === id && one.verb === verb)) return []
+  if (verb !== 'deny' && all.some((one) => one.change === 'added' && one.verb === 'deny' && one.title === title))
+    return []
   if (verb === 'deny' && !isOffer) return [`${title} is no longer blocked on purpose`]
   return [`${title} is no longer ${isOffer && verb === 'deny' ? 'declined' : 'decided'}`]
 }

@@ -61,6 +61,7 @@ export function QuestionCard({ card, canDecide, moveOn, editPattern }: Props): R
     if (!isDone) store.update((one) => withSkipped(one, id))
     moveOn()
   }
+  const clearSelection = (): void => select([])
   const keys = answers.flatMap((answer, at) =>
     [at + 1, answer.letter ?? [], answer.isProposed ? 't' : []].flat().map((key) => [key, () => choose(answer)]),
   )
@@ -68,7 +69,7 @@ export function QuestionCard({ card, canDecide, moveOn, editPattern }: Props): R
     ...(canDecide && Object.fromEntries(keys)),
     s: leave,
     r: () => reasonField.current?.focus(),
-    Escape: () => select([]),
+    Escape: clearSelection,
   })
   const releases = client?.releases.filter((date) => calendar.includes(date)) ?? []
   return (
