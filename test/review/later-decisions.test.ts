@@ -80,3 +80,7 @@ test('--remove takes the rules that violate a guarantee, and leaves the guarante
   expect((await shop.review('--remove', pattern)).summary.patterns.guarantees).toMatchObject([{ status: 'holds' }])
   expect((await shop.review('--remove', pattern)).err).toContain('no decision accepts or lifts a guarantee')
 })
+
+test('the choice for a workload names the server that gets a rule for every address', async () => {
+  expect((await shopWith([], job).print(...all)).out).toMatch(/No address of bank\.example\.org:443 is known/)
+})

@@ -75,7 +75,8 @@ export type Risk =
         | 'may-be-intruder'
     }
   /** No narrower rule exists, because the addresses are unknown or the platform cannot name the nodes. */
-  | { readonly kind: 'admits-every-client' | 'admits-everyone-for-nodes' | 'admits-every-address' }
+  | { readonly kind: 'admits-every-client' | 'admits-everyone-for-nodes' }
+  | { readonly kind: 'admits-every-address'; readonly server: string }
   | { readonly kind: 'admits-peers'; readonly peers: string; readonly includesPods: boolean }
   | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
   /** The user has blocked these, and the rule cannot leave them out. */

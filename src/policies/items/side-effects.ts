@@ -29,7 +29,7 @@ export function sideEffectsOf(setting: RuleSetting, need: Need): readonly Risk[]
   const risks: Risk[] = [...sharedLabelRisks(setting.inventory, ownersOf(need))]
   if (need.source.title === forwardedClients) risks.push({ kind: 'admits-every-client' })
   if (isUnnamable(setting, need)) risks.push({ kind: 'admits-everyone-for-nodes' })
-  if (isGuessed(need)) risks.push({ kind: 'admits-every-address' })
+  if (isGuessed(need)) risks.push({ kind: 'admits-every-address', server: `${need.target.title}:${need.port}` })
   for (const end of [need.source, need.target])
     if (end.kind === 'guess' && !need.group?.isStandard) risks.push(riskOfGuessedEnd(setting, need, end))
   return risks

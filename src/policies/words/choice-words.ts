@@ -147,7 +147,7 @@ export function wordRisk(risk: Risk): string {
     case 'admits-everyone-for-nodes':
       return 'No rule can name the nodes on this platform, so the rule admits everyone on that port.'
     case 'admits-every-address':
-      return 'No address of the name is known, so the rule admits every address on that port.'
+      return `No address of ${risk.server} is known, so the rule admits every address on that port.`
     case 'admits-peers':
       return `The rule admits ${risk.peers}${risk.includesPods ? ', which includes the pods of the cluster' : ''}.`
     case 'admits-unusual':

@@ -167,7 +167,7 @@ function wordAnswer(question: Question, { kind, ...answer }: Answer, owners: rea
 }
 
 function opensInternet({ choice }: Answer['picks'][number]): boolean {
-  return choice.risks.some(({ kind }) => kind === 'data-can-leave')
+  return choice.risks.some(({ kind }) => kind === 'data-can-leave' || kind === 'admits-every-address')
 }
 
 function textOf(question: Question, answer: Answer, owners: readonly string[]): string {
@@ -182,12 +182,17 @@ function textOf(question: Question, answer: Answer, owners: readonly string[]): 
     case 'mixed':
       return `Take the proposal of each row: ${wordProposals(rows)}.`
     case 'ask':
-      return `Ask ${owners.length === 1 ? `team ${owners[0]}` : 'their owners'} about ${subject}. Nothing is blocked, and the answer is due in ${waitDays} days.${rest}`
+      return `Ask ${owners.length === 1 ? `team ${owners[0]}` : 'their owners'} about ${subject}. Nothing is blocked, and the answer is due in ${waitDays} days.${wordWaitingRules(answer)}${rest}`
     case 'allow':
       return wordAllowing(question, answer)
     default:
       return wordBlocking(question, answer, subject)
   }
+}
+
+function wordWaitingRules({ picks }: Answer): string {
+  const ranges = picks.flatMap(({ choice: { effect } }) => (effect.kind === 'ask-owner' && effect.widerRule) || [])
+  return ranges.length === 0 ? '' : ` Meanwhile, the rules admit ${joinWithLimit([...new Set(ranges)], 3)}.`
 }
 
 const proposalVerbs = { block: 'block', allow: 'allow', ask: 'ask the owner about' } as const
