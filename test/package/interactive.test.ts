@@ -13,7 +13,7 @@ function startReview() {
   const directory = join(root, 'policies')
   const command = `${process.execPath} bin/portolan.js policy review ${directory} ${record} -i`
   const child = spawn('script', ['--quiet', '--return', '--command', command, '/dev/null'], {
-    env: { ...process.env, NO_COLOR: '1' },
+    env: { ...process.env, NO_COLOR: '1', XDG_STATE_HOME: join(root, 'state') },
   })
   onTestFinished(() => {
     child.kill()
@@ -36,11 +36,10 @@ test.runIf(process.platform === 'linux')(
   'a user closes the shop without an id, and the files are written at the end',
   async () => {
     const { directory, answer, screen, exited } = startReview()
-    await answer(/1 of 3: Suspicious.*ends: $/s, '2\r')
-    await answer(/2 of 3: Suspicious.*ends: $/s, 'u\r')
-    await answer(/1 of 3: Suspicious.*ends: $/s, '1\r')
-    await answer(/2 of 3: Suspicious.*ends: $/s, '1\r')
-    await answer(/3 of 3: Usual.*ends: $/s, '1\r')
+    await answer(/1 of 2: Unexplained.*ends: $/s, '2\r')
+    await answer(/2 of 2: Usual.*ends: $/s, 'u\r')
+    await answer(/1 of 2: Unexplained.*ends: $/s, 'b\r')
+    await answer(/2 of 2: Usual.*ends: $/s, '1\r')
     expect(existsSync(directory)).toBe(false)
     await answer(/last question/, '\r')
     expect((await exited)[0]).toBe(0)
@@ -49,10 +48,10 @@ test.runIf(process.platform === 'linux')(
   },
 )
 
-test.runIf(process.platform === 'linux')('Ctrl-C writes nothing', async () => {
+test.runIf(process.platform === 'linux')('Ctrl-C writes no policy', async () => {
   const { directory, answer, exited } = startReview()
-  await answer(/1 of 3.*ends: $/s, '1\r')
-  await answer(/2 of 3.*ends: $/s, '\x03')
+  await answer(/1 of 2.*ends: $/s, '1\r')
+  await answer(/2 of 2.*ends: $/s, '\x03')
   expect((await exited)[0]).not.toBe(0)
   expect(existsSync(directory)).toBe(false)
 })
