@@ -16,7 +16,8 @@ const unexplainedNow = { 'code/failover': 'febf6d34' }
 /** An item that is not usual comes first. */
 function expectedItems(name: string, items) {
   const late = items.filter(({ id }) => id === unexplainedNow[name])
-  return [...late.map((item) => ({ ...item, isUsual: false })), ...items.filter((item) => !late.includes(item))].map(fieldsOf)
+  const others = items.filter((item) => !late.includes(item))
+  return [...late.map((item) => ({ ...item, isUsual: false })), ...others].map(fieldsOf)
 }
 
 describe.each(Object.keys(recorded))('%s', (name) => {

@@ -6,7 +6,7 @@ import { type Guarantee, isNamedBy } from './review-output'
 import { inputs, refute, type Session, Violation } from './session'
 import { type Connection, connectionOf, type End, existsOn, podOf } from './world'
 
-const printedConnection = /\S+ → \S+:\d+/
+const printedConnection = /\S+ → \S+:\d+(?:\/UDP)?/
 
 export function checkClaims(session: Session): void {
   const { review, probes } = session
