@@ -80,8 +80,10 @@ function namesOf({ workload, namespace, name, address }: End): string[] {
   return [address, `${namespace}/${name}`, `${namespace}/${workload.kind.toLowerCase()}/${workload.name}`]
 }
 
-/** `--start all` leaves kube-system out, but a guarantee about it counts. */
+/** `--start all` leaves kube-system out, but a guarantee about it counts. `-n` assumes its default deny, and asks for that. */
 async function isViolatedInSystem(session: Session): Promise<boolean> {
+  const { guarantees } = session.review.summary.patterns
+  if (!guarantees.some(({ status, pattern }) => status === 'violated' && pattern.includes('kube-system/'))) return false
   const { out } = await session.run('policy', 'review', './policies', '-n', 'kube-system', ...inputs, '-o', 'json')
-  return out !== '' && JSON.parse(out).summary.patterns.guarantees.some(({ status }) => status === 'violated')
+  return out !== '' && JSON.parse(out).status !== 'ready'
 }

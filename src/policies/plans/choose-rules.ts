@@ -10,7 +10,16 @@ import { removableLaterObstacles } from '#policies/items/codes/connection-unknow
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
 import type { Item } from '#policies/items/item'
 import { isUnnamable } from '#policies/items/side-effects'
-import { type End, isPing, keyOfNeed, type Need, needTitle, rulesOfUse, workloadEnd } from '#policies/needs/need'
+import {
+  type End,
+  isPing,
+  isPrediction,
+  keyOfNeed,
+  type Need,
+  needTitle,
+  rulesOfUse,
+  workloadEnd,
+} from '#policies/needs/need'
 import type { PolicyKind } from '#policies/record/policy-name'
 import { ownersMatching } from '#policies/record/select-pods'
 import { rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
@@ -35,7 +44,7 @@ export function chooseRules(
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
   const ofItem =
     item.widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.connectionId ?? item.id}]`
-  return item.connections.flatMap((need) => {
+  return [...item.connections, ...declinedPortsOf(assessed, item)].flatMap((need) => {
     const obstacles = obstaclesOf(assessed, item, need)
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
       (comment) => comment + note,
@@ -68,6 +77,17 @@ export function chooseRules(
       return { owner: own.owner, direction, needsCilium, lookups, rules, item, other }
     })
   })
+}
+
+/** Returns the predicted ports of the item's range that the user declined earlier. They can lack a rule at an end that admits the recorded ones. */
+function declinedPortsOf(
+  { clusterNeeds }: Pick<Assessed, 'clusterNeeds'>,
+  { widening, connections }: Item,
+): readonly Need[] {
+  if (widening?.ports === undefined || connections.some(isPrediction)) return []
+  const rangeOf = ({ group, source, target }: Need): string => `${group?.key} ${source.key} ${target.key}`
+  const ranges = new Set(connections.map(rangeOf))
+  return [...clusterNeeds.all.values()].filter((need) => isPrediction(need) && ranges.has(rangeOf(need)))
 }
 
 /** Nothing denies a need that only gets a rule that lasts, so the ends of its present rules stand in. */
