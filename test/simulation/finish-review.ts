@@ -15,7 +15,9 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
     const args = (by === 'questions' && questions.length > 0 ? questions : blocking).flatMap(
       (one) => proposalOf(one)?.args ?? [],
     )
-    if (liftGuarantees(session)) await session.refresh()
+    // After a repair, this item tells the user to review again.
+    const asksForReview = args.length === 0 && blocking.some(({ code }) => code === 'default-deny-missing')
+    if (liftGuarantees(session) || asksForReview) await session.refresh()
     else if (args.length > 0) {
       const refusal = await makeDecisions(session, decisionsOf(session.review, args), { args })
       if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
