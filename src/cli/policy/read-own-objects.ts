@@ -29,7 +29,7 @@ export async function readOwnObjects(
     .map(({ origin, message, hint }) => `${origin ? `${origin.file}: ` : ''}${message}${hint ? `; ${hint}` : ''}`)
   if (cluster.pods.size + cluster.workloads.size === 0)
     throw badArgument(
-      [`${path} has no workload`, ...doubts, ...[...cluster.gaps.keys()].slice(0, 3), remedy].join('; '),
+      [`${path} has no workload`, ...doubts, ...[...cluster.gaps.keys()].slice(0, 3), remedy].join('\n'),
     )
   return { objects: { cluster, findings, namespace: 'default' }, doubts }
 }

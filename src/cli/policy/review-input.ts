@@ -49,7 +49,7 @@ export async function openReviewInput(
     : await readReviewObjects(io, flags)
   if (directory === undefined && objects === undefined)
     throw badArgument(
-      [...doubts, 'without DIR, the review needs the applied policies; add --context or --from'].join('; '),
+      [...doubts, 'without DIR, the review needs the applied policies', 'add --context or --from'].join('\n'),
     )
   const context = withDoubts(await buildQueryContext(io, flags, { objects }), doubts)
   const reading = {
