@@ -1,11 +1,13 @@
 /** The needs that a change cuts, or declares although they are denied. */
 
+import type { Finding } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { deployedMeshOf } from '#policies/assessment/deployed-mesh'
 import { deniesAnExample } from '#policies/assessment/judge-absent-ends'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { reviewFinding } from '#policies/findings/review-findings'
 import { deniedItems } from '#policies/items/codes/connection-denied'
 import { type ConnectionUnknown, unknownItem } from '#policies/items/codes/connection-unknown'
 import type { Item, ListedItem } from '#policies/items/item'
@@ -49,6 +51,17 @@ export function cutItems(change: Change): readonly ListedItem<Situation>[] {
       }),
     ]
     return items.map((item) => ({ ...item, namespace }))
+  })
+}
+
+/** True if the base's files of the item's namespace could not be read, and no flow shows that its connections worked before. */
+export function dependsOnUnreadBase({ base }: Change, { namespace, connections }: ListedItem): boolean {
+  return base.workspace.get(namespace)?.isApplied === true && !connections.some(isRecorded)
+}
+
+export function uncomparedCutNote({ title }: ListedItem): Finding {
+  return reviewFinding('review.not-read', {
+    message: `no rule is known to allow ${title}, and the incomplete base does not show whether one did before`,
   })
 }
 

@@ -39,13 +39,14 @@ import { type AccessLostUnrecorded, missingRecordItems } from './codes/access-lo
 import { type ClientReplaced, replacedClientItems } from './codes/client-replaced'
 import type { DefaultDenyRemoved } from './codes/default-deny-removed'
 import { type DenialLost, lostDenialItems } from './codes/denial-lost'
+import { type DenialUntested, untestedDenialItems, untestedDenialNotes } from './codes/denial-untested'
 import { changedMeshItems, type MeshChanged, meshEditsOf } from './codes/mesh-changed'
 import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-removed'
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
 import { lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
 import { compareSides, type Difference } from './compare-sides'
-import { cutItems, isCut } from './cut-items'
+import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
@@ -59,6 +60,7 @@ export type ChangeSituation =
   | ClientReplaced
   | DefaultDenyRemoved
   | DenialLost
+  | DenialUntested
   | MeshChanged
   | NamespaceRemoved
   | NamespaceTrialStarted
@@ -200,17 +202,20 @@ function judge(
     ].map((item) => ({ ...item, namespace })),
   )
   const distinct = [...groupBy(ofNamespaces, ({ id }) => id).values()].map(([item]) => item)
+  const cuts = cutItems(change)
+  const uncompared = isBaseUnknown ? cuts.filter((item) => dependsOnUnreadBase(change, item)) : []
   const all = [
     ...withCounterexamples(change.after.lasting, changedPatternItems(change, only), {
       namespace: only,
       base: change.before.lasting,
     }),
-    ...cutItems(change),
+    ...cuts.filter((item) => !uncompared.includes(item)),
     ...cutGroupItems(change),
     ...newlyRefutedItems(change),
     ...newOpenNamespaceItems(change),
     ...newTrialItems(change),
     ...lostDenialItems(change),
+    ...untestedDenialItems(change),
     ...changedMeshItems(change),
     ...distinct,
   ]
@@ -243,7 +248,13 @@ function judge(
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
       ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),
     ],
-    findings: [...(isUnrecorded ? openedAccessNotes(change, all) : []), ...objectNotes(applied), ...notesOf(change)],
+    findings: [
+      ...(isUnrecorded ? openedAccessNotes(change, all) : []),
+      ...objectNotes(applied),
+      ...notesOf(change),
+      ...untestedDenialNotes(change),
+      ...uncompared.map(uncomparedCutNote),
+    ],
     ...(exposure && { exposure }),
     summary: summarizeChange(change),
   }

@@ -12,6 +12,7 @@ import { wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import {
   wordDeniedPattern,
+  wordExample,
   wordOpenNamespace,
   wordUnknownGuarantee,
   wordUnmatchedPattern,
@@ -247,6 +248,15 @@ const wordings: Wordings = {
       why(`the review no longer reads that file, in which you blocked ${joinWithLimit(denials, 3)}`),
       fix('move those lines into the decisions file that is read now, or delete them'),
     ],
+  }),
+  'denial-untested': ({ example }) => ({
+    facts: [
+      why('you blocked this connection, and the change opens access that may include it'),
+      wordExample(example),
+      note('the denial was not checked, because the input does not identify both of its ends'),
+      fix('narrow the rule, or add --broker or --flows with a record that has the connection'),
+    ],
+    accepting: 'Go on. What you blocked may work again.',
   }),
   'namespace-trial-started': ({ until }) => ({
     facts: [why('it suspends the default deny of the namespace')],

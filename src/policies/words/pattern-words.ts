@@ -21,7 +21,7 @@ type Words = { readonly facts: readonly FactLine[]; readonly accepting?: string 
 
 const line = (label: string, text: string): FactLine => ({ label, text })
 
-function wordExample({ client, server, ports }: ExampleConnection): FactLine {
+export function wordExample({ client, server, ports }: ExampleConnection): FactLine {
   return line('Example', `${client} → ${server}, on ${ports === allConnectionsLabel ? 'every port' : ports}`)
 }
 

@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest'
+import { closed, decisions, shop } from '../../../../test/support/stated-cases'
+
+function egress(labels: string, peer: string, port: number): string {
+  return `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: added, namespace: shop}
+spec: {podSelector: {matchLabels: {${labels}}}, policyTypes: [Egress], egress: [{to: [${peer}], ports: [{port: ${port}}]}]}
+`
+}
+
+const database = '{ipBlock: {cidr: 10.20.0.5/32}}'
+const podsOfLab = (labels: string) =>
+  `{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: lab}}, podSelector: {matchLabels: {${labels}}}}`
+
+/** Reviews a change that adds the policy, without flows. The namespace `lab` is open. */
+async function changeBeside(denial: string, policy: string) {
+  const { write, read, record, copyPolicies, run } = await closed()
+  record({ ...shop, workloads: [...shop.workloads, 'lab/db'] })
+  write(decisions, `${read(decisions)}deny 0000aaaa ${denial}\n`)
+  copyPolicies('base')
+  write('policies/shop/added.yaml', policy)
+  return (...words: string[]) =>
+    run('policy', 'review', './policies', '--base', './base', '--from', './cluster.yaml', ...words)
+}
+
+test.each([
+  ['shop/build → 10.20.0.5:5432', egress('stage: build', database, 5432)],
+  ['shop/build → 10.20.0.5:5432', egress('', database, 5432)],
+  ['shop/build → db.example.org:5432 (at 10.20.0.5)', egress('stage: build', database, 5432)],
+  ['shop/build → lab/db:5432', egress('stage: build', podsOfLab('app: db'), 5432)],
+  ['shop/web → lab/notebook:8888', egress('app: web', podsOfLab('role: kernel'), 8888)],
+  ['shop/web → the nodes:10250', egress('app: web', '{ipBlock: {cidr: 192.168.7.1/32}}', 10250)],
+])('a rule that may admit the denied %s is unknown until it is accepted', async (denial, policy) => {
+  const review = await changeBeside(denial, policy)
+  const { status, items } = JSON.parse((await review('-o', 'json')).out)
+  expect({ status, items }).toMatchObject({ status: 'unknown', items: [{ code: 'denial-untested' }] })
+  expect((await review()).out).toContain('the denial was not checked')
+  expect((await review('--allow', items[0].id)).code).toBe(0)
+})
+
+test.each([
+  ['another port', 'shop/build → 10.20.0.5:5433'],
+  ['another server', 'shop/build → 10.20.0.6:5432'],
+  ['another namespace', 'payments/build → 10.20.0.5:5432'],
+  ['a workload of the input', 'shop/web → 10.20.0.5:5432'],
+  ['a server that other pods could reach before', 'shop/build → shop/api:8080'],
+])('a new rule says nothing about a denial of %s', async (_, denial) => {
+  const review = await changeBeside(denial, egress('stage: build', database, 5432))
+  expect(await review()).toMatchObject({ code: 0, out: expect.not.stringContaining('the denial') })
+})
+
+test('the same access for a workload of the input passes with a warning', async () => {
+  const review = await changeBeside('shop/build → 10.20.0.5:5432', egress('app: web', database, 5432))
+  expect(await review()).toMatchObject({ code: 0, out: expect.stringContaining('10.20.0.5:5432 was not checked') })
+})
