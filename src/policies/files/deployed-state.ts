@@ -2,7 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
-import { sortedJson } from '#base/json'
+import { type JsonRecord, sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
 import { emptyCluster } from '#objects/model/cluster'
@@ -221,7 +221,12 @@ export function haveSameMeaning(first: Policy | undefined, second: Policy | unde
   if (first === undefined || second === undefined) return first === second
   // Two versions of a policy are mostly equal to the letter, which is much faster to find out.
   const textOf = (policy: Policy): string => JSON.stringify({ ...policy, meta: undefined })
-  return first === second || textOf(first) === textOf(second) || meaningOf(first) === meaningOf(second)
+  return shareFields(first, second) || textOf(first) === textOf(second) || meaningOf(first) === meaningOf(second)
+}
+
+/** True if all fields but the metadata are the same objects, as they are for two readings of one manifest. */
+function shareFields(first: JsonRecord, second: JsonRecord): boolean {
+  return [...Object.keys(first), ...Object.keys(second)].every((key) => key === 'meta' || first[key] === second[key])
 }
 
 /** Returns a text that is equal for a policy and its applied copy, which has defaults and sorted labels. */

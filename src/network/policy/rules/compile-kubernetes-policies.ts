@@ -1,5 +1,7 @@
 /** Compiles all policies of the Kubernetes engine in evaluation order. */
 
+import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import type { Cluster } from '#objects/model/cluster'
 import { locationOf, type Meta } from '#objects/model/meta'
@@ -67,10 +69,23 @@ export function compileNetworkPolicy(policy: NetworkPolicy): readonly CompiledPo
         direction,
         subject: { kind: 'pods', path: 'spec.podSelector', namespaces: { name: meta.namespace }, pods: podSelector },
         isolates: true,
-        rules: policy[direction].map((rule) => compileRule(rule, meta)),
+        rules: compileRules(policy[direction], meta),
       },
     ]
   })
+}
+
+const compiledRules = memoize((_rules: readonly NetworkPolicyRule[]) => new Map<string, readonly PolicyRule[]>())
+
+/**
+ * Returns the same objects for each version of a policy whose rules are unchanged.
+ * Two policies never share them, even through a YAML alias, because the evaluator tells rules apart by identity.
+ */
+function compileRules(rules: readonly NetworkPolicyRule[], meta: Meta): readonly PolicyRule[] {
+  if (rules.length === 0) return []
+  return getOrAdd(compiledRules(rules), `${meta.kind} ${meta.namespace}/${meta.name}`, () =>
+    rules.map((rule) => compileRule(rule, meta)),
+  )
 }
 
 function compileRule({ path, peers, ports }: NetworkPolicyRule, meta: Meta): PolicyRule {

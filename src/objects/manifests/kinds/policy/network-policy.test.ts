@@ -1,4 +1,6 @@
 import { describe, expect, test } from 'vitest'
+import { buildCluster } from '#objects/manifests/build-cluster'
+import { parseManifestText } from '#objects/manifests/parse-text'
 import { buildFrom, type Raw } from '../../../../../test/support/raw-objects'
 
 function read(spec: unknown, apiVersion = 'networking.k8s.io/v1') {
@@ -236,4 +238,15 @@ describe('a namespace that is missing from the input', () => {
     const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop' } }
     expect(codes([policy({ matchLabels: { team: 'a' } }), namespace])).toEqual([])
   })
+})
+
+test.each([
+  ['an unknown field', { podSelector: {}, ingres: [] }, 'policy.unknown-field'],
+  ['an invalid port', ingress({ ports: [{ port: 70_000 }] }), 'policy.refused'],
+])('a spec with %s is reported each time that it is read', (_, spec, code) => {
+  const policy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { name: 'p' }, spec }
+  const objects = parseManifestText(JSON.stringify(policy), 'f.json').value
+  const first = buildCluster(objects)
+  expect(first.findings.map(({ code }) => code)).toContain(code)
+  expect(buildCluster(objects)).toEqual(first)
 })

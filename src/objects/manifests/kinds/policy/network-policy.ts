@@ -27,8 +27,23 @@ export function parseNetworkPolicy(root: Fields, meta: Meta): NetworkPolicy | un
   return parseUnlessRejected(root, () => {
     checkVersion(root, ['networking.k8s.io/v1'])
     checkUnknownFields(root, ['apiVersion', 'kind', 'metadata', 'spec', 'status'])
-    return { meta, ...parseSpec(mapAt(root, 'spec'), (rule) => parseRule(rule, 'to')) }
+    return { meta, ...parseSpecOnce(mapAt(root, 'spec')) }
   })
+}
+
+const validSpecs = new WeakMap<Fields['values'], Omit<NetworkPolicy, 'meta'>>()
+
+/**
+ * Parses a spec, and keeps the result if it has no finding.
+ * A review reads most manifests again, for the other side of a change and after each edit.
+ */
+function parseSpecOnce(spec: Fields): Omit<NetworkPolicy, 'meta'> {
+  const known = validSpecs.get(spec.values)
+  if (known !== undefined) return known
+  const parsed = parseSpec(spec, (rule) => parseRule(rule, 'to'))
+  const { reported, hasRedactedAddress } = spec.reading
+  if (reported === undefined && !hasRedactedAddress) validSpecs.set(spec.values, parsed)
+  return parsed
 }
 
 export function parseSpec<Rule>(
