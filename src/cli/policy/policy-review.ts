@@ -15,7 +15,7 @@ import { addEngineOptions } from './engine-options'
 import type { PrintSetting } from './print-review'
 import { addDecisionOptions } from './review-decisions'
 import { namesRecord, openRecord, openReviewInput, type ReviewFlags, readOwnerLabel } from './review-input'
-import { tuneCompilerFor } from './tune-compiler'
+import { tuneCompilerFor } from './tune-v8'
 
 /** What a caller adds to the flags. */
 type ReviewCall = Partial<Pick<PrintSetting, 'listsUsual' | 'write'>> & {

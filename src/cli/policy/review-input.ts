@@ -20,6 +20,7 @@ import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input
 import { type LoadedObjects, selectsLiveCluster } from '../input/read-inputs-objects'
 import type { Io } from '../io'
 import { isDataFormat } from '../output'
+import { limitingHeapGrowth } from './tune-v8'
 
 export type ReviewFlags = FlowSourceFlags &
   ContextFlags &
@@ -96,7 +97,10 @@ export async function openRecord(
   const times = { since, now, clock: Date.now() * 1000 }
   const listsAccess = output === 'markdown' || flags.web === true
   const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, ...times, listsAccess }
-  return { source, request: { ...request, isUnrecorded: !namesRecord(flags), listsUnjudged: isDataFormat(output) } }
+  return {
+    source: limitingHeapGrowth(source),
+    request: { ...request, isUnrecorded: !namesRecord(flags), listsUnjudged: isDataFormat(output) },
+  }
 }
 
 /** Returns `ownerLabel` of the nearest settings file, in the directory or above it in its Git repository. */

@@ -24,7 +24,15 @@ import { addMergedNeeds } from './merged-needs'
 import { addPresentEndpoints, joinFormerEndpoints } from './moved-api-server'
 import { findMovedNames } from './moved-names'
 import { addNamespaceNeeds } from './namespace-needs'
-import { type ClusterNeeds, type HasWrittenRule, homeOf, type Need, namespacesOf, type PlainEndpoint } from './need'
+import {
+  type ClusterNeeds,
+  type HasWrittenRule,
+  homeOf,
+  type Need,
+  namespacesOf,
+  type PlainEndpoint,
+  pairBetween,
+} from './need'
 import { markObsoleteNeeds } from './obsolete-needs'
 import { addProxyNeeds } from './proxy-needs'
 import { addRecordedNeeds, type NeedSources } from './recorded-needs'
@@ -105,5 +113,5 @@ function dropClasses(needs: readonly Need[]): void {
   const plain = memoize(({ of: _, ...end }: PlainEndpoint & Partial<AuditEndpoint>): PlainEndpoint => end)
   for (const { uses } of needs)
     for (const [at, use] of uses.entries())
-      uses[at] = { ...use, pair: { ...use.pair, source: plain(use.pair.source), target: plain(use.pair.target) } }
+      uses[at] = { ...use, pair: pairBetween(plain(use.pair.source), plain(use.pair.target), use.pair) }
 }

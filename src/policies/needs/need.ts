@@ -346,3 +346,12 @@ export const forwardedClientsEnd: End = { ...namedEnd('clients behind a node', '
 export function calledServicesOf({ uses }: Need): readonly (string | undefined)[] {
   return uses.filter(({ fact }) => fact?.isEgress).map(({ pair: { target } }) => target.via && keyOf(target.via))
 }
+
+/** Returns the pair with other endpoints. It names each field, because an object from a spread takes more memory. */
+export function pairBetween<Endpoint extends PlainEndpoint>(
+  source: Endpoint,
+  target: Endpoint,
+  { protocol, port, isPortUnknown = false }: PlainPair,
+): Required<Omit<EndpointPair, Side>> & Readonly<Record<Side, Endpoint>> {
+  return { source, target, protocol, port, isPortUnknown }
+}

@@ -19,8 +19,8 @@ export type Contact = {
   readonly days: number
 }
 
-/** The contacts lack DNS, which every pod has. */
-export type Behavior = { from: Instant; until: Instant; readonly contacts: Contact[] }
+/** The contacts lack DNS, which every pod has. Of several with one peer and port, the one with the most days is kept. */
+export type Behavior = { from: Instant; until: Instant; readonly contacts: Map<string, Contact> }
 
 type Behaviors = ReadonlyMap<PodOwner, Behavior>
 
@@ -35,11 +35,15 @@ function measureBehaviors(owners: PodOwners, collector: FlowCollector): Behavior
   const behaviors = new Map<PodOwner, Behavior>()
   const add = (owner: PodOwner, fact: ObservedConnection, contact: Pick<Contact, 'isEgress' | 'peer'>): void => {
     const { firstSeen, lastSeen, port, days } = fact
-    const behavior = getOrAdd(behaviors, owner, (): Behavior => ({ from: firstSeen, until: lastSeen, contacts: [] }))
+    const behavior = getOrAdd(
+      behaviors,
+      owner,
+      (): Behavior => ({ from: firstSeen, until: lastSeen, contacts: new Map() }),
+    )
     behavior.from = Math.min(behavior.from, firstSeen)
     behavior.until = Math.max(behavior.until, lastSeen)
     if (port !== dnsPort)
-      behavior.contacts.push({ ...contact, port: port < kernelPorts.from ? port : 0, days: days.size })
+      addContact(behavior, { ...contact, port: port < kernelPorts.from ? port : 0, days: days.size })
   }
   const ownerOf = memoize(({ namespace, name, workload }: LocalEndpoint | PodIdentity) =>
     namespace === null ? undefined : ownerOfPod(owners, { namespace, name, workload }),
@@ -53,6 +57,15 @@ function measureBehaviors(owners: PodOwners, collector: FlowCollector): Behavior
     if (far !== undefined) add(far, fact, { isEgress: !isEgress, peer: near ?? own.name })
   }
   return behaviors
+}
+
+function addContact({ contacts }: Behavior, contact: Contact): void {
+  const key = `${contact.isEgress} ${contact.port} ${keyOfPeer(contact)}`
+  if (contact.days > (contacts.get(key)?.days ?? 0)) contacts.set(key, contact)
+}
+
+function keyOfPeer({ peer }: Contact): string {
+  return typeof peer === 'string' ? peer : peer.key
 }
 
 export function isBrief(period: Period | undefined): boolean {
@@ -115,9 +128,9 @@ function sharedContacts(behaviors: Behaviors, members: readonly PodOwner[]): rea
   const own = new Set<Contact['peer']>(members)
   const found = new Map<string, SharedContact>()
   for (const member of members)
-    for (const contact of behaviors.get(member)?.contacts.toSorted((a, b) => b.days - a.days) ?? []) {
+    for (const contact of [...(behaviors.get(member)?.contacts.values() ?? [])].sort((a, b) => b.days - a.days)) {
       const { isEgress, peer, port } = contact
-      const key = `${isEgress} ${port} ${own.has(peer) ? '' : typeof peer === 'string' ? peer : peer.key}`
+      const key = `${isEgress} ${port} ${own.has(peer) ? '' : keyOfPeer(contact)}`
       getOrAdd(found, key, () => ({ contact, users: new Set<PodOwner>() })).users.add(member)
     }
   return [...found.values()]

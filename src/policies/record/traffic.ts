@@ -1,4 +1,6 @@
 /** The totals of the flows of one connection, as one end recorded them. */
+
+import { cacheRecent } from '#base/cache-recent'
 import { microsPerSecond, parseInstant } from '#flows/instant'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { addVolumes, hasVolume, type Volume } from './volume'
@@ -17,7 +19,7 @@ export type Traffic = {
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
   mayBeDenied?: boolean
   /** The UTC days with traffic, counted from 1970. */
-  readonly days: Set<number>
+  days: ReadonlySet<number>
   /** Set for a call to a server outside the cluster, if its flows count bytes. */
   volumes?: Volume[]
 }
@@ -33,7 +35,7 @@ export function trafficOf(flow: ObservedFlow): Traffic {
     hits: 0,
     bytes: 0,
     lastDenied: 0,
-    days: new Set<number>(),
+    days: onlyDay(Math.floor(lastSeen / dayMicros)),
   }
   addTraffic(traffic, flow)
   return traffic
@@ -55,13 +57,25 @@ export function addTraffic(traffic: Traffic, flow: ObservedFlow): void {
   }
   const first = Math.floor(firstSeen / dayMicros)
   const last = Math.floor(lastSeen / dayMicros)
-  traffic.days.add(last)
+  addDay(traffic, last)
   if (first === last) return
-  traffic.days.add(first)
-  for (const day of days ?? []) traffic.days.add(Math.floor((parseInstant(`${day}T00:00:00Z`) ?? lastSeen) / dayMicros))
+  addDay(traffic, first)
+  for (const day of days ?? []) addDay(traffic, Math.floor((startOfDay(day) ?? lastSeen) / dayMicros))
   // Without its days, a row covers all of them if it is one open connection, or has one for each.
   if (days === undefined && (hits === 1 || hits > last - first))
-    for (let day = Math.max(first, last - maxDays); day < last; day++) traffic.days.add(day)
+    for (let day = Math.max(first, last - maxDays); day < last; day++) addDay(traffic, day)
+}
+
+/** Returns the set that all connections of a single day share. A record can have hundreds of thousands of them. */
+const onlyDay = cacheRecent(maxDays, (day: number): ReadonlySet<number> => new Set([day]))
+
+const startOfDay = cacheRecent(maxDays, (date: string) => parseInstant(`${date}T00:00:00Z`))
+
+function addDay(traffic: Traffic, day: number): void {
+  const { days } = traffic
+  if (days.has(day)) return
+  const isOwnSet = days.size > 1 && days instanceof Set
+  traffic.days = (isOwnSet ? days : new Set(days)).add(day)
 }
 
 /** True if the flow got through. AUDIT counts as allowed: in audit mode, Cilium forwards what a policy would deny. */

@@ -10,7 +10,7 @@ import { createFlowEvaluator, type FlowEvaluator } from '#network/policy/audit/e
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { classOf } from '#network/policy/evaluate/classify'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import type { Need, PlainEndpoint, Use } from '#policies/needs/need'
+import { type Need, type PlainEndpoint, pairBetween, type Use } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { createRevisions, endpointOfOwner, type Revisions } from '#policies/record/revisions'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -38,7 +38,7 @@ export function createJudging({ inventory, ends, isPluginUnknown }: JudgingSourc
   const classify = memoize((end: PlainEndpoint): AuditEndpoint => ({ ...end, of: classOf(policyIndex, end.endpoint) }))
   const classifyUse = (use: Use): ClassifiedUse => ({
     ...use,
-    pair: { ...use.pair, source: classify(use.pair.source), target: classify(use.pair.target) },
+    pair: pairBetween(classify(use.pair.source), classify(use.pair.target), use.pair),
   })
   return {
     policyIndex,

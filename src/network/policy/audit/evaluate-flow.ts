@@ -172,9 +172,10 @@ function localEndpointFor(evaluator: FlowEvaluator, end: LocalEndpoint): AuditEn
 }
 
 function withKnownName({ names }: FlowEvaluator, endpoint: AuditEndpoint): AuditEndpoint {
-  const name = names.get(endpoint.name) ?? endpoint.name
-  names.set(name, name)
-  return { ...endpoint, name }
+  const name = names.get(endpoint.name)
+  if (name !== undefined) return { ...endpoint, name }
+  names.set(endpoint.name, endpoint.name)
+  return endpoint
 }
 
 function placesOf(evaluator: FlowEvaluator, request: QueryInput): readonly AuditDestination[] {

@@ -1,6 +1,7 @@
-/** Process-wide settings that limit the time which V8 spends on optimizing the code of a review. */
+/** Process-wide settings that limit the time and the memory which V8 spends on a large review. */
 import { setFlagsFromString } from 'node:v8'
 import type { Cluster } from '#objects/model/cluster'
+import type { FlowSource } from '../input/broker-flows'
 
 /** V8 rejects its code cache once a flag changes. That would slow a small review, and spoil the cache that the build saves. */
 const minPods = 50
@@ -9,15 +10,36 @@ const costlyPasses = ['inlining', 'escape', 'loop-peeling', 'load-elimination']
 
 /** V8 prints an error for a flag that it does not know, so only the versions in Node.js 20 to 24 get any. */
 const [v8OfNode20, v8OfNode24] = [11, 13]
+const version = Number.parseInt(process.versions.v8, 10)
 
 /**
  * Turns off the costly passes of the optimizing compiler for a cluster of some size.
  * A review runs thousands of functions, each for a moment, and optimizing them fully takes almost as long as running them.
  */
 export function tuneCompilerFor({ pods }: Cluster): void {
-  const version = Number.parseInt(process.versions.v8, 10)
   if (pods.size < minPods || version > v8OfNode24) return
   for (const pass of costlyPasses) setFlagsFromString(`--no-turbo-${pass}`)
   // Later versions have a cheaper compiler that comes first.
   if (version === v8OfNode20) setFlagsFromString('--interrupt-budget=300000')
+}
+
+/** A smaller record needs too little memory to be worth more garbage collections. */
+const minFlows = 100_000
+
+/**
+ * Returns the same source, which limits the growth of the heap once it has passed many flows.
+ * By default, V8 lets the heap grow to as much as four times its live objects before it collects again.
+ */
+export function limitingHeapGrowth(source: FlowSource): FlowSource {
+  if (version > v8OfNode24) return source
+  let count = 0
+  return {
+    ...source,
+    read: (take) =>
+      source.read((flows) => {
+        if (count < minFlows && count + flows.length >= minFlows) setFlagsFromString('--heap-growing-percent=20')
+        count += flows.length
+        take(flows)
+      }),
+  }
 }
