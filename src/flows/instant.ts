@@ -60,9 +60,13 @@ function parseUsual(text: string): Instant | undefined {
     text.charCodeAt(13) === colon &&
     text.charCodeAt(16) === colon
   if (!isUsual) return undefined
-  const [hour, minute, second] = [numberAt(text, 11, 13), numberAt(text, 14, 16), numberAt(text, 17, 19)]
+  const hour = numberAt(text, 11, 13)
+  const minute = numberAt(text, 14, 16)
+  const second = numberAt(text, 17, 19)
   if (!(hour <= 23 && minute <= 59 && second <= 59)) return undefined
-  const [year, month, day] = [numberAt(text, 0, 4), numberAt(text, 5, 7), numberAt(text, 8, 10)]
+  const year = numberAt(text, 0, 4)
+  const month = numberAt(text, 5, 7)
+  const day = numberAt(text, 8, 10)
   if (!(year >= 1 && month >= 1 && month <= 12 && day >= 1 && day <= daysIn(year, month))) return undefined
   const fraction = end === 19 ? 0 : end === 23 ? numberAt(text, 20, 23) * 1000 : numberAt(text, 20, 26)
   if (Number.isNaN(fraction) || (end === 29 && Number.isNaN(numberAt(text, 26, 29)))) return undefined
@@ -115,7 +119,8 @@ function offsetMinutes(match: RegExpExecArray): number | undefined {
 
 /** Days since 1970-01-01 in the proleptic Gregorian calendar. Years are counted from March, which puts the leap day last. */
 function dayNumber(year: number, month: number, day: number): number {
-  const [marchYear, marchMonth] = month > 2 ? [year, month - 3] : [year - 1, month + 9]
+  const marchYear = month > 2 ? year : year - 1
+  const marchMonth = (month + 9) % 12
   const leapDays = Math.floor(marchYear / 4) - Math.floor(marchYear / 100) + Math.floor(marchYear / 400)
   return marchYear * 365 + leapDays + Math.floor((153 * marchMonth + 2) / 5) + day - 719_469
 }

@@ -35,22 +35,24 @@ export function allowingRules(
   const uses = [...assessed.usesOf(need), ...more].filter(
     ({ isProbe }) => !isProbe || assessed.verdictOf(need).kind !== 'exempt',
   )
+  const classes = groupBy(
+    uses,
+    ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`,
+  )
+  // A flow lacks the name of its job, which the next pod has.
+  const hasJob = ownersOf(need).some(({ isScheduled }) => isScheduled)
   return directions.map((direction) => {
-    const classes = groupBy(
-      uses,
-      ({ pair }) => `${pair.source.of.id} ${pair.target.of.id} ${pair.target.via?.address} ${pair.port}`,
-    )
-    const matched = [...classes.values()].flatMap(([use]) => {
-      const at = (pair: EndpointPair): readonly RuleAtPort[] => {
-        const hop = hopOf(assessed.policyIndex, need, pair, direction)
-        return rulesAtPort(selectRules(assessed.policyIndex, direction, hop.ends), hop.at).filter(
-          ({ rule }) => rule.action === 'allow',
-        )
-      }
-      // A flow lacks the name of its job, which the next pod has.
-      const hasJob = ownersOf(need).some(({ isScheduled }) => isScheduled)
-      return [...at(use.pair), ...(hasJob ? at(nextPair(assessed, use)).filter(({ isCertain }) => isCertain) : [])]
-    })
+    const at = (pair: EndpointPair): readonly RuleAtPort[] => {
+      const hop = hopOf(assessed.policyIndex, need, pair, direction)
+      return rulesAtPort(selectRules(assessed.policyIndex, direction, hop.ends), hop.at).filter(
+        ({ rule }) => rule.action === 'allow',
+      )
+    }
+    const matched: RuleAtPort[] = []
+    for (const [use] of classes.values()) {
+      matched.push(...at(use.pair))
+      if (hasJob) matched.push(...at(nextPair(assessed, use)).filter(({ isCertain }) => isCertain))
+    }
     return { direction, matched }
   })
 }

@@ -2,13 +2,14 @@
 
 import { groupBy } from '#base/group-by'
 import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { addressBitsOf, containsIp, parsePrefix, printPrefix } from '#base/prefix'
 import { ingressProxyAddress } from '#flows/address'
 import { generatedParts } from '#flows/generated-names'
 import type { PeerIdentity } from '#flows/identify-peer'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { type AuditEndpoint, peerDestinations, resolvedPod } from '#network/policy/audit/flow-endpoints'
-import { ownerOfPod } from '#policies/record/pod-owners'
+import { ownerOfPod, type SelectedPod } from '#policies/record/pod-owners'
 import { labelsText } from '#policies/record/required-labels'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
@@ -240,19 +241,10 @@ export function placesOfIdentity(
 
 /** Returns the endpoints and ports of a declared end, or none if the input does not show where it is. */
 export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: PortOfPair): readonly EndOnPort[] {
-  const { policyIndex, index } = sources.evaluator
+  const { index } = sources.evaluator
   if (declared.kind === 'pod') {
-    const { namespace, name } = declared.pod
-    const pod = index.podsByName.get(`${namespace}/${name}`)?.[0]
-    const endpoint = resolvedPod(policyIndex, index, { ...declared.pod, kind: 'pod', address: '', pod })
-    const end = workloadEnd(ownerOfPod(sources.inventory, declared.pod))
-    return [
-      {
-        end,
-        endpoint: { ...sources.revisions.current(endpoint), ...(declared.via && { via: declared.via }) },
-        port: at.port,
-      },
-    ]
+    const { end, endpoint } = podPlaces(sources)(declared.pod)
+    return [{ end, endpoint: declared.via ? { ...endpoint, via: declared.via } : endpoint, port: at.port }]
   }
   if (declared.kind === 'service') {
     const [service] = index.servicesByName.get(declared.service) ?? []
@@ -318,3 +310,12 @@ function isOwnAddress({ source, target, omitted }: DeclaredTraffic): boolean {
     return target.pod.namespace === namespace && target.pod.name === name
   return generatedParts({ kind: 'Pod', name }).length > 0 && omitted?.host?.startsWith(`${namespace}/${name}`) === true
 }
+
+/** Returns a cached lookup of a declared pod's workload, and of its endpoint with the labels of today. */
+const podPlaces = memoize(({ evaluator: { policyIndex, index }, inventory, revisions }: NeedSources) =>
+  memoize((declared: SelectedPod): Omit<EndOnPort, 'port'> => {
+    const pod = index.podsByName.get(`${declared.namespace}/${declared.name}`)?.[0]
+    const endpoint = resolvedPod(policyIndex, index, { ...declared, kind: 'pod', address: '', pod })
+    return { end: workloadEnd(ownerOfPod(inventory, declared)), endpoint: revisions.current(endpoint) }
+  }),
+)

@@ -1,6 +1,7 @@
 /** Converts the declared connections to the generator's input, and evaluates drafted policies against them. */
 
 import { parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import {
   type Caller,
@@ -20,6 +21,7 @@ import { keyOf } from '#objects/model/meta'
 import type { NetworkPolicyPeer } from '#objects/model/network-policy'
 import { type Pod, resolvePort } from '#objects/model/pod'
 import { isHeadless } from '#objects/model/service'
+import type { SelectedPod } from '#policies/record/pod-owners'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
 import { currentRules } from './current-rules'
 
@@ -44,17 +46,16 @@ export function declaredTraffic(
   ]
 }
 
-function endOfPod({ meta, hostNetwork }: Pod, service?: string, via?: CalledService): DeclaredEnd {
-  if (hostNetwork) return nodes
+function endOfPod(pod: Pod, service?: string, via?: CalledService): DeclaredEnd {
+  return pod.hostNetwork ? nodes : { kind: 'pod', pod: selectedPodOf(pod), service, ...(via && { via }) }
+}
+
+/** Returns one object for all declarations of a pod, so that they share what is derived from it. */
+const selectedPodOf = memoize(({ meta }: Pod): SelectedPod => {
   const owners = meta.ownerReferences.map((owner) => ({ ...owner, isController: owner.controller === true }))
   const workload = workloadOwningPod({ owners, labels: meta.labels })
-  return {
-    kind: 'pod',
-    pod: { namespace: meta.namespace, name: meta.name, workload, labels: stableLabels(meta.labels) },
-    service,
-    ...(via && { via }),
-  }
-}
+  return { namespace: meta.namespace, name: meta.name, workload, labels: stableLabels(meta.labels) }
+})
 
 function sourcesOf(caller: Caller): readonly DeclaredEnd[] {
   switch (caller.kind) {

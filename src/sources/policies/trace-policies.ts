@@ -1,6 +1,7 @@
 /** Renders a repository, and traces each network policy to its file and to the kustomization that lists it. */
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { undefinedOnError } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { directoryNamesOf, namespaceOfDirectory, portableNameOf } from '#base/portable-name'
 import { parseManifestText } from '#objects/manifests/parse-text'
@@ -236,7 +237,8 @@ export function ownPieceOf(root: string, namespace: string, objects: readonly Ra
   }
 }
 
-export const isFile = (path: string): boolean => existsSync(path) && statSync(path).isFile()
+export const isFile = (path: string): boolean =>
+  undefinedOnError(() => statSync(path, { throwIfNoEntry: false })?.isFile()) === true
 
 function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Slot[] {
   const { boundary } = layout
@@ -266,9 +268,12 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
   for (const path of [...paths, ...components]
     .map((name) => join(boundary.directory, name))
     .filter(boundary.contains)) {
+    if (isFile(path)) {
+      plain.push(path)
+      continue
+    }
     const [file, directory] = [layout.fileAt(path), join(path, 'templates')]
     if (file !== undefined) walk(file, layout.localContentsOf(file).kustomizations, [])
-    else if (isFile(path)) plain.push(path)
     else if (isFile(join(path, 'Chart.yaml')))
       slots.push({
         kind: 'chart',

@@ -51,19 +51,37 @@ export function policiesSelecting(
   )
   const policies = selecting.map(([, policy]) => policy)
   let text = `${selecting.map(([place]) => place)} ${policyIndex.semantics.subjectText?.(subject, policies)}`
-  const rules = policies.flatMap((policy) =>
-    [...policy.rules, ...(policy.borrowedRules ?? [])].flatMap((rule) => {
-      const match = matchSubjects(policyIndex, rule, subject)
-      if (rule.subjects !== undefined) text += ` ${match}`
-      return match === 'no' ? [] : numberRule(policyIndex, policy, rule, match)
-    }),
-  )
+  for (const policy of policies)
+    for (const rule of rulesOf(policy))
+      if (rule.subjects !== undefined) text += ` ${matchSubjects(policyIndex, rule, subject)}`
   const { policySets } = policyIndex.memory
-  const added = getOrAdd(policySets, text, () => ({ policies, rules, number: policySets.size }))
+  const added = getOrAdd(policySets, text, () => ({
+    policies,
+    rules: rulesForSubject(policyIndex, policies, subject),
+    number: policySets.size,
+  }))
   // Filling the gap keeps the array dense; writes to a sparse array are far slower.
   while (known.length < subject.id) known.push(undefined)
   known[subject.id] = added
   return added
+}
+
+function rulesOf({ rules, borrowedRules }: CompiledPolicy): readonly PolicyRule[] {
+  return borrowedRules === undefined ? rules : [...rules, ...borrowedRules]
+}
+
+function rulesForSubject(
+  policyIndex: PolicyIndex,
+  policies: readonly CompiledPolicy[],
+  subject: EndpointClass,
+): readonly IndexedRule[] {
+  const rules: IndexedRule[] = []
+  for (const policy of policies)
+    for (const rule of rulesOf(policy)) {
+      const match = matchSubjects(policyIndex, rule, subject)
+      if (match !== 'no') rules.push(numberRule(policyIndex, policy, rule, match))
+    }
+  return rules
 }
 
 /** Undefined unless the engine has a DNS proxy. */
