@@ -1,6 +1,8 @@
 /** Canonicalizes the addresses in flows. Text that is not an IP address is kept unchanged. */
+
 import { parseIp, printIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { containsIp } from '#base/prefix'
+import { nonInternetRanges } from '#base/special-ranges'
 import type { AddressClass } from './flow'
 
 /**
@@ -22,7 +24,7 @@ export function canonicalAddresses(texts: readonly string[]): readonly string[] 
 export function classifyAddress(address: string | null): AddressClass {
   const ip = address === null ? undefined : parseIp(address)
   if (ip === undefined) return 'not-an-address'
-  return privateRanges.some((range) => containsIp(range, ip)) ? 'private' : 'internet'
+  return nonInternetRanges.some((range) => containsIp(range, ip)) ? 'private' : 'internet'
 }
 
 /**
@@ -35,25 +37,6 @@ function unmapped(text: string): string | undefined {
   if (first !== 0 || second !== 0 || mark !== 0xfffe || word === undefined) return undefined
   return printIp({ family: 'ipv4', words: [word] })
 }
-
-/**
- * IPv4: RFC 1918, carrier-grade NAT, 0.0.0.0/8, loopback, link-local, multicast and reserved. IPv6: unspecified, loopback,
- * unique local, link-local and multicast.
- */
-const privateRanges = [
-  '10.0.0.0/8',
-  '172.16.0.0/12',
-  '192.168.0.0/16',
-  '100.64.0.0/10',
-  '0.0.0.0/8',
-  '127.0.0.0/8',
-  '169.254.0.0/16',
-  '224.0.0.0/3',
-  '::/127',
-  'fc00::/7',
-  'fe80::/10',
-  'ff00::/8',
-].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
 
 /** The peer address of an external client that another node forwarded. Policies see only Cilium's world identity. */
 export const worldAddress = 'world'

@@ -1,6 +1,8 @@
 /** Identifies a flow's peer in terms that a policy can use: labels, a Service, a node, the API server or a bare address. */
+
 import { parseIp, printIp } from '#base/ip'
 import { containsIp, isAddressInAny, parsePrefix } from '#base/prefix'
+import { specialRanges } from '#base/special-ranges'
 import { canonicalAddress, ingressProxyAddress, worldAddress } from './address'
 import { chooseIpOwner } from './choose-ip-owner'
 import { apiServerName, type DirectoryIndex, findPod, type KnownPod, type KnownService } from './directory'
@@ -122,7 +124,7 @@ function identifyHairpin(index: DirectoryIndex, flow: QueryInput, address: strin
 const loopback = ['127.0.0.0/8', '0.0.0.0/32', '::1/128', '::/128'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
 /** In Istio's ambient mode, the kubelet's probes come from these addresses, which belong to no node. */
 export const ambientProbeAddresses: readonly string[] = ['169.254.7.127', 'fd16:9254:7127:1337:ffff:ffff:ffff:ffff']
-const linkLocal = ['169.254.0.0/16', 'fe80::/10'].flatMap((cidr) => parsePrefix(cidr)?.prefix ?? [])
+const linkLocal = specialRanges('link-local')
 
 function rejection(address: string, { pod, direction, peerPort }: QueryInput): UnattributedReason | undefined {
   if (address === '') return 'no-address'

@@ -3,7 +3,8 @@
 import type { Severity } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
-import { isAddressInAny, parsePrefix } from '#base/prefix'
+import { isAddressInAny } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import { agentsOf, realNodesOf } from '#diagnosis/context/platform/agents'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { platformFinding } from '#diagnosis/context/platform/findings'
@@ -21,12 +22,10 @@ export type NodeProblem = {
 
 type Peer = { readonly node: ClusterNode; readonly address: string }
 
-const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10'].flatMap(
-  (cidr) => parsePrefix(cidr)?.prefix ?? [],
-)
+const privateIpv4Ranges = privateRanges.filter(({ ip }) => ip.family === 'ipv4')
 
 function isPrivate({ address }: Peer): boolean {
-  return isAddressInAny(address, privateRanges)
+  return isAddressInAny(address, privateIpv4Ranges)
 }
 
 export function peerAddressProblems(cluster: Cluster): readonly NodeProblem[] {

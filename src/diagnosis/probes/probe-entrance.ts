@@ -2,7 +2,8 @@
 
 import { printRef } from '#base/finding'
 import { parseIp, printEndpoint } from '#base/ip'
-import { containsIp, parsePrefixOrIp } from '#base/prefix'
+import { containsIp, isAddressInAny, parsePrefixOrIp } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
@@ -15,8 +16,6 @@ import { controlsOf, fixBetweenNodes, judgeControls } from './judge-controls'
 import { proxyFor } from './probe-clients'
 import { failed } from './probe-observation'
 import type { ControlRow, EntrancePlan, PodPlan, ProbeRun } from './probe-plan'
-
-const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', 'fc00::/7']
 
 function isIn(ranges: readonly string[], address: string): boolean {
   const ip = parseIp(address)
@@ -67,7 +66,7 @@ export function entranceObservations(
   const comparison = inside?.attempt.isConnected ? `, but ${other} can` : `, and neither can ${other}`
   const isLookup = error?.problem === 'lookup'
   const text = `${client} cannot ${isLookup ? `resolve ${host}` : `connect to ${place}`} (${error?.text})${inside ? comparison : ''}${elsewhere}`
-  const isInReach = (ip: string): boolean => !isIn(privateRanges, ip) || isIn(networks, ip)
+  const isInReach = (ip: string): boolean => !isAddressInAny(ip, privateRanges) || isIn(networks, ip)
   const server = proxy ?? destinations[0]?.backends[0]
   if (proxyFor(results.entrance, host)) return seen('not-tried', `${text}; its HTTP proxy was not tried`)
   if (!entrance.pod && !(address === undefined ? published : [address]).some(isInReach))

@@ -1,7 +1,7 @@
 /** Compares the policies with the connections that the user has stated with `--allow PATTERN`. */
 
 import { isGlob } from '#base/glob'
-import { addressBitsOf, containsIp } from '#base/prefix'
+import { addressBitsOf } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import { patternsWith } from '#policies/decisions/stated-patterns'
@@ -12,9 +12,9 @@ import { findCuts, type PolicyCheck, rulesServing } from '#policies/reach/find-c
 import { printRange } from '#policies/reach/outside-members'
 import { legsOfPattern } from '#policies/reach/pattern-legs'
 import { populationOf } from '#policies/reach/population'
-import { ownRangesOf } from '#policies/rules/own-ranges'
 import type { Judging } from '#policies/standing/judging'
 import type { ClusterAssessment } from './assess-cluster'
+import { internetScopeOf } from './internet-scope'
 import { isMissing, namespacesOfPattern } from './judge-guarantees'
 import type { NamespacePolicies } from './namespace-view'
 import { type Assessed, isHeld } from './namespace-view'
@@ -31,12 +31,8 @@ export function cutsOfPattern(
     .flatMap(podEndsOf)
     .flatMap(({ namespace }) => (isGlob(namespace) ? [] : namespace))
   const held = namespacesOfPattern(assessment, pattern).filter((name) => isHeld(assessment, name))
-  // The cluster's own ranges are not the internet, even if they are public.
-  const isOfInternet = [pattern.client, pattern.server].some(({ kind }) => kind === 'internet')
-  const isInCluster = ({ peer: { of } }: PolicyCheck): boolean =>
-    ownRangesOf(assessment.context).some((range) => range.length > 0 && of.ip !== undefined && containsIp(range, of.ip))
-  return findCuts(populationOf(assessment), pattern, new Set([...named, ...held]))
-    .filter((cut) => !isOfInternet || !isInCluster(cut))
+  const internet = internetScopeOf(assessment, pattern)
+  return findCuts(populationOf(assessment), pattern, new Set([...named, ...held]), internet)
     .map((cut) => ({ ...cut, ports: deniedPorts(assessment, pattern, cut).reduce(subtractPorts, cut.ports) }))
     .filter(({ ports }) => ports.size > 0)
 }

@@ -1,12 +1,13 @@
 /** Tests the choices of an item against the denials and the guarantees, before it is listed. */
 
-import { parseIp } from '#base/ip'
+import { parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { DecidedConnection } from '#policies/decisions/decisions'
+import { addressesLeftOutOf } from '#policies/decisions/left-out-addresses'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { type Need, needTitle } from '#policies/needs/need'
@@ -85,15 +86,27 @@ function withDenials(assessment: ClusterAssessment, offer: Item, patterns: reado
   // A range can leave out a denied address, but not a name, whose address can change.
   const isLeftOut = ({ source, target }: Need): boolean =>
     widening?.peer?.kind === 'ranges' && [source, target].some(({ key }) => parseIp(key) !== undefined)
-  const connections = deniedNeedsOf(assessment)
-    .filter((denied) => !isLeftOut(denied) && patterns.some((pattern) => overlapsNeed(assessment, pattern, denied)))
-    .map(needTitle)
+  const denied = deniedNeedsOf(assessment).filter((one) => !isLeftOut(one))
+  return withAdmittedDenials(assessment, own, patterns, denied)
+}
+
+/** Returns a choice that writes the rules of these patterns. If those admit one of the `denied` needs, it says so and is not suggested. */
+export function withAdmittedDenials(
+  assessment: ClusterAssessment,
+  own: Choice,
+  patterns: readonly Pattern[],
+  denied: readonly Need[],
+): Choice {
+  const admits = (pattern: Pattern, need: Need): boolean =>
+    overlapsNeed(assessment, pattern, need) &&
+    !addressesLeftOutOf(assessment, pattern).map(printIp).includes(need.target.key)
+  const connections = denied.filter((need) => patterns.some((pattern) => admits(pattern, need))).map(needTitle)
   if (connections.length === 0) return own
   return { ...own, isSuggested: false, risks: [{ kind: 'admits-denied', connections }, ...own.risks] }
 }
 
 /** The needs that the user has blocked, and that the files do block. */
-const deniedNeedsOf = memoize((assessment: ClusterAssessment): readonly Need[] =>
+export const deniedNeedsOf = memoize((assessment: ClusterAssessment): readonly Need[] =>
   [...assessment.clusterNeeds.all.values()].filter(
     (need) => isDeniedByUser(assessment, need) && !assessment.verdictOf(need).isPartlyAllowed,
   ),

@@ -70,5 +70,5 @@ function itemsOfAllowed(assessment: ClusterAssessment, stated: StatedPattern): r
   const [cut] = unmatched.some(({ situation }) => situation.isMissing || situation.problem !== undefined)
     ? []
     : cutsOfPattern(assessment, stated.pattern)
-  return cut === undefined ? unmatched : [deniedPatternItem(stated, cut)]
+  return cut === undefined ? unmatched : [deniedPatternItem(assessment, stated, cut)]
 }

@@ -4,6 +4,7 @@ import { getOrAdd } from '#base/get-or-add'
 import { type Ip, ipFromBigint, ipToBigint, parseIp, printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { addressBitsOf, containsIp, type Prefix, parsePrefix, prefixOf, printPrefix } from '#base/prefix'
+import { specialRanges } from '#base/special-ranges'
 import { classifyAddress } from '#flows/address'
 import type { DirectoryIndex } from '#flows/directory'
 import { anyAddress, type Widening } from './need'
@@ -58,15 +59,6 @@ function containsPods(index: DirectoryIndex, network: Prefix): boolean {
 }
 
 const prefixes = (...texts: string[]): readonly Prefix[] => texts.flatMap((text) => parsePrefix(text)?.prefix ?? [])
-const privateRanges = prefixes(
-  '10.0.0.0/8',
-  '100.64.0.0/10',
-  '169.254.0.0/16',
-  '172.16.0.0/12',
-  '192.168.0.0/16',
-  'fc00::/7',
-  'fe80::/10',
-)
 
 export const theInternet: Widening = {
   text: 'the internet',
@@ -76,7 +68,7 @@ export const theInternet: Widening = {
       kind: 'ipBlock',
       path: '',
       cidr,
-      except: privateRanges.filter(({ ip }) => ip.family === cidr.ip.family),
+      except: specialRanges('private', 'link-local').filter(({ ip }) => ip.family === cidr.ip.family),
     })),
   },
 }

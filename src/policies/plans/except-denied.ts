@@ -1,6 +1,6 @@
 /** Leaves the addresses and ports that the user has denied out of a new rule for a range or the internet. */
 
-import { parseIp, printIp } from '#base/ip'
+import { type Ip, parseIp, printIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { containsIp, hostPrefix } from '#base/prefix'
 import type { DecidedConnection } from '#policies/decisions/decisions'
@@ -36,7 +36,12 @@ export function exceptDenied(
     .sort()
     .flatMap((title) => parseIp(title) ?? [])
     .filter((ip) => !isWanted(printIp(ip)))
-  if (addresses.length === 0) return peer
+  return withoutAddresses(peer, addresses)
+}
+
+/** Returns the peer with an exception for each of these addresses that its ranges have. */
+export function withoutAddresses(peer: RulePeer, addresses: readonly Ip[]): RulePeer {
+  if (peer.kind !== 'ranges' || addresses.length === 0) return peer
   const blocks = peer.blocks.map((block) => {
     const inside = addresses.filter(
       (ip) => containsIp(block.cidr, ip) && !block.except.some((range) => containsIp(range, ip)),

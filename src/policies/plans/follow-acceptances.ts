@@ -17,8 +17,8 @@ export function renewAcceptances(
     const accepted = openItems(viewOf(before, namespace), directions).flatMap(({ id, isAccepted }) =>
       isAccepted ? id : [],
     )
-    return openItems(viewOf(after, namespace), directions).flatMap(({ id, isAccepted, accepts = [] }) =>
-      accepted.includes(id) && !isAccepted ? accepts : [],
+    return openItems(viewOf(after, namespace), directions).flatMap(({ id, isAcceptedAsWritten, accepts = [] }) =>
+      accepted.includes(id) && !isAcceptedAsWritten ? accepts : [],
     )
   })
   const removed = removeDecisions(after.workspace, renewed)

@@ -7,6 +7,7 @@ import { backendPortNumbers, backendsOf } from '#flows/service-backends'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { addressesLeftOutOf } from '#policies/decisions/left-out-addresses'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
@@ -17,6 +18,7 @@ import { ownerOfPod } from '#policies/record/pod-owners'
 import type { PeerRule } from '#policies/rules/peer-rules'
 import { anyProtocol, type PolicyPort, type RuleDraftAddition, type RulePeer } from '#policies/rules/rule-draft'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
+import { withoutAddresses } from './except-denied'
 
 export type PatternRules = { readonly rules: readonly RuleDraftAddition[]; readonly needsCilium: boolean }
 
@@ -26,7 +28,7 @@ export function markOfPattern({ id }: Pick<StatedPattern, 'id'>): string {
 }
 
 export function rulesOfPattern(
-  view: Pick<Assessed, 'context' | 'inventory' | 'policyIndex'>,
+  view: Pick<Assessed, 'context' | 'decisions' | 'inventory' | 'policyIndex'>,
   stated: StatedPattern,
   direction: Direction,
 ): PatternRules {
@@ -34,8 +36,9 @@ export function rulesOfPattern(
   const other = direction === 'egress' ? pattern.server : pattern.client
   const ports = portsOfRule(view, pattern)
   const comments = [`stated: ${text} ${markOfPattern(stated)}${reason === undefined ? '' : ` reason: ${reason}`}`]
+  const denied = addressesLeftOutOf(view, pattern)
   const rules = [
-    ...peersOfEnd(view, other, direction).map((peer) => ({ peer, ports })),
+    ...peersOfEnd(view, other, direction).map((peer) => ({ peer: withoutAddresses(peer, denied), ports })),
     ...(direction === 'egress' ? rulesOfServices(view, pattern) : []),
   ]
   const isPlatform = other.kind === 'name' || other.kind === 'nodes' || other.kind === 'api-server'

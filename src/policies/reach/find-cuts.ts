@@ -18,7 +18,7 @@ import { newPod, podInUnknownNamespace, podsAt } from './candidate-pods'
 import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
-import { largePublicRanges, outsideMembers, type Viewpoint } from './outside-members'
+import { type InternetScope, internetMembers, outsideMembers, type Viewpoint, wholeInternet } from './outside-members'
 import { legsOfPattern, oneOfEachEnrollment, portsOnWire } from './pattern-legs'
 import { type Requirements, requirementsOfSelector, traitsOf, traitsOfNamespace } from './pod-requirements'
 import type { Member, Population } from './population'
@@ -42,11 +42,13 @@ export function findCuts(
   population: Population,
   pattern: Pattern,
   namespaces: Iterable<string>,
+  internet: InternetScope,
 ): readonly PolicyCheck[] {
   // Cilium lets no pod send to the port of its tunnel, whatever the rules say.
   const reserved = (population.policyIndex.semantics.ownPorts?.('UDP') ?? []).map((port) => singlePort('UDP', port))
+  const membersOf = statedMembers(internet)
   return [...namespaces]
-    .flatMap((namespace) => checksIn(population, pattern, namespace))
+    .flatMap((namespace) => checksIn(population, pattern, namespace, membersOf))
     .flatMap((check) => {
       const { allowed } = evaluateDirectionPorts(population, check.direction, check.subject.of, check.peer.of)
       const ports = [allowed, ...reserved].reduce(subtractPorts, check.ports)
@@ -59,7 +61,7 @@ export function rulesServing(
   population: Population,
   pattern: Pattern,
   namespace: string,
-  membersOf = statedMembers,
+  membersOf = statedMembers(wholeInternet),
 ): readonly RuleAtPort[] {
   return checksIn(population, pattern, namespace, membersOf).flatMap(
     ({ direction, subject, peer, leg, ports: onWire }) => {
@@ -96,7 +98,7 @@ function checksIn(
   population: Population,
   pattern: Pattern,
   namespace: string,
-  membersOf = statedMembers,
+  membersOf: MembersOfEnd,
 ): readonly PolicyCheck[] {
   return legsOfPattern(population, pattern).flatMap((leg) => checksOfLeg(population, leg, namespace, membersOf))
 }
@@ -105,7 +107,7 @@ function checksOfLeg(
   population: Population,
   pattern: Pattern,
   namespace: string,
-  membersOf: typeof statedMembers,
+  membersOf: MembersOfEnd,
 ): readonly PolicyCheck[] {
   return (['egress', 'ingress'] as const).flatMap((direction) => {
     const [own, other] = direction === 'egress' ? [pattern.client, pattern.server] : [pattern.server, pattern.client]
@@ -184,9 +186,13 @@ function presentPeers(population: Population, end: PodsEnd, own: PodsEnd): reado
     : presentPods(population, end).map(({ member }) => member)
 }
 
-/** Returns the members of an outside end for which an allowed pattern has rules. */
-function statedMembers(population: Population, end: OutsideEnd, viewpoint: Viewpoint): readonly Member[] {
-  const members = outsideMembers(population, end, viewpoint)
-  if (end.kind === 'internet') return [...members.slice(0, 1), ...largePublicRanges(population, viewpoint)]
-  return end.kind === 'name' ? members.slice(0, 1) : members
+type MembersOfEnd = (population: Population, end: OutsideEnd, viewpoint: Viewpoint) => readonly Member[]
+
+/** Returns a function that lists the members of an outside end for which an allowed pattern has rules. */
+function statedMembers(internet: InternetScope): MembersOfEnd {
+  return (population, end, viewpoint) => {
+    if (end.kind === 'internet') return internetMembers(population, viewpoint, internet)
+    const members = outsideMembers(population, end, viewpoint)
+    return end.kind === 'name' ? members.slice(0, 1) : members
+  }
 }

@@ -1,8 +1,11 @@
 /** The endpoints that stand for an end which is not pods: one for each part of it that a pod's policies tell apart. */
 
 import { matchesGlob } from '#base/glob'
+import { groupBy } from '#base/group-by'
+import type { Family } from '#base/ip'
 import { type Ip, ipToBigint, parseIp, printIp } from '#base/ip'
 import { addressBitsOf, containsIp, containsPrefix, type Prefix, parsePrefixOrIp, printPrefix } from '#base/prefix'
+import { nonInternetRanges, specialRanges } from '#base/special-ranges'
 import { classifyAddress } from '#flows/address'
 import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import { partitionAddresses } from '#network/policy/evaluate/address-segments'
@@ -83,22 +86,43 @@ export function outsideMembers(
   }
 }
 
-/** A rule for the internet leaves out smaller ranges on purpose, such as a blocked address or the pods of a node. */
-const minLargeRangeAddresses = 65_536n
+/** The part of the internet that the rules of an allowed pattern must cover. */
+export type InternetScope = {
+  /** For each IP family that counts, the number of addresses in the smallest range that does. */
+  readonly minAddresses: ReadonlyMap<Family, bigint>
+  readonly except: readonly Prefix[]
+}
 
-/** RFC 2544 reserves this range for benchmarks. No other reserved range outside `edgesOfInternet` is large. */
-const unroutable = ['198.18.0.0/15'].flatMap((text) => parsePrefixOrIp(text) ?? [])
+export const wholeInternet: InternetScope = {
+  minAddresses: new Map([
+    ['ipv4', 1n],
+    ['ipv6', 1n],
+  ]),
+  except: [],
+}
 
-/** Returns an address from each large range of public IPv4 addresses that the pod's policies tell apart. */
-export function largePublicRanges({ policyIndex }: Population, { direction, pod }: Viewpoint): readonly Member[] {
+const withoutPublicServers = [...nonInternetRanges, ...specialRanges('reserved')]
+
+/** Returns an address from each part of the scope that the pod's policies tell apart. */
+export function internetMembers(
+  { policyIndex }: Population,
+  { direction, pod }: Viewpoint,
+  { minAddresses, except }: InternetScope,
+): readonly Member[] {
   const ranges = policyIndex.semantics.rangesOf(policiesSelecting(policyIndex, direction, pod).policies)
-  const large = partitionAddresses([...ranges, ...edgesOfInternet, ...unroutable], 'ipv4').atoms.filter(
-    ({ from, to }) =>
-      ipToBigint(to) - ipToBigint(from) + 1n >= minLargeRangeAddresses &&
-      classifyAddress(printIp(from)) === 'internet' &&
-      !unroutable.some((range) => containsIp(range, from)),
+  const leftOut = [...withoutPublicServers, ...except]
+  const isIn = (some: readonly Prefix[], ip: Ip): boolean => some.some((range) => containsIp(range, ip))
+  const addresses = [...minAddresses].flatMap(([family, least]) =>
+    partitionAddresses([...ranges, ...leftOut, ...globalIpv6], family)
+      .atoms.filter(({ from, to }) => ipToBigint(to) - ipToBigint(from) + 1n >= least)
+      .map(({ from }) => from)
+      .filter((ip) => !isIn(leftOut, ip) && (family === 'ipv4' || isIn(globalIpv6, ip))),
   )
-  return large.map(({ from: ip }) => memberOf(policyIndex, printIp(ip), { kind: 'address', ip, dnsName: unknownName }))
+  const alike = groupBy(addresses, (ip) => `${ip.family} ${ranges.map((range) => containsIp(range, ip))}`)
+  return [...alike.values()].map(([ip], at) => {
+    const title = at === 0 && !isIn(ranges, ip) ? 'internet' : printIp(ip)
+    return memberOf(policyIndex, title, { kind: 'address', ip, dnsName: unknownName })
+  })
 }
 
 export function printRange(range: Prefix): string {
@@ -106,20 +130,14 @@ export function printRange(range: Prefix): string {
 }
 
 /** The ranges outside the internet in which a peer can have its address. */
-export const privateNetworks: readonly Prefix[] = [
-  '10.0.0.0/8',
-  '100.64.0.0/10',
-  '169.254.0.0/16',
-  '172.16.0.0/12',
-  '192.168.0.0/16',
-  'fc00::/7',
-].flatMap((text) => parsePrefixOrIp(text) ?? [])
+export const privateNetworks: readonly Prefix[] = specialRanges('private', 'link-local').filter(
+  (range) => printPrefix(range) !== 'fe80::/10',
+)
+
+const globalIpv6 = [parsePrefixOrIp('2000::/3') ?? []].flat()
 
 /** The private and special ranges, so that a sample lies on each side of them. */
-const edgesOfInternet = [
-  ...['0.0.0.0/8', '10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12', '192.168.0.0/16'],
-  ...['224.0.0.0/3', '::/127', '2000::/3', 'fc00::/7', 'fe80::/10', 'ff00::/8'],
-].flatMap((text) => parsePrefixOrIp(text) ?? [])
+const edgesOfInternet = [...nonInternetRanges, ...globalIpv6]
 
 function sampleAddresses(prefixes: readonly Prefix[]): readonly Ip[] {
   return (['ipv4', 'ipv6'] as const).flatMap((family) =>

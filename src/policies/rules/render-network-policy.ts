@@ -1,5 +1,7 @@
 /** Renders a NetworkPolicy (networking.k8s.io/v1) that denies everything in both directions except observed traffic. */
+
 import { printPrefix } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import type { IpBlockPeer, NetworkPolicyPeer } from '#objects/model/network-policy'
 import type { LabelSelector } from '#objects/model/selector'
 import { anyNamespace } from '#policies/record/required-labels'
@@ -77,8 +79,7 @@ export function blocksOfWorld({
   except,
   family,
 }: WorldPeer): readonly { readonly cidr: string; readonly except: readonly string[] }[] {
-  const privateRanges = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7']
-  const excluded = isPublicOnly ? privateRanges : except.map(hostCidr)
+  const excluded = isPublicOnly ? privateRanges.map(printPrefix) : except.map(hostCidr)
   const everyAddress = { ipv4: '0.0.0.0/0', ipv6: '::/0' }
   const cidrs = family === undefined || excluded.length === 0 ? Object.values(everyAddress) : [everyAddress[family]]
   return cidrs.map((cidr) => ({

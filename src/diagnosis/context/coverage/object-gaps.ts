@@ -2,7 +2,8 @@
 
 import { printRef } from '#base/finding'
 import { type Ip, printIp } from '#base/ip'
-import { containsIp, parsePrefix } from '#base/prefix'
+import { containsIp } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import { inputSlicesOfService, selectedPods } from '#objects/model/cluster-index'
 import { type Gap, gapCoversNamespace, gapMayHideKinds } from '#objects/model/gap'
 import { kindOfAlias } from '#objects/model/kind-aliases'
@@ -89,10 +90,6 @@ export function isBrokenConfig(gap: Gap, name: string): boolean {
     (gap.name ?? name).startsWith(name)
   )
 }
-
-const privateRanges = ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16', '100.64.0.0/10', 'fc00::/7'].flatMap(
-  (cidr) => parsePrefix(cidr)?.prefix ?? [],
-)
 
 /**
  * The unread objects that could own this address. An unread object is assumed to have a private address unless its text

@@ -39,17 +39,10 @@ export type ConnectionAdmitted = {
 }
 
 export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmitted>[] {
-  const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf, namespace } = assessed
+  const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf } = assessed
   if (decisions.byId.size === 0) return []
   const denied = needs.filter((need) => isDeniedByUser(assessed, need))
-  const recorded = new Set(denied.flatMap((need) => denialsOf(assessed, need)))
-  const silent = decisions.denials
-    .filter(
-      (denial) =>
-        !recorded.has(denial) && [denial.source, denial.target].some((end) => end.startsWith(`${namespace}/`)),
-    )
-    .flatMap((denial) => needsOfDenial(assessed, denial))
-  const admitted = [...denied, ...silent].flatMap((need) => {
+  const admitted = [...denied, ...needsOfSilentDenials(assessed)].flatMap((need) => {
     const isOpen =
       (verdictOf(need).isPartlyAllowed || isAdmittedLater(need)) &&
       (verdictOf(need).kind === 'allowed' || !isGuessed(need)) &&
@@ -91,10 +84,8 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       widening: isWide ? theInternet : undefined,
       isDecidedByNeed: true,
     }
-    const stated = isWide
-      ? undefined
-      : patternsWith(assessed, 'allow').find(({ pattern }) => overlapsNeed(assessed, pattern, need))
-    return stated === undefined ? item : withWithdrawal(item, stated)
+    const stated = patternsWith(assessed, 'allow').find(({ pattern }) => overlapsNeed(assessed, pattern, need))
+    return stated === undefined ? item : withWithdrawal(item, stated, isWide)
   })
 }
 
@@ -139,16 +130,31 @@ function cutting(needs: readonly Need[]): readonly Risk[] {
 
 /**
  * Makes the item offer to remove the pattern that admits its connection.
- * No rule of a pattern can leave out one connection, so only withdrawing the pattern blocks it.
+ * Only that blocks the connection, unless its rule is wide: a wide rule can be deleted, and written again with an exception.
  */
-function withWithdrawal(item: Item<ConnectionAdmitted>, { id, text }: StatedPattern): Item<ConnectionAdmitted> {
-  const withdrawal = { ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }
+function withWithdrawal(
+  item: Item<ConnectionAdmitted>,
+  { id, text }: StatedPattern,
+  isWide: boolean,
+): Item<ConnectionAdmitted> {
+  const withdrawal = { ...choice('remove', { kind: 'remove-pattern' }), isSuggested: !isWide }
   return {
     ...item,
     situation: { ...item.situation, pattern: text },
-    choices: [acceptance],
+    choices: isWide ? item.choices : [acceptance],
     furtherOffers: [{ ...item, id, choices: [withdrawal] }],
   }
+}
+
+/** Returns the needs of the namespace's denials that match no recorded or declared connection. */
+export function needsOfSilentDenials(assessed: Assessed): readonly Need[] {
+  const { decisions, needs, namespace } = assessed
+  const own = decisions.denials.filter(({ source, target }) =>
+    [source, target].some((end) => end.startsWith(`${namespace}/`)),
+  )
+  if (own.length === 0) return []
+  const recorded = new Set(needs.flatMap((need) => denialsOf(assessed, need)))
+  return own.filter((denial) => !recorded.has(denial)).flatMap((denial) => needsOfDenial(assessed, denial))
 }
 
 /** Builds the needs of a denial that the record no longer has, so that it is still tested against the files. */

@@ -1,10 +1,14 @@
 /** `pattern-denied`: the policies do not allow all of a pattern that the user has allowed. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
+import { deniedNeedsOf, withAdmittedDenials } from '../check-offers'
 import { choice } from '../choices'
 import type { Item } from '../item'
+import { needsOfSilentDenials } from './connection-admitted'
 import { describeExample, type ExampleConnection } from './guarantee-violated'
 
 export type PatternDenied = {
@@ -17,7 +21,14 @@ export type PatternDenied = {
   readonly direction: Direction
 }
 
-export function deniedPatternItem({ id, text, reason, places }: StatedPattern, cut: PolicyCheck): Item<PatternDenied> {
+export function deniedPatternItem(
+  assessment: ClusterAssessment,
+  { id, text, reason, places, pattern }: StatedPattern,
+  cut: PolicyCheck,
+): Item<PatternDenied> {
+  const allowing = { ...choice('allow', { kind: 'allow-pattern' }), isSuggested: true }
+  const silent = assessment.workspace.has(cut.namespace) ? needsOfSilentDenials(viewOf(assessment, cut.namespace)) : []
+  const denied = [...deniedNeedsOf(assessment), ...silent]
   return {
     id,
     kind: 'denied',
@@ -33,7 +44,7 @@ export function deniedPatternItem({ id, text, reason, places }: StatedPattern, c
     },
     facts: [],
     choices: [
-      { ...choice('allow', { kind: 'allow-pattern' }), isSuggested: true },
+      withAdmittedDenials(assessment, allowing, [pattern], denied),
       choice('remove', { kind: 'remove-pattern' }),
     ],
     connections: [],

@@ -8,6 +8,7 @@ import type { Assessed, NamespacePolicies } from '#policies/assessment/namespace
 import type { StoredDecision } from '#policies/decisions/decisions'
 import { digestOf, itemId } from '#policies/decisions/ids'
 import { acceptance, removal } from '../choices'
+import { formerPeersOf } from '../former-peers'
 import type { Item } from '../item'
 import { distinct } from '../rule-parts'
 import { ruleTitle, selectorText, subjectTitle } from '../rule-titles'
@@ -21,7 +22,11 @@ export type RuleOpen = {
   readonly hasChanged: boolean
 }
 
-type OpenItem = Item<RuleOpen> & { readonly isAccepted: boolean }
+type OpenItem = Item<RuleOpen> & {
+  readonly isAccepted: boolean
+  /** False if it is only accepted as a part of a rule with fewer exceptions. */
+  readonly isAcceptedAsWritten: boolean
+}
 
 /** Also returns the accepted ones. `closed` are the directions that the review closes. */
 export function openItems(
@@ -45,12 +50,16 @@ function openItem(
 ): OpenItem {
   const [{ policy, rule, peerTitle }] = same
   const title = ruleTitle(policy, subjectTitle(view, policy), peerTitle, rule.ports)
-  const digest = digestOf(same.flatMap(({ peers }) => peers.map(textOfPeer)))
+  const peers = same.flatMap((wide) => wide.peers)
+  const digest = digestOf(peers.map(textOfPeer))
   const earlier = view.decisions.acceptances.get(id) ?? []
   const covers = (accepted: StoredDecision): boolean =>
     accepted.digest === undefined
       ? !accepted.isForInternetOnly || same.every(({ isInternet }) => isInternet)
       : accepted.digest === digest
+  const coversWiderRule = (accepted: StoredDecision): boolean =>
+    formerPeersOf(peers).some((former) => digestOf(former.map(textOfPeer)) === accepted.digest)
+  const isAcceptedAsWritten = earlier.some(covers)
   return {
     id,
     kind: 'open',
@@ -62,6 +71,7 @@ function openItem(
     connections: [],
     parts: distinct(same.flatMap(({ parts }) => parts)),
     accepts: [{ namespace: view.namespace, id, subject: title, digest }],
-    isAccepted: earlier.some(covers),
+    isAccepted: isAcceptedAsWritten || earlier.some(coversWiderRule),
+    isAcceptedAsWritten,
   }
 }

@@ -1,0 +1,33 @@
+/** The denied addresses that the rule of an allowed `internet` leaves out. */
+
+import { type Ip, parseIp } from '#base/ip'
+import { classifyAddress } from '#flows/address'
+import { workloadEnd } from '#policies/needs/need'
+import type { Pattern } from '#policies/patterns/pattern'
+import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
+import type { Deciding } from './decided-needs'
+import { portsOfNeed } from './pattern-of-need'
+
+/**
+ * Returns the public addresses that the user has denied to the pattern's client on the pattern's port.
+ * A pattern for several workloads or ports has none, because an exception would close more than was denied.
+ */
+export function addressesLeftOutOf(
+  { decisions, inventory }: Pick<Deciding, 'decisions' | 'inventory'>,
+  pattern: Pattern,
+): readonly Ip[] {
+  const { client, server } = pattern
+  if (client.kind !== 'workload' || server.kind !== 'internet') return []
+  const [owner, other] = ownersOfEnd(inventory, client)
+  if (owner === undefined || other !== undefined) return []
+  const denials = decisions.denials
+    .filter(({ source, target }) => source === workloadEnd(owner).title && classifyAddress(target) === 'internet')
+    .filter((denial) => {
+      const ports = portsOfNeed(denial)
+      return (
+        ports !== undefined && subtractPorts(portsOfPattern(pattern), portsOfPattern({ ...pattern, ports })).size === 0
+      )
+    })
+  return [...new Set(denials.map(({ target }) => target))].sort().flatMap((address) => parseIp(address) ?? [])
+}
