@@ -40,6 +40,7 @@ import { parseSecret } from './kinds/config-map'
 import { type ParseContext, rootFields } from './kinds/fields'
 import { parseMeta } from './kinds/meta'
 import { checkFieldNames } from './kinds/unknown-fields'
+import { intendedKindOf } from './mistyped-kind'
 import { addAttachment, addPlatformObject } from './platform-kinds'
 import type { RawObject } from './text/raw-object'
 
@@ -223,10 +224,12 @@ function skipObject(
 ): void {
   const name = row === undefined ? kind : `${kind} (${apiVersion})`
   draft.skippedKinds.set(name, (draft.skippedKinds.get(name) ?? 0) + 1)
-  const meant =
-    row === undefined ? [...kindTable.keys()].find((known) => known.toLowerCase() === kind.toLowerCase()) : kind
   const isKnownGroup = [...kindTable.values()].some(({ groups }) => groups.includes(groupOf(apiVersion)))
-  if (meant === undefined || !isKnownGroup) return
+  const supported = isKnownGroup
+    ? [...kindTable.keys()].find((known) => known.toLowerCase() === kind.toLowerCase())
+    : undefined
+  const meant = supported ?? intendedKindOf(kind, apiVersion)
+  if (meant === undefined) return
   addGap(draft, invalidObjectGap({ kind: meant, apiVersion, origin, value }, undefined))
   const [group = ''] = kindTable.get(meant)?.groups ?? []
   draft.findings.push(
@@ -234,7 +237,10 @@ function skipObject(
       message: `there is no kind ${kind} in ${apiVersion === '' ? 'any version' : apiVersion}; the object is skipped`,
       path: row === undefined ? 'kind' : 'apiVersion',
       origin,
-      hint: `write kind: ${meant} and apiVersion: ${group === '' ? 'v1' : `${group}/v1`}`,
+      hint:
+        supported === undefined
+          ? `write a kind of that API group, such as ${meant}`
+          : `write kind: ${meant} and apiVersion: ${group === '' ? 'v1' : `${group}/v1`}`,
     }),
   )
 }

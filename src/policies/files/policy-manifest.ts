@@ -3,6 +3,7 @@
 import { type ObjectRef, printRef } from '#base/finding'
 import { isRecord, type JsonRecord, recordOf, sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
+import { intendedKindOf, intendedKindsIn } from '#objects/manifests/mistyped-kind'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { referenceKind } from '#objects/model/calico'
 
@@ -12,10 +13,14 @@ export const deletedFile = ''
 export const isKustomization = (path: string): boolean => /(?:^|\/)(?:kustomization\.ya?ml|Kustomization)$/.test(path)
 
 export const mayHavePolicy = (text: string): boolean =>
-  /\bkind["']?:\s*["']?\w*(?:NetworkPolicy|CIDRGroup|NetworkSet|Tier\b)/i.test(text)
+  /\bkind["']?:\s*["']?\w*(?:NetworkPolicy|CIDRGroup|NetworkSet|Tier\b)/i.test(text) ||
+  intendedKindsIn(text).some(isPolicyKind)
 
-export const isNetworkPolicy = ({ kind }: RawObject): boolean =>
-  /NetworkPolicy$|^CiliumCIDRGroup$|NetworkSet$|^Tier$/i.test(kind)
+/** A policy with a mistyped kind counts, so that the review refuses it and does not skip it. */
+export const isNetworkPolicy = ({ kind, apiVersion }: RawObject): boolean =>
+  isPolicyKind(kind) || isPolicyKind(intendedKindOf(kind, apiVersion) ?? '')
+
+const isPolicyKind = (kind: string): boolean => /NetworkPolicy$|^CiliumCIDRGroup$|NetworkSet$|^Tier$/i.test(kind)
 
 export const isClusterWide = ({ kind }: RawObject): boolean => /Cluster|Admin|Global|CIDRGroup|^Tier$/.test(kind)
 
