@@ -102,3 +102,13 @@ describe.each([
     },
   )
 })
+
+test('the offer of the internet does not claim to admit a denied address, which it leaves out', async () => {
+  const { record, review, read, write, evaluate } = await closed()
+  record({ ...shop, calls: [...shop.calls, ['shop/api', '52.10.1.5', 443], ['shop/api', '45.9.9.9', 443, [8]]] })
+  write(decisions, read(decisions) + denial)
+  const offer = (await review()).items[0].choices.find(({ effect }) => effect.kind === 'allow-internet')
+  expect(offer.risks).toEqual([{ kind: 'data-can-leave' }])
+  await review(...offer.args)
+  expect(await evaluate('shop/api', '45.9.9.9:443')).toBe(1)
+})

@@ -1,5 +1,6 @@
 /** What the rule for a need would admit besides that need. */
 
+import { parseIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { tunnelPorts } from '#network/istio/membership'
@@ -7,6 +8,7 @@ import { isWaypoint } from '#network/istio/waypoints'
 import { podsByAddress } from '#network/policy/audit/pod-range'
 import type { GroupRules } from '#policies/assessment/group-rules'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
+import { type Deciding, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
 import {
   type End,
@@ -111,13 +113,16 @@ export function privateClientRisks({ policyIndex }: Pick<Judging, 'policyIndex'>
 
 /** The other unusual needs on the same ports that a rule for a range or the internet would admit. */
 export function unusualAdmitted(
-  assessed: EditScope & Pick<Assessed, 'needs' | 'period'>,
+  assessed: Deciding & EditScope & Pick<Assessed, 'needs' | 'period'>,
   needs: readonly [Need, ...Need[]],
   widening: Widening,
 ): readonly Risk[] {
   const [{ source, port, protocol, group }] = needs
   const owners = new Set<PodOwner | undefined>(needs.flatMap(ownersOf))
   const included = new Set(needs)
+  // A range on one port gets an exception for each denied address.
+  const isLeftOut = (need: Need): boolean =>
+    widening.ports === undefined && parseIp(need.target.key) !== undefined && isDeniedByUser(assessed, need)
   const others = assessed.needs.filter(
     (need) =>
       hasPort(widening.ports ?? { from: port, to: port }, need.port) &&
@@ -127,6 +132,7 @@ export function unusualAdmitted(
       (need.group === undefined || need.group !== group) &&
       isRecorded(need) &&
       isInWidening(widening, need, source.owner ? 'target' : 'source') &&
+      !isLeftOut(need) &&
       irregularityOf(assessed, need) !== undefined,
   )
   return others.length === 0 ? [] : [{ kind: 'admits-unusual', connections: others.map(needTitle) }]
