@@ -109,14 +109,17 @@ const statesGroup = ({ effect }: ReviewChoice): boolean => effect.kind === 'stat
 /** Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's. */
 function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described): Described {
   const [, ...facts] = item.facts
+  const why = facts.find((fact) => fact.kind === 'unusual')?.why
   const isDoubtful =
     item.section === 'question' &&
     item.code === 'connection-denied' &&
-    facts.some((fact) => fact.kind === 'unusual' && (fact.why === 'new-client' || fact.why === 'stopped')) &&
+    (why === 'new-client' || why === 'stopped' || why === 'short-record') &&
     !facts.some(({ kind }) => kind === 'declared')
   const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
   if (asking === undefined) return item
-  const isSuggested = !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
+  // A short record leaves every connection in doubt, which is no reason to send them all to their owners.
+  const standsOut = item.section === 'suspicious' || why !== 'short-record'
+  const isSuggested = standsOut && !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
   return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
 }
 

@@ -127,7 +127,7 @@ function titleOf({ topic, rows }: Question): string {
 
 function titleOfUsual(items: readonly QuestionItem[]): string {
   const count = items.filter(({ kind }) => kind === 'denied').length
-  if (count === 0) return 'No connection is left to decide.'
+  if (count === 0) return `${counted(items.length, 'namespace has', 'namespaces have')} no default deny yet.`
   return `${counted(count, 'connection recurs, or a setting declares it', 'connections recur, or a setting declares them')}.`
 }
 
