@@ -14,7 +14,8 @@ async function reviewsOf(apiVersion: string, kind: string) {
     write('policies/extra.yaml', text)
     reviews.push(await print('-n', 'shop'))
   }
-  return reviews
+  write('policies/kustomization.yaml', 'resources: [extra.yaml]\ncommonAnnotations: {team: shop}\n')
+  return [...reviews, await print('-n', 'shop')]
 }
 
 test.each([
@@ -28,7 +29,7 @@ test.each([
   ['projectcalico.org/v3', 'GlobalNetwrokPolicy'],
 ])('the review refuses a document of %s with the kind %s', async (apiVersion, kind) => {
   for (const review of await reviewsOf(apiVersion, kind))
-    expect(review).toMatchObject({ code: 2, err: expect.stringMatching(`extra.yaml.* kind .*${kind}`) })
+    expect(review).toMatchObject({ code: 2, err: expect.stringContaining(`there is no kind ${kind} in ${apiVersion}`) })
 })
 
 test.each([

@@ -5,6 +5,7 @@ import { isRecord, recordOf } from '#base/json'
 import { manifestFinding } from '#objects/manifests/findings'
 import type { Gap } from '#objects/model/gap'
 import { unparsableGap } from '../gaps/unparsable-text'
+import { intendedKindOf } from '../mistyped-kind'
 import { describeValue, type RawObject, type RawRecord } from './raw-object'
 import { restoreList } from './restore-list'
 
@@ -75,8 +76,16 @@ const kindName = /^[A-Za-z][A-Za-z0-9]{0,62}$/
 
 function kindOf(value: RawRecord, list: Inherited | undefined): string | undefined {
   if (typeof value.kind === 'string' && kindName.test(value.kind)) return value.kind
+  if (typeof value.kind === 'string' && isMistypedKind(value.kind, value.apiVersion)) return value.kind
   const isAbsent = value.kind === undefined || value.kind === null
   return isAbsent && list !== undefined && list.kind !== '' ? list.kind : undefined
+}
+
+/** True for a short, printable kind that a policy API group lacks. The object is kept, so that no render loses a policy silently. */
+function isMistypedKind(kind: string, apiVersion: unknown): boolean {
+  return (
+    typeof apiVersion === 'string' && /^\P{Cc}{1,63}$/u.test(kind) && intendedKindOf(kind, apiVersion) !== undefined
+  )
 }
 
 /** The typed clients of Go drop the kind of what an API server returns, and tools save it that way. */
