@@ -10,7 +10,17 @@ export const maxInputBytes = constants.MAX_STRING_LENGTH
 /** The decoded input. `foreign` is for input that is not text, with a message that says what it is and how to fix it. */
 export type DecodedInput =
   | { readonly kind: 'text'; readonly text: string }
-  | { readonly kind: 'foreign'; readonly message: string; readonly archive?: Archive }
+  | {
+      readonly kind: 'foreign'
+      readonly message: string
+      readonly archive?: Archive
+      /** Set for an encoding such as Windows-1252: the text as kubectl reads it, with U+FFFD for each invalid byte. */
+      readonly lossyText?: string
+      /** Set for null bytes or broken UTF-16: the start of the input without them, which shows what it was meant to be. */
+      readonly excerpt?: string
+    }
+
+type ForeignInput = Extract<DecodedInput, { readonly kind: 'foreign' }>
 
 type Archive = { readonly format: 'tar' | 'zip'; readonly bytes: Buffer }
 
@@ -23,6 +33,17 @@ export async function decodeText(bytes: Buffer, named: InputName): Promise<Decod
   const decoded = decodePlain(plain)
   const format = detectArchiveFormat(plain)?.format
   return format === undefined || decoded.kind === 'text' ? decoded : { ...decoded, archive: { format, bytes: plain } }
+}
+
+/** Returns the text as kubectl decodes it: UTF-16 after a byte order mark, and otherwise UTF-8, whose mark is kept. */
+export function decodeLeniently(bytes: Buffer): string {
+  const encoding = utf16EncodingOf(bytes)
+  return encoding === undefined ? bytes.toString() : new TextDecoder(encoding).decode(bytes)
+}
+
+function utf16EncodingOf(bytes: Buffer): 'utf-16le' | 'utf-16be' | undefined {
+  if (startsWith(bytes, [0xff, 0xfe])) return 'utf-16le'
+  return startsWith(bytes, [0xfe, 0xff]) ? 'utf-16be' : undefined
 }
 
 const alwaysUnpackedBytes = 8e6
@@ -88,15 +109,19 @@ export function gzipFailure(name: string, error: unknown): Failure {
 }
 
 function decodePlain(bytes: Buffer): DecodedInput {
-  if (startsWith(bytes, [0xff, 0xfe])) return decodeUtf16(bytes, 'utf-16le')
-  if (startsWith(bytes, [0xfe, 0xff])) return decodeUtf16(bytes, 'utf-16be')
+  const encoding = utf16EncodingOf(bytes)
+  if (encoding !== undefined) return decodeUtf16(bytes, encoding)
   const packed = detectArchiveFormat(bytes)
   const command = packed?.format === 'zip' ? 'unzip FILE' : 'tar -xf FILE for a tar archive'
   if (packed) return foreign(`is ${packed.what}, not text; unpack it (${command}) and pass the extracted files`)
-  if (bytes.subarray(0, 8192).includes(0)) return refuseNulls(bytes)
-  if (!isUtf8(bytes)) return refuseEncoding(bytes)
+  if (bytes.subarray(0, 8192).includes(0)) return { ...refuseNulls(bytes), excerpt: excerptOf(bytes) }
   const start = startsWith(bytes, [0xef, 0xbb, 0xbf]) ? 3 : 0
-  return { kind: 'text', text: withLineFeeds(bytes.toString('utf8', start)) }
+  const text = withLineFeeds(bytes.toString('utf8', start))
+  return isUtf8(bytes) ? { kind: 'text', text } : { ...refuseEncoding(bytes), lossyText: text }
+}
+
+function excerptOf(bytes: Buffer): string {
+  return bytes.toString('utf8', 0, 65_536).replaceAll('\0', '').replaceAll('\ufffd', '')
 }
 
 /** The parsers would read a file with CR line endings as one line. */
@@ -108,9 +133,9 @@ function decodeUtf16(bytes: Buffer, encoding: 'utf-16le' | 'utf-16be'): DecodedI
   try {
     return { kind: 'text', text: withLineFeeds(new TextDecoder(encoding, { fatal: true }).decode(bytes)) }
   } catch {
-    return foreign(
-      'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again',
-    )
+    const message =
+      'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again'
+    return { ...foreign(message), excerpt: excerptOf(bytes) }
   }
 }
 
@@ -127,13 +152,13 @@ const packings: readonly Packing[] = [
   { magic: [0x42, 0x5a, 0x68, 0x39], what: 'compressed with bzip2' },
 ]
 
-function refuseNulls(bytes: Buffer): DecodedInput {
+function refuseNulls(bytes: Buffer): ForeignInput {
   const isWide = bytes.length > 3 && (bytes[0] === 0) !== (bytes[1] === 0) && (bytes[2] === 0) !== (bytes[3] === 0)
   if (isWide) return foreign('looks like UTF-16 text without a byte order mark; write it as UTF-8')
   return foreign('is a binary file, not text; provide YAML, JSON or a ruleset as its command prints it')
 }
 
-function refuseEncoding(bytes: Buffer): DecodedInput {
+function refuseEncoding(bytes: Buffer): ForeignInput {
   let line = 1
   for (let start = 0; ; line++) {
     const newline = bytes.indexOf(10, start)
@@ -143,7 +168,7 @@ function refuseEncoding(bytes: Buffer): DecodedInput {
   return foreign(`is not UTF-8 text (invalid bytes in line ${line}); write it as UTF-8`)
 }
 
-function foreign(message: string): DecodedInput {
+function foreign(message: string): ForeignInput {
   return { kind: 'foreign', message }
 }
 

@@ -1,4 +1,5 @@
 /** Reads a directory of policy files, and writes files to it, all or none. */
+
 import {
   chmodSync,
   existsSync,
@@ -12,10 +13,12 @@ import {
 } from 'node:fs'
 import { badArgument, errorCodeOf, errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { deletedFile, isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
-import { basename, dirname, join, relative, resolveLinks } from '#system/paths'
+import { basename, dirname, forbiddenCharacterIn, join, relative, resolveLinks } from '#system/paths'
+import { decodeLeniently } from './decode-text'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { makeDirectories } from './make-directories'
+import { nameOnDisk } from './path-spelling'
 import { whyExcessive } from './repository/excessive-file'
 
 /** By path in the directory. A directory that does not exist yet is empty, and so is a skipped file. */
@@ -41,7 +44,7 @@ export async function readPolicyFiles(
       continue
     }
     const bytes = await readBytes(path)
-    const text = bytes.toString()
+    const text = decodeLeniently(bytes)
     const isText = !text.includes('\0') && bytes.equals(Buffer.from(text))
     // An edit would lose the bytes that do not decode.
     const isUsed = isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))
@@ -53,8 +56,13 @@ export async function readPolicyFiles(
   return texts
 }
 
-/** Throws for a path that cannot be told from an absent one by its existence: a broken link, or one that the user may not look up. */
+/** Throws for a path that cannot be told from an absent one by its existence: a broken link, an invalid name, or one that the user may not look up. */
 export async function rejectUnreachable(path: string): Promise<void> {
+  const character = forbiddenCharacterIn(path)
+  if (character !== undefined) {
+    const advice = character === '"' ? 'remove the backslash before the closing quote' : 'correct the path'
+    throw badArgument(`${path} has the character ${character}, which Windows forbids in a name; ${advice}`)
+  }
   try {
     if (lstatSync(path, { throwIfNoEntry: false }) !== undefined) statSync(path)
   } catch (error) {
@@ -85,17 +93,25 @@ export async function rejectExcessiveFiles(directory: string, isRead: (path: str
 
 /** Throws if a file is no longer as it was read, because a review of the old text would overwrite the change. */
 export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: readonly string[]): void {
+  for (const path of written) rejectOtherCase(path)
   for (const path of new Set([...read.keys(), ...written])) {
     if (!existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
       throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
     const bytes = statSync(path, { throwIfNoEntry: false })?.isFile() ? readFileSync(path) : undefined
-    if (bytes?.toString() !== read.get(path)) {
+    if ((bytes && decodeLeniently(bytes)) !== read.get(path)) {
       const change = read.has(path) ? 'changed during the review' : 'exists, but is new or not deployed'
       throw badArgument(`${path} ${change}, so no file was written`)
     }
     if (written.includes(path) && bytes?.equals(Buffer.from(bytes.toString())) === false)
       throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
   }
+}
+
+/** Throws if the file exists in another letter case. A checkout on Windows or macOS cannot have both. */
+function rejectOtherCase(path: string): void {
+  const name = nameOnDisk(dirname(path), basename(path))
+  if (name !== basename(path))
+    throw badArgument(`${path} differs from ${name} only in letter case, so no file was written; rename ${name}`)
 }
 
 /** The process can be killed between two renames. A default deny without its allow rules would then cut everything off. */

@@ -7,6 +7,7 @@ import { type Decisions, decisionsFile } from '#policies/decisions/decisions'
 import { basename, dirname, join } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
+import { isExactFile } from './path-spelling'
 
 export async function readDecisions(paths: readonly string[]): Promise<Decisions> {
   return decisionsOfFiles(await readDecisionFiles(paths))
@@ -21,7 +22,7 @@ export async function readDecisionFiles(paths: readonly string[]): Promise<Decis
   for (const path of paths.filter((one) => one !== '-')) {
     const candidates = statOf(path)?.isDirectory()
       ? (await listDirectory(path)).ignored
-      : [join(dirname(path), decisionsFile)]
+      : [join(dirname(path), decisionsFile)].filter(isExactFile)
     for (const file of candidates) if (basename(file) === decisionsFile && statOf(file)?.isFile()) found.add(file)
   }
   const read = (path: string): Promise<string> =>

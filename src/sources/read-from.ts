@@ -34,6 +34,7 @@ import { isRenderRoot, rejectUnrenderedTemplates, renderDirectory } from './rend
 import { withoutTemplates } from './repository/apply-gitops'
 import { isRepository, isSourceTree } from './repository/detect-repository'
 import { readAsSingleUnit } from './repository/read-as-one'
+import { isManifest } from './repository/read-manifest'
 
 /** A source of objects, such as a file, a directory or a live API. */
 export type ObjectSource = (progress: Progress) => Promise<ParsedText>
@@ -262,11 +263,15 @@ type Member = ParsedText & { readonly isLikeObjects: boolean; readonly isErrorOu
 
 function parseMember(read: FileContent, options: ReadOptions, progress: Progress): Member {
   const { name: file, decoded } = read
-  if (decoded.kind === 'foreign')
+  if (decoded.kind === 'foreign') {
+    const { lossyText, excerpt = '', message } = decoded
+    if (lossyText !== undefined)
+      return parseMember({ ...read, decoded: { kind: 'text', text: lossyText } }, options, progress)
     return {
-      ...leaveOut(file, { reason: 'foreign', message: `it ${decoded.message}` }),
+      ...leaveOut(file, { reason: isManifest(excerpt) ? 'broken' : 'foreign', message: `it ${message}` }),
       isLikeObjects: !file.endsWith('.gz'),
     }
+  }
   const parsed = parse(repairSupportBundle(file, decoded.text), { ...read, file }, options, progress)
   const { refusal, value } = parsed
   const start = decoded.text.slice(0, 65_536)

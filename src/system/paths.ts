@@ -17,6 +17,11 @@ export function nativePathOf(path: string): string {
   return path.replaceAll('/', native.sep)
 }
 
+/** Returns the first character of a path that this system does not allow in a name. */
+export function forbiddenCharacterIn(path: string): string | undefined {
+  return native.sep === '/' ? undefined : /["*<>?|]/.exec(path.slice(native.parse(path).root.length))?.[0]
+}
+
 export function join(...parts: readonly string[]): string {
   return withSlashes(native.join(...parts))
 }

@@ -168,6 +168,6 @@ function inputsOf(repository: GroupedRepository): readonly string[] {
     .filter((file) => /\.ya?ml$/.test(file) && isWithin(directory, file))
     .map((file) => relative(root, file))
   const isManifestOrEmpty = (text: string): boolean =>
-    /^(?:- +|\{)?["']?apiVersion\b/m.test(text) || !/^[^#\n]*\w/m.test(text)
+    /^\ufeff?(?:- +|\{)?["']?apiVersion\b/m.test(text) || !/^[^#\n]*\w/m.test(text)
   return names.filter((name) => !read.has(name) && !isManifestOrEmpty(textOf(repository, name) ?? ''))
 }

@@ -12,6 +12,7 @@ import { parseManifestText } from '#objects/manifests/parse-text'
 import { parseDocument } from '#objects/manifests/text/parse-document'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
+import { doubtExtension } from './doubt-extension'
 import { type PolicyFiles, parsePolicies, splitDocuments } from './parse-policies'
 import { directoryOf, outsideApplications } from './plain-home'
 import {
@@ -98,11 +99,14 @@ export function listPlainDirectory(
     kustomization === undefined && ours.every((path) => path.startsWith(folder)) && (isNamed(folder) || hasOthers)
   const isNew = given.isOnly === false && kustomization === undefined && ours.length === 0 && folder === ''
   const home = { directory: isNew ? `${portableNameOf(namespace)}/` : isApart ? folder : '', kustomization }
+  const skipped = (kustomization === undefined ? policies : [])
+    .filter((object) => (namespaceOf(object) ?? namespace) === namespace)
+    .flatMap(({ origin }) => doubtExtension(root + origin.file) ?? [])
   return {
     policies: policies.map((object) => ({ object })),
     templated: contents.templated,
     homes: { namespace: home, workloads: home },
-    doubts: [...given.doubts, ...contents.doubts],
+    doubts: [...given.doubts, ...contents.doubts, ...new Set(skipped)],
   }
 }
 

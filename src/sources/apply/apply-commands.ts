@@ -34,14 +34,14 @@ export function applyCommands(applying: Applying, tops: readonly Top[]): readonl
     return tops.flatMap(({ kind, directory, piece }) =>
       kind === 'chart'
         ? upgradeCommands(applying, piece, directory)
-        : kubectlCommands(applying, shellCommand` ${kind === 'plain' ? '-f' : '-k'} ${directory}`),
+        : kubectlCommands(applying, kind === 'plain' ? filenameOption(directory) : shellCommand` -k ${directory}`),
     )
   if (!isPlainList(applying)) return kubectlCommands(applying, shellCommand` -k ${view.directory}`)
   const directory = wholeDirectoryOf(applying)
   if (directory !== undefined)
-    return kubectlCommands(applying, shellCommand` -f ${directory === '.' ? view.directory : view.pathOf(directory)}`)
+    return kubectlCommands(applying, filenameOption(directory === '.' ? view.directory : view.pathOf(directory)))
   const pathsOf = (some: readonly RawObject[]): string =>
-    [...new Set(some.map(({ origin }) => shellCommand` -f ${view.pathOf(origin.file)}`))].join('')
+    [...new Set(some.map(({ origin }) => filenameOption(view.pathOf(origin.file))))].join('')
   return kubectlCommands(
     applying,
     pathsOf(policies.own),
@@ -52,7 +52,13 @@ export function applyCommands(applying: Applying, tops: readonly Top[]): readonl
 /** Returns the commands that apply Portolan's own directory in a repository. */
 export function applySeparateCommands(applying: Applying, directory: string): readonly string[] {
   const allows = allowingOf(applying.policies).some(({ origin }) => isWithin(directory, origin.file))
-  return kubectlCommands(applying, shellCommand` -f ${directory}`, allows ? undefined : '')
+  return kubectlCommands(applying, filenameOption(directory), allows ? undefined : '')
+}
+
+/** Returns kubectl's option for one path, after a space. kubectl reads the value as a line of CSV. */
+export function filenameOption(path: string): string {
+  const field = /[",\n]/.test(path) ? `"${path.replaceAll('"', '""')}"` : path
+  return shellCommand` -f ${field}`
 }
 
 /** The policies whose files have no policy for every pod. */

@@ -1,7 +1,6 @@
 /** Adds to a review what only a front end knows: the paths of its files, and how to deploy them. */
 
 import { recordOf } from '#base/json'
-import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -17,6 +16,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { isOnlyAddition } from '#policies/review/rollout'
 import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
+import { filenameOption } from './apply-commands'
 import { appliedOwnersOf, type DescribedDeployment, describeDeployment, selectsEveryPod } from './describe-deployment'
 import {
   type ApplyFlags,
@@ -197,7 +197,7 @@ function commandsOfDirectory(setting: ApplySetting, due: readonly DueStep[]): Pl
     byHand.some(({ described }) => described.deployment.unapplied?.includes(keyOfObject(policy)) ?? true),
   )
   if (!closesAll && unordered.some(selectsEveryPod)) return undefined
-  const apply = `kubectl${clusterOptions(setting.flags)} ${shellCommand`apply -R -f ${directory}`}`
+  const apply = `kubectl${clusterOptions(setting.flags)} apply -R${filenameOption(directory)}`
   const dryRun = `${apply} --dry-run=server`
   const steps = [dryRun, `${apply} -l '${isBaselineFirst ? '' : '!'}${defaultDenyLabel}'`, apply]
   const trial = trialOf(setting, closing)

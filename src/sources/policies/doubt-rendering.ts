@@ -4,6 +4,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, keyOfObject, mayHavePolicy } from '#policies/files/policy-manifest'
 import { relative } from '#system/paths'
 import { isWithin } from '../repository/boundary'
+import { isMisnamedKustomization } from '../repository/read-manifest'
 import {
   type EntryPoint,
   type GroupedRepository,
@@ -11,6 +12,7 @@ import {
   holds,
   type NamespaceScope,
   namesService,
+  searchableTextOf,
 } from './group-pieces'
 import type { Piece } from './trace-policies'
 
@@ -86,7 +88,9 @@ function mayHidePolicies(rendered: Rendered, piece: Piece, failure: RenderFailur
   const isWholePiece = failure.file === undefined
   if (isWholePiece && piece.values) return true
   if (!rendered.suppliers.includes(piece)) return false
-  return textsOf(rendered, piece, failure).some(mayHavePolicy) || (isWholePiece && isPolicySource(rendered, piece))
+  const texts = textsOf(rendered, piece, failure)
+  if (texts.some((text) => isMisnamedKustomization(failure.file ?? '', text))) return true
+  return texts.some(mayHavePolicy) || (isWholePiece && isPolicySource(rendered, piece))
 }
 
 /** True if the piece has applied policies, or if nothing else can deploy any. */
@@ -106,7 +110,7 @@ function textsOf({ repository, scope, suppliers }: Rendered, piece: Piece, { fil
     ? piece.slots.filter(({ namespace }) => (namespace ?? scope.namespace) === scope.namespace)
     : piece.slots
   const files = file === undefined ? slots.flatMap((slot) => slot.files) : [file]
-  return files.map((one) => repository.textOf(one) ?? '')
+  return files.map((one) => searchableTextOf(repository, one))
 }
 
 function doubtValues(rendered: Rendered, piece: Piece): string | undefined {

@@ -8,6 +8,7 @@ import type { NamespaceInput } from '#policies/assessment/workspace'
 import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
 import { basename, dirname, join, relative, resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
+import { isExactFile } from '../path-spelling'
 import { rejectUnreachable } from '../policy-directory'
 import { type Boundary, isWithin } from '../repository/boundary'
 import { isUntrusted, parentsOf } from './find-root'
@@ -32,7 +33,10 @@ export async function openDecisions(
   const files = new Map<string, File>()
   const read = (path: string): File => {
     if (isUntrusted() && !boundary.contains(path)) throw badArgument(boundary.describe(path))
-    return getOrAdd(files, resolve(path), () => ({ path, text: isFile(path) ? readFileSync(path, 'utf8') : undefined }))
+    return getOrAdd(files, resolve(path), () => ({
+      path,
+      text: isExactFile(path) ? readFileSync(path, 'utf8') : undefined,
+    }))
   }
   const { ignored } = existsSync(directory) ? await listDirectory(directory, isRead) : { ignored: [] }
   const listed = ignored.filter((path) => basename(path) === decisionsFile && isRead(path))
@@ -41,7 +45,7 @@ export async function openDecisions(
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   const rootPath = join(directory, decisionsFile)
   const isHome = (path: string): boolean =>
-    isFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), below.length))
+    isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), below.length))
   return {
     atRoot: () => read(rootPath),
     misnamed: ignored.filter((path) => isMisnamedDecisionsFile(path) && isRead(path)),

@@ -246,9 +246,14 @@ function mayHold(repository: GroupedRepository, piece: Piece, scope: NamespaceSc
     open.some(
       ({ files, directory }) =>
         (scope.isOnly && isWithin(directory, repository.directory)) ||
-        files.some((file) => mention.test(repository.textOf(file) ?? '')),
+        files.some((file) => mention.test(searchableTextOf(repository, file))),
     )
   )
+}
+
+/** Returns the text of a file that may be unreadable. Without its null bytes, unmarked UTF-16 shows its words. */
+export function searchableTextOf({ textOf }: GroupedRepository, file: string): string {
+  return textOf(file)?.replaceAll('\0', '') ?? ''
 }
 
 /** Returns the object with its namespace, or undefined if it names none and does not go to this one. */

@@ -5,7 +5,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { badArgument } from '#base/failure'
 import { join, relative, resolve } from '#system/paths'
 import { isDirectory } from '../optional-files'
-import { findGitRoot, isWithin } from '../repository/boundary'
+import { rejectUnreachable } from '../policy-directory'
+import { findGitRoot, isWithin, realPathOf } from '../repository/boundary'
 import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
 import { findRoot } from './find-root'
@@ -17,18 +18,19 @@ export type Tree = { readonly directory: string; readonly root: string; readonly
 export type TreePair = { readonly base: Tree; readonly head: Tree; readonly baseSettings: BaseSettings | undefined }
 
 export async function pairTrees(base: string, head: string): Promise<TreePair> {
+  for (const path of [base, head]) await rejectUnreachable(path)
   if (!isDirectory(base))
     throw badArgument(
       `--base ${base} is not a directory; check the base out with git worktree add, or render it into a directory`,
     )
-  if (resolve(base) === resolve(head))
-    throw badArgument(`--base ${base} is the reviewed directory; name its version before the change`)
   const baseRoot = await findRoot(base)
   const headRoot = await findRoot(head)
   const inner = relative(headRoot, head)
   const isWholeCheckout =
     baseRoot === resolve(base) && (findGitRoot(base) === baseRoot || existsSync(join(base, inner)))
   const directory = isWholeCheckout ? join(base, inner) : base
+  if ([base, directory].some((one) => realPathOf(one) === realPathOf(head)))
+    throw badArgument(`--base ${base} is the reviewed directory; name its version before the change`)
   if (!existsSync(head) && !(isWholeCheckout && existsSync(directory)))
     throw badArgument(`${head} does not exist; correct the path`)
   // Anything but two checkouts is the output of a pipeline, which has nothing to do with the files around it.

@@ -7,6 +7,7 @@
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { hookPhaseOf } from '#policies/files/deployed-state'
+import { doubtExtension } from '#policies/files/doubt-extension'
 import { contentOf, inNamespace, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import {
   type DeployerState,
@@ -110,6 +111,7 @@ function renderPieces(
   const pieces = [...choice.taken.flatMap((entry) => entry.pieces), ...repository.ownPieces, ...strays.pieces]
   const { policies, doubts } = collectPolicies(repository, pieces, scope, sharerOf)
   const ours = policies.filter(({ object, piece }) => namespaceOf(object) === scope.namespace && !piece.isStray)
+  const skipped = policies.flatMap((policy) => doubtPlainFile(policy, scope) ?? [])
   const contents = { pieces: writablePieces(repository, choice, scope), policies: ours }
   const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
   const existing = repository.ownPieces.find(({ slots: [top] }) => top.namespace === scope.namespace)
@@ -129,7 +131,7 @@ function renderPieces(
       policies,
       files,
       homes: { namespace: home, workloads: home },
-      doubts: [...common.doubts, ...doubts],
+      doubts: [...common.doubts, ...doubts, ...new Set(skipped)],
       unread: [...(common.unread ?? []), ...strays.unread],
     },
     places: [
@@ -193,6 +195,11 @@ function collectPolicies(
       }
     }
   return { policies: [...policies.values()], doubts }
+}
+
+function doubtPlainFile({ object, slot, piece }: LocatedPolicy, { namespace }: NamespaceScope): string | undefined {
+  if (slot?.kind !== 'plain' || (namespaceOf(object) ?? namespace) !== namespace) return undefined
+  return doubtExtension(object.origin.file, piece.by?.isFluxKustomization)
 }
 
 const annotationsOf = ({ object }: TracedPolicy): Readonly<Record<string, unknown>> =>

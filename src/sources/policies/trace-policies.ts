@@ -16,13 +16,15 @@ import {
 } from '#policies/files/policy-manifest'
 import { isRenderedAsWritten } from '#policies/files/rendering'
 import { dirname, join, relative } from '#system/paths'
+import { decodeLeniently } from '../decode-text'
 import { isDirectory } from '../optional-files'
+import { isExactFile, isMisspelled } from '../path-spelling'
 import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isWithin } from '../repository/boundary'
 import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
 import { type BaseSettings, openRepository } from '../repository/open-repository'
-import { pathFrom } from '../repository/read-kustomizations'
+import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
 import { findExcludedUsers } from './find-excluded-users'
@@ -119,7 +121,10 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
   const texts = new Map<string, string | undefined>()
   const textOf = (file: string): string | undefined => {
     if (!texts.has(file))
-      texts.set(file, layout.boundary.contains(file) && isFile(file) ? readFileSync(file, 'utf8') : undefined)
+      texts.set(
+        file,
+        layout.boundary.contains(file) && isExactFile(file) ? decodeLeniently(readFileSync(file)) : undefined,
+      )
     return texts.get(file)
   }
   const settings = options.baseSettings?.settings ?? (await readSettings(root))
@@ -208,7 +213,7 @@ function readOwnPieces(
     const directory = join(ownDirectoryOf(root), entry)
     const files = namesIn(directory)
       .map((name) => join(directory, name))
-      .filter((file) => /\.ya?ml$/.test(file) && !used.has(file))
+      .filter((file) => /\.(?:ya?ml|json)$/i.test(file) && !used.has(file))
     if (files.length === 0 || layout.fileAt(directory) !== undefined) return []
     const texts = new Map(files.map((file) => [file, textOf(file) ?? '']))
     return ownPieceOf(
@@ -250,7 +255,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
     const [spec = {}, parent] = [specs.get(file), parents.at(-1)]
     const entries = [spec.resources, spec.bases, spec.components]
       .flat()
-      .flatMap((one) => (typeof one === 'string' ? pathFrom(file, one) : []))
+      .flatMap((one) => (typeof one === 'string' ? intendedPathFrom(file, one) : []))
     const slot: Slot = {
       kind: spec.kind === 'Component' ? 'component' : 'kustomization',
       directory: dirname(file),
@@ -266,6 +271,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
   const plain: string[] = []
   const components = by?.overlays?.flatMap((overlay) => overlay.components) ?? []
   for (const path of [...paths, ...components]
+    .filter((name) => by === undefined || !isMisspelled(boundary.directory, name))
     .map((name) => join(boundary.directory, name))
     .filter(boundary.contains)) {
     if (isFile(path)) {
@@ -274,7 +280,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
     }
     const [file, directory] = [layout.fileAt(path), join(path, 'templates')]
     if (file !== undefined) walk(file, layout.localContentsOf(file).kustomizations, [])
-    else if (isFile(join(path, 'Chart.yaml')))
+    else if (isExactFile(join(path, 'Chart.yaml')))
       slots.push({
         kind: 'chart',
         directory: path,

@@ -12,7 +12,15 @@ import type { RenderCopy } from '../render-directory'
 import { type Boundary, findGitRoot, isWithin, realPathOf } from './boundary'
 import { whyExcessive } from './excessive-file'
 import { printRemote } from './print-remote'
-import { isInline, isRemote, isValidYaml, type Kustomizations, parseDocuments, pathFrom } from './read-kustomizations'
+import {
+  correctEntry,
+  isInline,
+  isRemote,
+  isValidYaml,
+  type Kustomizations,
+  parseDocuments,
+  pathFrom,
+} from './read-kustomizations'
 
 export type CopySource = {
   readonly boundary: Boundary
@@ -236,10 +244,14 @@ function pluginConfigs(entry: string, place: KustomizationInCopy, parents: reado
   return configs
 }
 
-function locate(entry: string, { draft: { boundary }, file }: KustomizationInCopy): string {
+function locate(entry: string, place: KustomizationInCopy): string {
+  const { boundary } = place.draft
   if (isRemote(entry)) throw new CopyRefusal(`it includes ${printRemote(entry)}, which is not in the repository`)
-  const path = pathFrom(file, entry)
+  const correct = correctEntry(place.file, entry)
+  const path = pathFrom(place.file, correct)
   if (!boundary.contains(path)) throw new CopyRefusal(boundary.describe(path))
+  if (correct !== entry)
+    throw malformed(place, `the path ${entry}, which must be written as ${correct} to work on Linux`)
   return path
 }
 

@@ -37,6 +37,8 @@ export type Unit = {
   readonly templates?: readonly Template[]
   /** What its templates hide if the unit is read as part of one cluster. */
   readonly templateGaps?: readonly Gap[]
+  /** Set for a file that was read although it is not UTF-8. It ends a sentence that starts with the file's name. */
+  readonly encodingProblem?: string | undefined
   readonly assumptions?: readonly string[]
   readonly values?: UnitContext['values']
   /** The files that nothing is known to deploy with the rest of the unit. */

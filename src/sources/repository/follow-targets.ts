@@ -130,7 +130,11 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         const own = found.filter((part) => isDeployed(parts, target, part))
         // An entry point that deploys itself is already included.
         if (own.length === 1 && own[0] === entry) continue
-        const resolved = [...(await resolve(parts, target, own)), ...settingsThatFluxReads(parts, target)]
+        const resolved = [
+          ...(await resolve(parts, target, own)),
+          ...settingsThatFluxReads(parts, target),
+          ...encodingsThatFluxRejects(own, target),
+        ]
         if (resolved.length > 0 && resolved.every((part) => 'text' in part)) followed.add(target.owner)
         const delivered = resolved
           .filter((part) => part !== entry)
@@ -267,6 +271,19 @@ function settingsThatFluxReads(parts: RepositoryParts, target: GitOpsTarget): re
       origin: { file: settings.origin },
     })
     return { name: settings.name, text: { value: [], findings: [finding] } }
+  })
+}
+
+/** Reports each YAML file that is not UTF-8. Flux decodes it with Kustomize, which is stricter than kubectl. */
+function encodingsThatFluxRejects(files: readonly UnitOrSkipped[], target: GitOpsTarget): readonly Unit[] {
+  if (!target.isFluxKustomization || target.blocker !== undefined) return []
+  return files.flatMap((file) => {
+    if ('reason' in file || file.encodingProblem === undefined || !/\.ya?ml$/.test(file.name)) return []
+    const finding = sourceFinding('source.unreadable-file', {
+      message: `${target.owner} builds nothing, because the file ${file.encodingProblem}`,
+      origin: { file: file.text.value[0]?.origin.file ?? file.name },
+    })
+    return { name: file.name, text: { value: [], findings: [finding] } }
   })
 }
 

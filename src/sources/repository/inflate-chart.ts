@@ -1,6 +1,8 @@
 /** Renders an entry of a kustomization's `helmCharts`. Mirrors HelmChartInflationGenerator of Kustomize 5. */
+
 import { existsSync } from 'node:fs'
 import { dirname, join } from '#system/paths'
+import { isMisspelled } from '../path-spelling'
 import type { Unit } from './find-units'
 import type { MissingInput } from './missing-inputs'
 import { localChartPaths, type RemovedEntry, readSmallFile } from './read-kustomizations'
@@ -22,6 +24,12 @@ export async function inflateChart(entry: ChartEntry, renderer: Renderer): Promi
   const unknown = Object.keys(chart).find((key) => !knownFields.includes(key))
   const field = unknown ?? ((chart.valuesMerge ?? 'override') === 'override' ? undefined : 'valuesMerge')
   if (field !== undefined) return { ...input, failure: `Portolan does not apply its field ${field}` }
+  const misspelled = valueEntriesOf(entry).find((path) => isMisspelled(dirname(file), path))
+  if (misspelled !== undefined)
+    return {
+      ...input,
+      failure: `its value file ${misspelled} needs forward slashes and exact letter case to work on Linux`,
+    }
   const local = localChartPaths(entry).find((path) => boundary.contains(path) && existsSync(path))
   const found = local
     ? { file: local }
@@ -55,8 +63,10 @@ async function readValues(path: string, { layout }: Renderer): Promise<string | 
   return layout.boundary.contains(path) ? readSmallFile(path) : undefined
 }
 
-export function valueFilesOf({ chart, file }: ChartEntry): readonly string[] {
-  return [textAt(chart, 'valuesFile') ?? [], listAt(chart, 'additionalValuesFiles')]
-    .flat()
-    .map((path) => join(dirname(file), String(path)))
+export function valueFilesOf(entry: ChartEntry): readonly string[] {
+  return valueEntriesOf(entry).map((path) => join(dirname(entry.file), path))
+}
+
+function valueEntriesOf({ chart }: ChartEntry): readonly string[] {
+  return [textAt(chart, 'valuesFile') ?? [], listAt(chart, 'additionalValuesFiles')].flat().map(String)
 }

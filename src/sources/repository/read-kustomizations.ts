@@ -1,4 +1,5 @@
 /** Reads kustomizations and every kustomization that they include, to learn which files belong to each. */
+
 import { existsSync, statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { isRecord } from '#base/json'
@@ -6,6 +7,7 @@ import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
 import { dirname, isAbsolute, join, resolve, resolveLinks } from '#system/paths'
+import { correctSpelling, isExactFile } from '../path-spelling'
 import { type Boundary, realPathOf } from './boundary'
 
 /** The part of a kustomization that is in the repository. */
@@ -77,7 +79,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
   const byRealPath = new Map(found.map((file) => [realDirectoryOf(file), file]))
   const queue = new Set(found)
   const fileAt = (path: string): string | undefined => {
-    const file = fileNames.map((name) => join(path, name)).find((one) => existsSync(one))
+    const file = fileNames.map((name) => join(path, name)).find(isExactFile)
     if (file === undefined || !boundary.contains(path)) return undefined
     return boundary.contains(file) ? (byRealPath.get(realDirectoryOf(file)) ?? file) : file
   }
@@ -89,7 +91,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
     return file
   }
   for (const file of queue) {
-    const locate = (entry: string): string => (remote.test(entry) ? entry : pathFrom(file, entry))
+    const locate = (entry: string): string => (remote.test(entry) ? entry : intendedPathFrom(file, entry))
     const spec = await readKustomization(file)
     if (spec === undefined) unread.add(file)
     if (spec === undefined && splitYaml((await readSmallFile(file)) ?? '').some((one) => !('value' in parseYaml(one))))
@@ -159,6 +161,16 @@ export function pathFrom(file: string, entry: string): string {
   if (isAbsolute(entry)) return entry
   const [written, actual] = [join(dirname(file), entry), join(realDirectoryOf(file), entry)]
   return !entry.includes('..') || realPathOf(written) === realPathOf(actual) ? written : actual
+}
+
+/** Resolves an entry even if it has backslashes or the wrong letter case. Rendering refuses such an entry. */
+export function intendedPathFrom(file: string, entry: string): string {
+  return pathFrom(file, correctEntry(file, entry))
+}
+
+/** Returns an entry of the kustomization `file` as it must be written for Linux. */
+export function correctEntry(file: string, entry: string): string {
+  return correctSpelling(realDirectoryOf(file), entry)
 }
 
 async function readKustomization(file: string): Promise<RawRecord | undefined> {
@@ -253,7 +265,7 @@ export function localChartPaths({
 }
 
 function isAbsent(file: string, entry: string): boolean {
-  return !remote.test(entry) && !existsSync(resolve(dirname(file), entry))
+  return !remote.test(entry) && !existsSync(intendedPathFrom(file, entry))
 }
 
 const dataKeys = [

@@ -1,4 +1,5 @@
 /** Reads a file of a source tree, which can also be a data file, a template or an encrypted file. */
+
 import { Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { kindTable } from '#objects/manifests/kind-table'
@@ -6,15 +7,18 @@ import { type ParsedText, parseManifestText } from '#objects/manifests/parse-tex
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import type { Gap } from '#objects/model/gap'
+import { isKustomization } from '#policies/files/policy-manifest'
+import { basename } from '#system/paths'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readTreeFile } from '../read-text'
+import type { Unit } from './find-units'
 import { isCheckedKind } from './follow-targets'
 
 export type ManifestReader = { readonly options: ReadOptions; readonly progress: Progress }
 
 /** `templateGaps` are apart from `gaps`, because a check of each unit by itself only names a template. */
-type Manifest = ParsedText & { readonly templateGaps?: readonly Gap[] }
+type Manifest = ParsedText & Pick<Unit, 'templateGaps' | 'encodingProblem'>
 
 /** Go templates, and the placeholders of envsubst and sed scripts. */
 export const placeholder = /\{\{|\$\{|@[A-Z_]+@/
@@ -34,8 +38,10 @@ export async function readManifest(path: string, { options, progress }: Manifest
   }
   try {
     const { decoded } = await readTreeFile(path, options, progress)
-    if (decoded.kind !== 'text') return nothing
-    const { text } = decoded
+    if (decoded.kind === 'foreign' && isManifest(decoded.excerpt ?? '')) return unreadable(`it ${decoded.message}`)
+    const text = decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? '')
+    if (isMisnamedKustomization(path, text))
+      return unreadable(`on Linux, Kustomize needs the name ${basename(path).toLowerCase()}, in lowercase`)
     if (!isManifest(text) || text.includes('ENC[AES256_GCM')) return nothing
     const parsed = (options.parse ?? parseManifestText)(text, path)
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
@@ -44,6 +50,7 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message, !mayAffectNetwork(text))
     return {
       ...parsed,
+      ...(decoded.kind === 'foreign' && { encodingProblem: decoded.message }),
       findings: parsed.findings.filter(
         (one) => isBroken(one) || ['manifest.duplicate-key', 'manifest.no-kind'].includes(one.code),
       ),
@@ -52,6 +59,12 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (error instanceof Failure) return unreadable(error.message)
     throw error
   }
+}
+
+/** True for a kustomization whose name has the wrong letter case. A Kustomization of Flux has none of these keys. */
+export function isMisnamedKustomization(path: string, text: string): boolean {
+  const hasName = !isKustomization(path) && isKustomization(path.toLowerCase())
+  return hasName && /^\ufeff?(?:resources|bases|components|helmCharts):/m.test(text)
 }
 
 /** True if the text has a kind that Portolan reads, or no recognizable kind at all. */
@@ -105,7 +118,7 @@ export function kindsIn(text: string): readonly string[] {
  * True if the text looks like Kubernetes objects.
  * Other tools use the same keys, and their documents can quote manifests, so only the outermost `kind` is tested.
  */
-function isManifest(text: string): boolean {
+export function isManifest(text: string): boolean {
   if (!/\bapiVersion["']?\s*:/.test(text) || !/\b(?:metadata|items)["']?\s*:/.test(text)) return false
   const pattern =
     /^\s*[[{]/.test(text) || /^(?:--- +)?\{/m.test(text)

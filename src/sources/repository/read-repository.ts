@@ -1,4 +1,5 @@
 /** Reads each deployable unit of a directory tree. A unit that cannot be read does not stop the others. */
+
 import { existsSync, statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { badArgument } from '#base/failure'
@@ -8,6 +9,7 @@ import { kindTable } from '#objects/manifests/kind-table'
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import { basename, dirname, join, posix } from '#system/paths'
+import { isMisspelled } from '../path-spelling'
 import { digestSources } from '../render-cache'
 import { withoutTemplates } from './apply-gitops'
 import { renderVariants } from './chart-variants'
@@ -166,12 +168,13 @@ function uncoveredBases(
 async function readFiles(paths: readonly string[], reader: Renderer): Promise<readonly Unit[]> {
   const files: Unit[] = []
   for (const path of paths) {
-    const { templateGaps = [], ...text } = await readManifest(path, reader)
+    const { templateGaps = [], encodingProblem, ...text } = await readManifest(path, reader)
     const name = reader.layout.boundary.nameOf(path)
     const templates = text.findings.some(({ code }) => code === 'source.unresolved-variable')
       ? [{ name, reason: 'the file is a template, and is not valid YAML', digest: digestSources(path, [path]) }]
       : []
-    if (text.value.length + text.findings.length > 0) files.push({ name, text, templates, templateGaps })
+    if (text.value.length + text.findings.length > 0)
+      files.push({ name, text, templates, templateGaps, encodingProblem })
   }
   return files
 }
@@ -182,9 +185,10 @@ function withParents(path: string): readonly string[] {
 
 /** True for a directory inside the repository, which a path from a manifest must not leave. */
 function isDirectory(path: string, { boundary }: RepositoryLayout): boolean {
+  if (isMisspelled(boundary.directory, path)) return false
   const full = join(boundary.directory, path)
   try {
-    return !path.split(/[\\/]/).includes('..') && boundary.contains(full) && statSync(full).isDirectory()
+    return !path.split('/').includes('..') && boundary.contains(full) && statSync(full).isDirectory()
   } catch {
     return false
   }

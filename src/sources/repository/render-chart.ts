@@ -6,6 +6,7 @@ import { joinWithLimit } from '#base/text'
 import type { ParsedText } from '#objects/manifests/parse-text'
 import { basename, dirname, join, listRecursively, resolve } from '#system/paths'
 import { isFile } from '../optional-files'
+import { isMisspelled } from '../path-spelling'
 import { digestOf, digestSources } from '../render-cache'
 import { EmptyRenderFailure, type HelmReleaseOptions, RenderFailure, renderDirectory } from '../render-directory'
 import { withScratchDirectory } from '../run-render-tool'
@@ -179,7 +180,7 @@ function findValueFiles(
             .filter((path) => matchesGlob(glob, path.replaceAll('\\', '/')))
             .map((path) => join(start, path))
     const isUnsafe = !paths.every(boundary.contains)
-    const files = isUnsafe ? [] : paths.filter(isFile)
+    const files = isUnsafe || isMisspelled(boundary.directory, pattern) ? [] : paths.filter(isFile)
     return { pattern, files, isAbsent: isUnsafe || (files.length === 0 && release?.ignoresMissingFiles !== true) }
   })
   return { found: matches.flatMap(({ files }) => files), absent: matches.find(({ isAbsent }) => isAbsent)?.pattern }

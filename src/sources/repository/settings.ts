@@ -1,5 +1,7 @@
 /** Reads `.portolan.yaml`, the settings of `check` for one repository. */
+
 import { existsSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { Failure } from '#base/failure'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
@@ -7,8 +9,9 @@ import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
 import { join } from '#system/paths'
+import { decodeLeniently } from '../decode-text'
+import { isFile } from '../optional-files'
 import { createBoundary } from './boundary'
-import { readSmallFile } from './read-kustomizations'
 import { normalize } from './targets'
 
 export const settingsFileName = '.portolan.yaml'
@@ -57,7 +60,8 @@ export async function readSettings(directory: string): Promise<Settings> {
   const reject = (problem: string): never => {
     throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))
   }
-  const text = createBoundary(directory).contains(file) ? await readSmallFile(file) : undefined
+  const mayRead = createBoundary(directory).contains(file) && isFile(file)
+  const text = mayRead ? await readFile(file).then(decodeLeniently, () => undefined) : undefined
   const [parsed = { value: {}, duplicates: [] }] = splitYaml(
     text ?? reject('it must be a readable file in the repository'),
   ).map(parseYaml)
@@ -83,7 +87,7 @@ function parseSettings(document: unknown, reject: (problem: string) => never): S
       : value === undefined
         ? []
         : reject(`${path} must be a list`)
-  const pathOf = (value: unknown, path: string): string => normalize(textOf(value, path))
+  const pathOf = (value: unknown, path: string): string => normalize(textOf(value, path).replaceAll('\\', '/'))
   const own = mapOf(document, 'the file', Object.keys(defaultSettings))
   const { downloadTimeoutSeconds: seconds = defaultSettings.downloadTimeoutSeconds } = own
   const hosts = listOf(own.allowedHosts, 'allowedHosts', (item, path) =>

@@ -112,6 +112,29 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
     expect((await expectSameAsLinux(wine.run, { ...head, ...below('tmp/base', head) }, words)).code).toBe(0)
   })
 
+  test.each([
+    ['a backslash', { 'prod/kustomization.yaml': 'resources: [..\\base]\n' }],
+    ['a resource in another letter case', { 'prod/kustomization.yaml': 'resources: [../BASE]\n' }],
+    ['an uppercase name', { 'prod/Kustomization.yaml': 'namespace: shop\nresources: [../base]\n' }],
+  ])('a kustomization with %s is not rendered', async (_, overlay) => {
+    const { out } = await expectSameAsLinux(wine.run, { ...kustomized('base', app), ...overlay }, ['check', '.'])
+    expect(out).toContain('Linux')
+  })
+
+  test('a decisions file in another letter case does not apply', async () => {
+    const { 'portolan-decisions.txt': decisions = '', ...policies } = await closedShop()
+    const files = { ...policies, 'Portolan-Decisions.txt': decisions }
+    expect((await expectSameAsLinux(wine.run, files, [...review, ...shopInput])).code).toBe(1)
+  })
+
+  test.each([
+    [['.', '--base', '..\\REPOSITORY'], 'is the reviewed directory'],
+    [['.\\My Apps"', '-n', 'shop'], 'Windows forbids'],
+  ])('the paths of %j are refused', async (words, cause) => {
+    const result = await wine.run(repositoryWith(app), ['policy', 'review', ...words, ...shopInput])
+    expect(result).toMatchObject({ code: 2, err: expect.stringContaining(cause) })
+  })
+
   test('an acceptance in a checkout with CRLF holds on Linux with LF', async () => {
     const base = {
       ...below('apps/shop', { ...app, ...(await closedShop()) }),

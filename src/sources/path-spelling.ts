@@ -1,0 +1,36 @@
+/**
+ * Compares a written path with the names on disk, with one result on every system.
+ * Windows and macOS ignore letter case, and Windows accepts backslashes. Deployers run on Linux, which does neither.
+ */
+
+import { existsSync, readdirSync } from 'node:fs'
+import { undefinedOnError } from '#base/failure'
+import { basename, dirname, isAbsolute, join } from '#system/paths'
+import { isFile } from './optional-files'
+
+/** Returns a relative path as Linux needs it: with forward slashes, and with the letter case of each name that exists. */
+export function correctSpelling(directory: string, path: string): string {
+  if (isAbsolute(path)) return path
+  const names: string[] = []
+  for (const name of path.split(/[\\/]/)) names.push(nameOnDisk(join(directory, ...names), name))
+  return names.join('/')
+}
+
+export function isMisspelled(directory: string, path: string): boolean {
+  return correctSpelling(directory, path) !== path
+}
+
+/** True if the path is a file whose name has this letter case. */
+export function isExactFile(path: string): boolean {
+  return isFile(path) && nameOnDisk(dirname(path), basename(path)) === basename(path)
+}
+
+/** Returns the name itself, unless the directory has it only in another letter case. */
+export function nameOnDisk(directory: string, name: string): string {
+  const [lower, upper] = [name.toLowerCase(), name.toUpperCase()]
+  const has = (spelling: string): boolean => existsSync(join(directory, spelling))
+  // A directory can have thousands of files, and need not be listed if it distinguishes letter case.
+  if (lower === upper || (has(name) && !has(name === upper ? lower : upper))) return name
+  const names = undefinedOnError(() => readdirSync(directory)) ?? []
+  return names.includes(name) ? name : (names.find((one) => one.toLowerCase() === lower) ?? name)
+}

@@ -1,0 +1,174 @@
+/** Encodings, names and paths as Windows and macOS allow them. test/lab/systems compares the systems. */
+import { mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs'
+import { expect, test } from 'vitest'
+import { shop } from '../support/stated-cases'
+import { deployment, statedCluster } from '../support/stated-cluster'
+
+const policy = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {namespace: shop, name: extra}
+spec: {podSelector: {matchLabels: {app: web}}, policyTypes: [Ingress]}
+`
+const workload = `# café\n${deployment('shop/report')}`
+const deployers = {
+  kubectl: '',
+  Flux: `apiVersion: kustomize.toolkit.fluxcd.io/v1
+kind: Kustomization
+metadata: {name: all, namespace: flux-system}
+spec: {path: ./shop, prune: true, sourceRef: {kind: GitRepository, name: flux-system}}
+`,
+  'Argo CD': `apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: shop, namespace: argocd}
+spec:
+  source: {repoURL: 'https://git.example.com/deploy.git', path: shop}
+  destination: {name: in-cluster, namespace: shop}
+`,
+}
+const inUtf16 = (text: string) => Buffer.from(`\ufeff${text}`, 'utf16le')
+
+/** A closed shop in `policies`, and a copy of it in `base`. */
+async function closedShop(deployer: keyof typeof deployers = 'kubectl') {
+  const cluster = statedCluster(shop)
+  await cluster.close()
+  cluster.write('policies/deployer.yaml', deployers[deployer])
+  cluster.copyPolicies('base')
+  return {
+    ...cluster,
+    save: (file: string, bytes: Buffer) => writeFileSync(cluster.path(`policies/${file}`), bytes),
+    async verdict(...words: string[]) {
+      const { code, out, err } = await cluster.print('-n', 'shop', ...words)
+      return { code, text: (out + err).replaceAll(/\s+/g, ' ') }
+    },
+  }
+}
+
+const naming = (code: number, cause: string) => ({ code, text: expect.stringContaining(cause) })
+
+test.each([
+  ['Windows-1252', Buffer.from(workload, 'latin1')],
+  ['UTF-16', inUtf16(workload)],
+])('a new workload in %s has the result that it has in UTF-8', async (_, bytes) => {
+  const { save, verdict } = await closedShop()
+  save('shop/report.yaml', Buffer.from(workload))
+  const expected = await verdict('--base', './base')
+  expect(expected.text).toContain('shop/report')
+  save('shop/report.yaml', bytes)
+  expect(await verdict('--base', './base')).toEqual(expected)
+})
+
+test('a query reads a policy in Windows-1252 from a directory', async () => {
+  const { path, evaluate } = statedCluster(shop)
+  writeFileSync(path('policies/extra.yaml'), `# café\n${policy}`, 'latin1')
+  expect(await evaluate('shop/api', 'shop/web:8080')).toBe(1)
+})
+
+test.each([
+  ['UTF-16 without a byte order mark', Buffer.from(workload, 'utf16le')],
+  ['truncated UTF-16', inUtf16(workload).subarray(0, -1)],
+  ['UTF-8 with appended UTF-16', Buffer.concat([Buffer.from('# Reports\n'), Buffer.from(workload, 'utf16le')])],
+])('a workload in %s is reported', async (_, bytes) => {
+  const { save, verdict, run, path } = await closedShop()
+  mkdirSync(path('policies/reports'))
+  save('reports/report.yaml', bytes)
+  expect(await verdict()).toEqual(naming(3, 'report.yaml'))
+  expect(await verdict('--base', './base')).toEqual(naming(3, 'report.yaml'))
+  expect(await run('check', './policies')).toMatchObject({ code: 1, out: expect.stringContaining('report.yaml') })
+})
+
+test('a file in Windows-1252 stops Flux', async () => {
+  const { save, verdict } = await closedShop('Flux')
+  const text = '# café\napiVersion: v1\nkind: ConfigMap\nmetadata: {namespace: shop, name: menu}\n'
+  save('shop/menu.yaml', Buffer.from(text, 'latin1'))
+  expect(await verdict()).toEqual(naming(3, 'builds nothing, because the file is not UTF-8'))
+})
+
+test('a manifest that gains a byte order mark is still read', async () => {
+  const { write, verdict } = await closedShop()
+  write('base/shop/extra.yaml', policy)
+  write('policies/shop/extra.yaml', `\ufeff${policy}`)
+  expect(await verdict('--base', './base')).toEqual({ code: 0, text: expect.not.stringContaining('not read') })
+})
+
+test.each([
+  ['kubectl', 'extra.YAML'],
+  ['Argo CD', 'extra.Yml'],
+  ['Flux', 'extra.YAML'],
+  ['Flux', 'extra.json'],
+] as const)('a policy that %s skips in %s is not READY', async (deployer, name) => {
+  const { write, path, verdict } = await closedShop(deployer)
+  for (const side of ['base', 'policies']) write(`${side}/shop/extra.yaml`, policy)
+  expect((await verdict()).code).toBe(0)
+  renameSync(path('policies/shop/extra.yaml'), path(`policies/shop/${name}`))
+  expect(await verdict()).toEqual(naming(3, `${name} because of its extension`))
+  expect(await verdict('--base', './base')).toEqual(naming(3, `${name} because of its extension`))
+})
+
+test('a kustomization can list a policy with any extension', async () => {
+  const { write, print } = statedCluster(shop)
+  write('policies/extra.YAML', policy)
+  write('policies/kustomization.yaml', 'resources: [extra.YAML]\n')
+  expect(await print('-n', 'shop', '-o', 'json')).toMatchObject({
+    code: 1,
+    out: expect.not.stringContaining('extension'),
+  })
+})
+
+test.each([
+  ['resources: [..\\base]', '../base'],
+  ['resources: [../Base]', '../base'],
+  ['resources: [DB.yaml]', 'db.yaml'],
+  ['resources: [../base]\npatches: [{path: DB.yaml}]', 'db.yaml'],
+  ['configMapGenerator: [{name: db, files: [DB.yaml]}]', 'db.yaml'],
+])('a kustomization with %j does not build', async (text, correct) => {
+  const { write, run } = statedCluster(shop)
+  write('policies/base/kustomization.yaml', 'resources: [report.yaml]\n')
+  write('policies/base/report.yaml', workload)
+  write('policies/prod/db.yaml', policy)
+  write('policies/prod/kustomization.yaml', text)
+  const { code, out } = await run('check', './policies', '-o', 'json')
+  expect(out).toContain(`must be written as ${correct} to work on Linux`)
+  expect(code).not.toBe(0)
+})
+
+test('a kustomization with an uppercase name is reported', async () => {
+  const { write, verdict } = await closedShop()
+  write('policies/shop/Kustomization.yaml', 'resources: []\n')
+  expect(await verdict()).toEqual(naming(3, 'Kustomize needs the name kustomization.yaml'))
+})
+
+test('no file is written beside one whose name differs only in letter case', async () => {
+  const { path, verdict } = await closedShop()
+  renameSync(path('policies/shop/portolan-decisions.txt'), path('policies/shop/Portolan-Decisions.txt'))
+  expect(await verdict('--deny', 'shop/api -> shop/web')).toEqual(naming(2, 'rename Portolan-Decisions.txt'))
+})
+
+test('another path to the reviewed directory is refused as its base', async () => {
+  const { path, print } = statedCluster(shop)
+  symlinkSync(path('policies'), path('link'))
+  mkdirSync(path('.git'))
+  for (const base of ['./link', './'])
+    expect(await print('--base', base)).toMatchObject({ code: 2, err: expect.stringContaining('is the reviewed') })
+})
+
+test.each([
+  ['a,b', 'a,b'],
+  ['a"b', 'a""b'],
+])('kubectl gets the directory %s as one field of CSV', async (name, field) => {
+  const { path, copyPolicies, run } = await closedShop()
+  copyPolicies(name)
+  const input = ['--from', './cluster.yaml', '--flows', './flows.jsonl']
+  const { out } = await run('policy', 'review', `./${name}`, '-n', 'shop', ...input)
+  expect(out).toContain(` -f '"${path(field)}/shop"' `)
+})
+
+test.each([
+  ['backslashes', Buffer.from('exclude: [.\\shop\\old\\]\n')],
+  ['UTF-16', inUtf16('exclude: [shop/old]\r\n')],
+])('settings with %s apply', async (_, bytes) => {
+  const { write, save, verdict } = await closedShop()
+  write('policies/shop/old/extra.yaml', policy.replace('policyTypes: [Ingress]', 'ingress: [{}]'))
+  expect((await verdict()).code).toBe(1)
+  save('.portolan.yaml', bytes)
+  expect((await verdict()).code).toBe(0)
+})
