@@ -8,9 +8,12 @@ import { undefinedOnError } from '#base/failure'
 import { basename, dirname, isAbsolute, join } from '#system/paths'
 import { isFile } from './optional-files'
 
+/** PATH_MAX of Linux. */
+const maxPathLength = 4096
+
 /** Returns a relative path as Linux needs it: with forward slashes, and with the letter case of each name that exists. */
 export function correctSpelling(directory: string, path: string): string {
-  if (isAbsolute(path)) return path
+  if (isAbsolute(path) || path.length > maxPathLength) return path
   const names: string[] = []
   for (const name of path.split(/[\\/]/)) names.push(nameOnDisk(join(directory, ...names), name))
   return names.join('/')
