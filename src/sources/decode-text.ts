@@ -9,7 +9,7 @@ export const maxInputBytes = constants.MAX_STRING_LENGTH
 
 /** The decoded input. `foreign` is for input that is not text, with a message that says what it is and how to fix it. */
 export type DecodedInput =
-  | { readonly kind: 'text'; readonly text: string }
+  | { readonly kind: 'text'; readonly text: string; readonly isUtf16?: true }
   | {
       readonly kind: 'foreign'
       readonly message: string
@@ -131,7 +131,11 @@ function withLineFeeds(text: string): string {
 
 function decodeUtf16(bytes: Buffer, encoding: 'utf-16le' | 'utf-16be'): DecodedInput {
   try {
-    return { kind: 'text', text: withLineFeeds(new TextDecoder(encoding, { fatal: true }).decode(bytes)) }
+    return {
+      kind: 'text',
+      text: withLineFeeds(new TextDecoder(encoding, { fatal: true }).decode(bytes)),
+      isUtf16: true,
+    }
   } catch {
     const message =
       'has a UTF-16 byte order mark but is not valid UTF-16; write it as UTF-8, or write the whole file again'

@@ -80,7 +80,15 @@ test('a file in Windows-1252 stops Flux', async () => {
   const { save, verdict } = await closedShop('Flux')
   const text = '# café\napiVersion: v1\nkind: ConfigMap\nmetadata: {namespace: shop, name: menu}\n'
   save('shop/menu.yaml', Buffer.from(text, 'latin1'))
-  expect(await verdict()).toEqual(naming(3, 'builds nothing, because the file is not UTF-8'))
+  expect(await verdict()).toEqual(naming(3, 'cannot read the file, which is not UTF-8'))
+})
+
+test('Flux reads only one document of a file in UTF-16', async () => {
+  const { save, verdict } = await closedShop('Flux')
+  save('shop/extra.yaml', inUtf16(policy))
+  expect((await verdict()).code).toBe(0)
+  save('shop/extra.yaml', inUtf16(`${policy}---\n${policy.replace('extra', 'second')}`))
+  expect(await verdict()).toEqual(naming(3, 'is UTF-16 with several documents'))
 })
 
 test('a manifest that gains a byte order mark is still read', async () => {

@@ -37,7 +37,7 @@ export type Unit = {
   readonly templates?: readonly Template[]
   /** What its templates hide if the unit is read as part of one cluster. */
   readonly templateGaps?: readonly Gap[]
-  /** Set for a file that was read although it is not UTF-8. It ends a sentence that starts with the file's name. */
+  /** Set for a file whose encoding Kustomize cannot read. It ends a sentence that starts with the file's name. */
   readonly encodingProblem?: string | undefined
   readonly assumptions?: readonly string[]
   readonly values?: UnitContext['values']

@@ -274,13 +274,13 @@ function settingsThatFluxReads(parts: RepositoryParts, target: GitOpsTarget): re
   })
 }
 
-/** Reports each YAML file that is not UTF-8. Flux decodes it with Kustomize, which is stricter than kubectl. */
+/** Reports each YAML file whose encoding Flux cannot read. Flux uses Kustomize, which is stricter than kubectl. */
 function encodingsThatFluxRejects(files: readonly UnitOrSkipped[], target: GitOpsTarget): readonly Unit[] {
   if (!target.isFluxKustomization || target.blocker !== undefined) return []
   return files.flatMap((file) => {
     if ('reason' in file || file.encodingProblem === undefined || !/\.ya?ml$/.test(file.name)) return []
     const finding = sourceFinding('source.unreadable-file', {
-      message: `${target.owner} builds nothing, because the file ${file.encodingProblem}`,
+      message: `${target.owner} cannot read the file, which ${file.encodingProblem}`,
       origin: { file: file.text.value[0]?.origin.file ?? file.name },
     })
     return { name: file.name, text: { value: [], findings: [finding] } }

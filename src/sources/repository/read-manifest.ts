@@ -6,9 +6,11 @@ import { kindTable } from '#objects/manifests/kind-table'
 import { type ParsedText, parseManifestText } from '#objects/manifests/parse-text'
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
+import { splitYaml } from '#objects/manifests/text/split-yaml'
 import type { Gap } from '#objects/model/gap'
 import { isKustomization } from '#policies/files/policy-manifest'
 import { basename } from '#system/paths'
+import type { DecodedInput } from '../decode-text'
 import { sourceFinding } from '../findings'
 import type { Progress } from '../progress'
 import { type ReadOptions, readTreeFile } from '../read-text'
@@ -50,7 +52,7 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (parsed.refusal?.reason === 'broken') return unreadable(parsed.refusal.message, !mayAffectNetwork(text))
     return {
       ...parsed,
-      ...(decoded.kind === 'foreign' && { encodingProblem: decoded.message }),
+      encodingProblem: encodingProblemOf(decoded),
       findings: parsed.findings.filter(
         (one) => isBroken(one) || ['manifest.duplicate-key', 'manifest.no-kind'].includes(one.code),
       ),
@@ -59,6 +61,14 @@ export async function readManifest(path: string, { options, progress }: Manifest
     if (error instanceof Failure) return unreadable(error.message)
     throw error
   }
+}
+
+/** Returns why Kustomize 5 cannot read a file that kubectl reads. It takes only the first document of UTF-16. */
+function encodingProblemOf(decoded: DecodedInput): string | undefined {
+  if (decoded.kind === 'foreign') return decoded.message
+  return decoded.isUtf16 && splitYaml(decoded.text).length > 1
+    ? 'is UTF-16 with several documents; write it as UTF-8'
+    : undefined
 }
 
 /** True for a kustomization whose name has the wrong letter case. A Kustomization of Flux has none of these keys. */
