@@ -41,6 +41,8 @@ export type UnreadSource = {
   readonly digest: string
   /** Set if files of the repository fail to render. Its policies would have `key` among their `sourceKeys`. */
   readonly failure?: { readonly key: string; readonly reason: string }
+  /** Set if a file of a source that was not rendered has a policy. */
+  readonly hasPolicyFile?: boolean
   /** The mark of its applied objects. */
   readonly mark?: string | undefined
   /** Set for a release of which the cluster has nothing. */

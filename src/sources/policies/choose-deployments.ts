@@ -13,7 +13,7 @@ import {
   type Presence,
   wholeCluster,
 } from './compare-with-cluster'
-import { type AreRivals, appliedKeysOf, commonKeys, overlappingIn, rivalryIn } from './find-rivals'
+import { type AreRivals, appliedKeysOf, commonKeys, overlappingIn, rivalryIn, whyUnrendered } from './find-rivals'
 import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, slotsIn } from './group-pieces'
 
 type Entries = readonly EntryPoint[]
@@ -63,8 +63,11 @@ export function chooseDeployments(repository: GroupedRepository, scope: Namespac
   const outvoted = declared.filter((entry) => !remaining.includes(entry))
   const candidates = combine(remaining, areRivals)
   const chosen = candidates[scope.candidate ?? 0] ?? candidates[0] ?? []
+  // Anything else that has the namespace can be a rival of an overlay that does not render.
+  const areRivalsKnown = chosen.every((entry) => whyUnrendered(entry) === undefined)
   const rest = unrefuted.filter(
-    (entry) => !declared.includes(entry) && (holding.includes(entry) || !otherOverlaysOf(repository).has(entry)),
+    (entry) =>
+      !declared.includes(entry) && (holding.includes(entry) ? areRivalsKnown : !otherOverlaysOf(repository).has(entry)),
   )
   const peers = rest.filter((entry) => isDeployedLike(entry, chosen[0]) && (entry.isRelated || !entry.isPlain))
   const taken = chosen.length === 0 ? [] : [...chosen, ...undisputed(repository, peers, declared, areVersions)]

@@ -8,6 +8,7 @@ import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type DeploymentSelection, isRefuted } from './choose-deployments'
 import { clusterWidePoliciesOf, isPathOfOwner, objectsIn, policiesIn } from './compare-with-cluster'
+import { whyUnrendered } from './find-rivals'
 import {
   type EntryPoint,
   type GroupedRepository,
@@ -51,9 +52,20 @@ export function doubtChoice(
   const ambiguity = ambiguityOf(facts)
   return {
     doubts: [...new Set([...undeclared, ...doubtAbsent(facts), ...doubtUnreleased(facts), ...obstacles])],
-    obstacle: ambiguity?.message ?? obstacles.at(-1),
+    obstacle: ambiguity?.message ?? obstacles.at(-1) ?? obstacleOfUnrendered(facts),
     ambiguity,
   }
+}
+
+/**
+ * Returns the reason against an edit if a chosen kustomization does not render, and is the only one or may share a base with another.
+ * The new files would go elsewhere, such as to the overlay of another cluster.
+ */
+function obstacleOfUnrendered({ chosen }: Facts): string | undefined {
+  const hasBase = (entry: EntryPoint): boolean =>
+    slotsIn(entry).some(({ files }) => files.some((file) => !isWithin(entry.location, file)))
+  const broken = chosen.find((entry) => whyUnrendered(entry) !== undefined && (chosen.length === 1 || hasBase(entry)))
+  return broken && `${broken.name} cannot be rendered: ${whyUnrendered(broken)}`
 }
 
 function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | undefined {

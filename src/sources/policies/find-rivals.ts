@@ -57,3 +57,11 @@ export const overlappingIn = memoize(({ entryPoints }: GroupedRepository) =>
 export function commonKeys(entry: EntryPoint, other: EntryPoint): readonly string[] {
   return entry === other ? [] : overlapsOf(entry)(other)
 }
+
+/** Returns why a kustomization that no deployer names fails to render. Without its objects, nothing shows its rivals. */
+export function whyUnrendered({ isDeclared, pieces }: EntryPoint): string | undefined {
+  if (isDeclared || pieces.some(({ objects }) => objects.length > 0)) return undefined
+  return pieces
+    .flatMap(({ slots: [top], failures }) => (top?.kind === 'kustomization' ? failures : []))
+    .find(({ isRemote }) => !isRemote)?.reason
+}

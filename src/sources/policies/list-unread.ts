@@ -52,7 +52,9 @@ function unrendered(
   const isLocal = by === undefined || (by.path !== undefined && by.blocker === undefined)
   const failed = failures.map((failure): UnreadSource => {
     const { file, reason, isRemote } = failure
-    const source = sourceOfFailure(repository, piece, failure)
+    const files = file === undefined ? piece.slots.flatMap((slot) => slot.files) : [file]
+    const hasPolicyFile = files.some((one) => mayHavePolicy(repository.textOf(one) ?? ''))
+    const source = { ...sourceOfFailure(repository, piece, failure), hasPolicyFile }
     if (file !== undefined) return { ...source, failure: { key: source.name, reason } }
     return {
       ...source,

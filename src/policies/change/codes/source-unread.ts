@@ -39,7 +39,10 @@ export function unreadSourceItems(change: Change, namespace: string): readonly U
   const doubts = change.newDoubts.filter(isOwn)
   if (sources.length + doubts.length === 0) return []
   const view = viewOf(change.after.lasting, namespace)
-  const hasPolicies = sources.some(({ policyNames }) => policyNames)
+  // The policies that restrict the namespace can themselves be unread, on either side.
+  const hasPolicies =
+    sources.some(({ policyNames }) => policyNames) ||
+    [...change.base.unread, ...change.head.unread].some((source) => isOwn(source) && source.hasPolicyFile)
   if (!hasPolicies && !isRestricted(view) && !isRestricted(viewOf(change.before.lasting, namespace))) return []
   const ofSources = [...groupBy(sources, ({ name }) => name)].flatMap(([name, versions]): readonly UnreadItem[] => {
     if (versions[0].isNew && !change.base.unread.some((source) => source.name === name)) {
