@@ -6,7 +6,9 @@ import { printFailure, shrink, simulate } from '../simulation/simulate'
 const first = Number(process.env.PORTOLAN_SEED ?? 1)
 /** Each of these has found a fault that no other test covers. */
 const regressions = [382, 516, 883, 938]
-const regressionsWithVariations = [131, 171, 192, 354, 387, 471, 510, 596, 652, 742, 853, 955, 1132, 1152, 1186, 1331]
+const regressionsWithVariations = [
+  131, 171, 192, 354, 387, 471, 510, 596, 652, 742, 853, 955, 1132, 1152, 1186, 1331, 2089, 2100, 2245, 2251, 2291,
+]
 const seeds = [...Array.from({ length: 40 }, (_, at) => first + at), ...regressionsWithVariations]
 
 test.each(seeds)('every claim of the review is true of its files (npm run fuzz:review -- %i)', async (seed) => {

@@ -26,11 +26,16 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
   }
 }
 
-/** Deletes the lines of the guarantees that do not hold, or that leave an item without a choice. Returns whether there were any. */
+/** Deletes the lines of the guarantees that do not hold, or that stand in the way of an item. Returns whether there were any. */
 function liftGuarantees(session: Session): boolean {
   const named = session.review.items
-    .filter((item) => isBlocking(item) && item.choices.length === 0)
-    .flatMap(({ facts }) => facts.flatMap(Object.values))
+    .filter(isBlocking)
+    .flatMap(({ facts, choices }) =>
+      choices.length === 0
+        ? facts
+        : choices.flatMap(({ risks }) => risks.filter(({ kind }) => kind === 'overlaps-guarantee')),
+    )
+    .flatMap(Object.values)
   const broken = session.review.summary.patterns.guarantees.filter(
     ({ status, pattern }) => status !== 'holds' || named.includes(pattern),
   )

@@ -44,6 +44,7 @@ import { buildLastingInventory, type PodInventory } from '#policies/record/selec
 import { keepMergedName } from '#policies/record/successions'
 import { dayMicros } from '#policies/record/traffic'
 import { addToRecord, createTrafficRecord } from '#policies/record/traffic-record'
+import { activityByOwner, addActivity, type WorkloadActivity } from '#policies/record/workload-activity'
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import { deployedMeshOf, futureWaypointsOf } from './deployed-mesh'
@@ -121,6 +122,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
   const timesOf = (namespace: string): NamespaceTimes =>
     getOrAdd(times, namespace, () => ({ ...createRecordedPeriod(), podTimes: new Map(), peerTimes: new Map() }))
   const namedCalls = new Map<string, NamedCalls>()
+  const elsewhere: WorkloadActivity = new Map()
   let isFromCilium = false
   let [from, until] = [Number.POSITIVE_INFINITY, 0]
   return {
@@ -132,6 +134,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         const namespaces = namespacesOfFlow(ends, flow, scope.namespace ?? '')
         if (scope.namespace !== undefined && !namespaces.includes(scope.namespace)) {
           if (flow.pod.namespace !== unverifiedNamespace) addNamedCall(namedCalls, ends, flow)
+          addActivity(elsewhere, flow)
           continue
         }
         for (const namespace of namespaces) extendRecordedPeriod(timesOf(namespace), [flow])
@@ -186,6 +189,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         ends,
         record,
         namedCallsElsewhere: [...namedCalls.values()],
+        activityElsewhere: activityByOwner(elsewhere, inventory),
         probePortsOf: probePorts(context, inventory),
         declared: [...declaredIn(context, later), ...implied],
         lastRecorded: lastRecordedOf(inventory, times.values()),

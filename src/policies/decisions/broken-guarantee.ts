@@ -7,7 +7,7 @@ import { classifyAddress } from '#flows/address'
 import type { Need } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
-import { isNarrower, ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
 import { exceptionsTo, patternsWith, type StatedPattern, type Stating } from './stated-patterns'
 
@@ -18,7 +18,7 @@ export function guaranteeBrokenBy(stating: Stating, patterns: readonly Pattern[]
     patterns.some(
       (pattern) =>
         overlaps(stating, pattern, guarantee.pattern) &&
-        !exceptionsTo(stating, guarantee).some((exception) => isNarrower(inventory, pattern, exception.pattern)),
+        !exceptionsTo(stating, guarantee).some((exception) => isWithinPattern(inventory, pattern, exception.pattern)),
     ),
   )
 }

@@ -96,6 +96,8 @@ export type Risk =
   | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
   /** The user has blocked these, and the rule cannot leave them out. */
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
+  /** This guarantee forbids a part of the pattern, so the edit can be refused. */
+  | { readonly kind: 'overlaps-guarantee'; readonly guarantee: string }
   /** The plugin cannot filter by name, so a rule for one of these servers of the same client can undo a denial. */
   | { readonly kind: 'undone-by-wide-rule' | 'undone-by-shared-address'; readonly servers: readonly string[] }
   /** A plugin enforces a rule for a name by address, and the client also calls one of these names at the same address. */

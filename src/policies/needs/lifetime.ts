@@ -8,6 +8,7 @@ import { groupStandingFor } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { ownersMatching, type PodInventory } from '#policies/record/select-pods'
 import { dayMicros } from '#policies/record/traffic'
+import { periodAround } from '#policies/record/workload-activity'
 import { periodOf } from './keeps-changing'
 import { isRecorded, type Need, ownersOf } from './need'
 
@@ -25,6 +26,8 @@ export type Lifetimes = {
   readonly isSinceGiven: boolean
   /** The time of the last flow. */
   readonly until: Instant
+  /** In a review of one namespace: the first and the last of each workload's flows that the record leaves out. */
+  readonly activityElsewhere: ReadonlyMap<PodOwner, Period>
 }
 
 /** `activity` has the first and the last flow of each owner. */
@@ -32,13 +35,19 @@ export type OwnerHistory = Lifetimes & { readonly activity: ReadonlyMap<PodOwner
 
 export function lifetimeOf(history: OwnerHistory, owner: PodOwner): Lifetime {
   if (!hasEnded(history, owner)) return { kind: 'current' }
-  const { inventory, activity } = history
-  const { from = 0, until = 0 } = activity.get(owner) ?? {}
+  const { from = 0, until = 0 } = wholeActivityOf(history, owner) ?? {}
   // A workload that ran beside it for most of its time has had the same occasions. First flows can also be hours apart by chance.
   const earliestStart = Math.max(from + dayMicros, (from + until) / 2)
-  const isNewer = (other: PodOwner): boolean => (activity.get(other)?.from ?? Number.POSITIVE_INFINITY) > earliestStart
-  const by = successorsOf(inventory, owner, isNewer)
+  const isNewer = (other: PodOwner): boolean =>
+    (wholeActivityOf(history, other)?.from ?? Number.POSITIVE_INFINITY) > earliestStart
+  const by = successorsOf(history.inventory, owner, isNewer)
   return by.length > 0 ? { kind: 'inherited', by } : { kind: 'ended' }
+}
+
+/** Returns the period of all flows of an owner. A workload is not new merely because the reviewed namespace has never called it. */
+function wholeActivityOf({ activity, activityElsewhere }: OwnerHistory, owner: PodOwner): Period | undefined {
+  const elsewhere = activityElsewhere.get(owner)
+  return elsewhere === undefined ? activity.get(owner) : periodAround(elsewhere, activity.get(owner))
 }
 
 export function ownerHistoryOf(lifetimes: Lifetimes, needs: Iterable<Need>): OwnerHistory {
@@ -46,10 +55,7 @@ export function ownerHistoryOf(lifetimes: Lifetimes, needs: Iterable<Need>): Own
   for (const need of needs) {
     if (!isRecorded(need)) continue
     const own = periodOf(need.facts)
-    for (const owner of ownersOf(need)) {
-      const { from, until } = activity.get(owner) ?? own
-      activity.set(owner, { from: Math.min(from, own.from), until: Math.max(until, own.until) })
-    }
+    for (const owner of ownersOf(need)) activity.set(owner, periodAround(own, activity.get(owner)))
   }
   return { ...lifetimes, activity }
 }

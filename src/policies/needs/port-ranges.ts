@@ -55,8 +55,15 @@ export function addPortRanges(needs: Map<string, Need>, inventory: PodInventory)
     return [...ends, need.protocol].join(' ')
   }
   const kernelRanges = new Map<string, NeedGroup | undefined>()
-  for (const [key, pair] of groupBy(candidatesOf(needs), (need) => keyOf(need, statedGroupOf)))
-    for (const offer of offersOf(inventory, pair)) {
+  const candidates = candidatesOf(needs)
+  // The members of an offered group count too, or stating it would take back a range that the user has just chosen.
+  const atKernelPorts = groupBy(
+    candidates.filter((need) => isIn(kernelPorts, need) && !hasOnlyFailed(need)),
+    (need) => `${keyOf(need, groupOf)} ${need.port}`,
+  )
+  const fixed = new Set([...atKernelPorts.values()].filter(hasSeveralServers).flat())
+  for (const [key, pair] of groupBy(candidates, (need) => keyOf(need, statedGroupOf)))
+    for (const offer of offersOf(inventory, pair, fixed)) {
       addOffer(needs, key, offer)
       if (offer.source === 'kernel') kernelRanges.set(keyOf(pair[0], groupOf), offer.members[0]?.group)
     }
@@ -96,7 +103,12 @@ function candidatesOf(needs: ReadonlyMap<string, Need>): readonly Need[] {
   )
 }
 
-function offersOf(inventory: PodInventory, pair: Pair): readonly PortRangeOffer[] {
+/** Returns the ranges to offer for a pair. `fixed` are the needs whose port another pod is known to serve too. */
+function offersOf(
+  inventory: PodInventory,
+  pair: Pair,
+  fixed: ReadonlySet<Need> = new Set(),
+): readonly PortRangeOffer[] {
   const byServer = [...groupBy(pair, ({ target }) => target.key).values()].map((same) => ({
     same,
     served: servicePortsOf(inventory, same[0]),
@@ -109,7 +121,7 @@ function offersOf(inventory: PodInventory, pair: Pair): readonly PortRangeOffer[
     pair[0].target.owner?.hasRuns ? changingOf(unserved.filter((need) => !hasOnlyFailed(need))) : [],
   )
   const undeclared = unserved.filter((need) => ofRuns.has(need) || !isDeclaredPort(need))
-  const offer = undeclaredOffer(undeclared) ?? risingOffer(undeclared)
+  const offer = undeclaredOffer(undeclared, fixed) ?? risingOffer(undeclared)
   return [...pools.flatMap(({ same, served }) => poolOffers(same, served)), ...(offer === undefined ? [] : [offer])]
 }
 
@@ -149,7 +161,7 @@ function poolOffers(pair: Pair, served: ReadonlySet<number>): readonly PortRange
  * Offers a range for ports that keep changing, or that the kernel has chosen.
  * `needs` have ports that no setting, container or Service declares. A blocked one joins the range of those that worked.
  */
-function undeclaredOffer(needs: readonly Need[]): PortRangeOffer | undefined {
+function undeclaredOffer(needs: readonly Need[], fixed: ReadonlySet<Need>): PortRangeOffer | undefined {
   const passed = needs.filter((need) => !hasOnlyFailed(need))
   const changing = new Set(changingOf(passed))
   if (![...changing].every((need) => isIn(kernelPorts, need))) {
@@ -158,7 +170,10 @@ function undeclaredOffer(needs: readonly Need[]): PortRangeOffer | undefined {
   }
   const byPort = groupBy(passed, ({ port }) => port)
   const isChosenByKernel = (need: Need): boolean =>
-    isIn(kernelPorts, need) && showsNoDeclaration(need) && !hasSeveralServers(byPort.get(need.port) ?? [need])
+    isIn(kernelPorts, need) &&
+    showsNoDeclaration(need) &&
+    !fixed.has(need) &&
+    !hasSeveralServers(byPort.get(need.port) ?? [need])
   if (changing.size === 0 && !passed.some(isChosenByKernel)) return undefined
   const members = needs.filter(
     (need) => changing.has(need) || isChosenByKernel(need) || (hasOnlyFailed(need) && isIn(kernelPorts, need)),

@@ -102,7 +102,8 @@ function isDeniedToMember({ groupCall, group }: Need, { denied }: RunDecisions):
   if (groupCall === undefined || group?.widening?.ports !== undefined) return false
   return denied.some((one) =>
     groupCall.needs.some(
-      ({ source, target, port }) => one.source === source.title && one.target === target.title && one.port === port,
+      ({ source, target, port, protocol }) =>
+        one.source === source.title && one.target === target.title && one.port === port && one.protocol === protocol,
     ),
   )
 }

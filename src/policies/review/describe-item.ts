@@ -123,9 +123,14 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Desc
   return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
 }
 
-const risksForPerson: ReadonlySet<string> = new Set(['admits-denied', 'moved-to-internet', 'address-will-change'])
+const risksForPerson: ReadonlySet<string> = new Set([
+  'admits-denied',
+  'overlaps-guarantee',
+  'moved-to-internet',
+  'address-will-change',
+])
 
-/** True unless the choice undoes a denial, trusts a doubtful address, or will soon cut its connection. */
+/** True unless the choice undoes a denial or a guarantee, trusts a doubtful address, or will soon cut its connection. */
 export function canBeProposed({ risks }: ReviewChoice): boolean {
   return !risks.some(({ kind }) => risksForPerson.has(kind))
 }

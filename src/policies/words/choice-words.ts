@@ -134,6 +134,8 @@ export function wordRisk(risk: Risk): string {
       return 'The name had a private address, and now leads to the internet. A forged DNS record looks the same.'
     case 'admits-denied':
       return `It also lets ${joinWithLimit(risk.connections, 5)} through, which you blocked.`
+    case 'overlaps-guarantee':
+      return `The edit can be refused, because a guarantee forbids a part of the pattern: never ${risk.guarantee}`
     case 'undone-by-wide-rule':
       return `The network plugin cannot filter by name. To keep it blocked, allow ${joinWithLimit(risk.servers, 3)} only by address.`
     case 'undone-by-name-rule':

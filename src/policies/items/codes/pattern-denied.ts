@@ -3,6 +3,7 @@
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { guaranteeBrokenBy } from '#policies/decisions/broken-guarantee'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import { deniedNeedsOf, withAdmittedDenials } from '../check-offers'
@@ -26,7 +27,9 @@ export function deniedPatternItem(
   { id, text, reason, places, pattern }: StatedPattern,
   cut: PolicyCheck,
 ): Item<PatternDenied> {
-  const allowing = { ...choice('allow', { kind: 'allow-pattern' }), isSuggested: true }
+  const guarantee = guaranteeBrokenBy(assessment, [pattern])?.text
+  const risks = guarantee === undefined ? [] : [{ kind: 'overlaps-guarantee', guarantee } as const]
+  const allowing = { ...choice('allow', { kind: 'allow-pattern' }, risks), isSuggested: risks.length === 0 }
   const silent = assessment.workspace.has(cut.namespace) ? needsOfSilentDenials(viewOf(assessment, cut.namespace)) : []
   const denied = [...deniedNeedsOf(assessment), ...silent]
   return {
