@@ -240,7 +240,7 @@ function skipObject(
       hint:
         supported === undefined
           ? `write a kind of that API group, such as ${meant}`
-          : `write kind: ${meant} and apiVersion: ${group === '' ? 'v1' : `${group}/v1`}`,
+          : `write kind: ${meant} and apiVersion: ${group === groupOf(apiVersion) ? apiVersion : group === '' ? 'v1' : `${group}/v1`}`,
     }),
   )
 }
