@@ -37,6 +37,16 @@ describe('an exception that is added to the rule by hand', () => {
     expect(await review()).toMatchObject({ code: 0, codes: [] })
   })
 
+  test('is not overridden by a suggestion, and the named guarantee keeps it', async () => {
+    const { edit, review, evaluate } = await allowing()
+    edit(file, 'except: [', 'except: [91.7.7.0/24, ')
+    const [repair] = (await review()).items[0].choices
+    expect(repair).toMatchObject({ risks: [{ kind: 'overrides-exception', range: '91.7.7.0/24' }] })
+    expect(repair.isSuggested).toBeFalsy()
+    expect(await review('--deny', repair.risks[0].guarantee)).toMatchObject({ code: 0, codes: [] })
+    expect(await evaluate('shop/api', '91.7.7.7:443')).toBe(1)
+  })
+
   test('can be a former node if the nodes have public addresses', async () => {
     const { edit, review } = await allowing()
     edit('cluster.yaml', '192.168.7.1', '65.21.0.7')

@@ -98,6 +98,8 @@ export type Risk =
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
   /** This guarantee forbids a part of the pattern, so the edit can be refused. */
   | { readonly kind: 'overlaps-guarantee'; readonly guarantee: string }
+  /** A rule leaves out this range of an allowed `internet`. Stating `guarantee` keeps it that way. */
+  | { readonly kind: 'overrides-exception'; readonly range: string; readonly guarantee: string }
   /** The plugin cannot filter by name, so a rule for one of these servers of the same client can undo a denial. */
   | { readonly kind: 'undone-by-wide-rule' | 'undone-by-shared-address'; readonly servers: readonly string[] }
   /** A plugin enforces a rule for a name by address, and the client also calls one of these names at the same address. */

@@ -126,6 +126,7 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Desc
 const risksForPerson: ReadonlySet<string> = new Set([
   'admits-denied',
   'overlaps-guarantee',
+  'overrides-exception',
   'moved-to-internet',
   'address-will-change',
 ])

@@ -136,6 +136,8 @@ export function wordRisk(risk: Risk): string {
       return `It also lets ${joinWithLimit(risk.connections, 5)} through, which you blocked.`
     case 'overlaps-guarantee':
       return `The edit can be refused, because a guarantee forbids a part of the pattern: never ${risk.guarantee}`
+    case 'overrides-exception':
+      return `It opens ${risk.range}, which a rule lists under except. To keep that range blocked, pass --deny '${risk.guarantee}' instead.`
     case 'undone-by-wide-rule':
       return `The network plugin cannot filter by name. To keep it blocked, allow ${joinWithLimit(risk.servers, 3)} only by address.`
     case 'undone-by-name-rule':

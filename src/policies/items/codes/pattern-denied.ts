@@ -1,13 +1,16 @@
 /** `pattern-denied`: the policies do not allow all of a pattern that the user has allowed. */
 
+import { containsIp, printPrefix } from '#base/prefix'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { guaranteeBrokenBy } from '#policies/decisions/broken-guarantee'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { type Pattern, printPattern } from '#policies/patterns/pattern'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import { deniedNeedsOf, withAdmittedDenials } from '../check-offers'
-import { choice } from '../choices'
+import { choice, type Risk } from '../choices'
 import type { Item } from '../item'
 import { needsOfSilentDenials } from './connection-admitted'
 import { describeExample, type ExampleConnection } from './guarantee-violated'
@@ -28,7 +31,10 @@ export function deniedPatternItem(
   cut: PolicyCheck,
 ): Item<PatternDenied> {
   const guarantee = guaranteeBrokenBy(assessment, [pattern])?.text
-  const risks = guarantee === undefined ? [] : [{ kind: 'overlaps-guarantee', guarantee } as const]
+  const risks: readonly Risk[] = [
+    ...(guarantee === undefined ? [] : [{ kind: 'overlaps-guarantee', guarantee } as const]),
+    ...overriddenException(assessment, pattern, cut),
+  ]
   const allowing = { ...choice('allow', { kind: 'allow-pattern' }, risks), isSuggested: risks.length === 0 }
   const silent = assessment.workspace.has(cut.namespace) ? needsOfSilentDenials(viewOf(assessment, cut.namespace)) : []
   const denied = [...deniedNeedsOf(assessment), ...silent]
@@ -54,6 +60,20 @@ export function deniedPatternItem(
     namespaces: [cut.namespace],
     parts: [],
   }
+}
+
+/** Returns a risk if the rules lack a part of an allowed `internet` because an `except` names it, as in a blocklist. */
+function overriddenException({ policyIndex }: ClusterAssessment, pattern: Pattern, cut: PolicyCheck): readonly Risk[] {
+  const role = cut.direction === 'egress' ? 'server' : 'client'
+  const { ip } = cut.peer.of
+  if (pattern[role].kind !== 'internet' || ip === undefined) return []
+  const prefix = policiesSelecting(policyIndex, cut.direction, cut.subject.of)
+    .rules.flatMap(({ peers }) => (peers === 'any' ? [] : peers))
+    .flatMap((peer) => (peer.kind === 'addresses' ? peer.except : []))
+    .find((range) => containsIp(range, ip))
+  if (prefix === undefined) return []
+  const guarantee = printPattern({ ...pattern, [role]: { kind: 'range', prefix } })
+  return [{ kind: 'overrides-exception', range: printPrefix(prefix), guarantee }]
 }
 
 export function describeCut({ direction, subject, peer, ports }: PolicyCheck): ExampleConnection {
