@@ -47,10 +47,16 @@ test.each([
   ['a server that other pods could reach before', 'shop/build → shop/api:8080'],
 ])('a new rule says nothing about a denial of %s', async (_, denial) => {
   const review = await changeBeside(denial, egress('stage: build', database, 5432))
-  expect(await review()).toMatchObject({ code: 0, out: expect.not.stringContaining('the denial') })
+  expect(await review()).toMatchObject({ code: 0, out: expect.not.stringContaining('denial') })
 })
 
 test('the same access for a workload of the input passes with a warning', async () => {
   const review = await changeBeside('shop/build → 10.20.0.5:5432', egress('app: web', database, 5432))
-  expect(await review()).toMatchObject({ code: 0, out: expect.stringContaining('10.20.0.5:5432 was not checked') })
+  expect(await review()).toMatchObject({ code: 0, out: expect.stringMatching(/were not checked[^:]*:\s+shop\/build/) })
+})
+
+test('a denial whose namespace is not in the input is named as not checked', async () => {
+  const peer = '{namespaceSelector: {matchLabels: {team: data}}, podSelector: {matchLabels: {app: dump}}}'
+  const review = await changeBeside('shop/web → etl/dump:5432', egress('app: web', peer, 5432))
+  expect((await review()).out).toMatch(/were not checked[^:]*:\s+shop\/web → etl\/dump/)
 })

@@ -1,13 +1,16 @@
 /** `denial-untested`: a change may admit a connection that the user has denied, and the input lacks an end to test it with. */
 
-import type { Finding } from '#base/finding'
+import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
+import { hasPort } from '#base/port-range'
 import { parsePrefixOrIp } from '#base/prefix'
+import { joinWithLimit } from '#base/text'
+import type { PolicyRule } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { viewOf } from '#policies/assessment/namespace-view'
+import { unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { denialsOf } from '#policies/decisions/decided-needs'
 import { type Denial, titleOfDecision } from '#policies/decisions/decisions'
-import { endOfOwner, portsOfNeed } from '#policies/decisions/pattern-of-need'
+import { portsOfNeed } from '#policies/decisions/pattern-of-need'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { needsOfDenial } from '#policies/items/codes/connection-admitted'
 import { describeExample, type ExampleConnection } from '#policies/items/codes/guarantee-violated'
@@ -15,9 +18,11 @@ import type { ListedItem } from '#policies/items/item'
 import { publicClients, theApiServer, theNodes } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { findPossible, type Possibility } from '#policies/reach/find-possible'
-import { populationOf } from '#policies/reach/population'
+import { type Example, findPossible, judgePair } from '#policies/reach/find-possible'
+import { type Member, memberOf, populationOf } from '#policies/reach/population'
+import type { ReachQuestion } from '#policies/reach/question'
 import type { PodInventory } from '#policies/record/select-pods'
+import { isAboutOffer, resultOfDecision } from '#policies/review/checked-denials'
 import type { Change } from '../assess-change'
 import { riskItem } from '../risk-item'
 import { effectOf } from '../side'
@@ -27,7 +32,6 @@ export type DenialUntested = { readonly kind: 'denial-untested'; readonly exampl
 
 export function untestedDenialItems(change: Change): readonly ListedItem<DenialUntested>[] {
   return denialsAtRisk(change).flatMap(({ denial, namespace, example }) => {
-    if (example === undefined) return []
     const items = riskItem<DenialUntested>(viewOf(change.after.lasting, namespace), {
       kind: 'unseen',
       meaning: `untested denial ${denial.id}`,
@@ -40,47 +44,59 @@ export function untestedDenialItems(change: Change): readonly ListedItem<DenialU
   })
 }
 
-/** Returns a warning for each untested denial that the change could only undo through a rule for other pods. */
+/**
+ * Returns a warning that names the other denials which the input cannot test: those that it could test before the change,
+ * and those whose port a changed policy may open for their ends.
+ */
 export function untestedDenialNotes(change: Change): readonly Finding[] {
-  return denialsAtRisk(change)
-    .filter(({ example }) => example === undefined)
-    .map(({ denial }) =>
-      reviewFinding('review.weak-evidence', {
-        message: `the denial of ${titleOfDecision({ subject: denial })} was not checked, because the input lacks its pods, whose labels could match a rule for other pods`,
-      }),
-    )
+  const { lasting } = change.lingering ?? change.after
+  const listed = new Set(
+    [...denialsAtRisk(change).map(({ denial }) => denial), ...change.addedDecisions].map(({ id }) => id),
+  )
+  const untested = lasting.decisions.denials.filter((denial) => {
+    const decision = lasting.decisions.byId.get(denial.id)
+    if (decision === undefined || isAboutOffer(decision) || listed.has(denial.id)) return false
+    if (!['unknown', 'untested'].includes(resultOfDecision(lasting, decision))) return false
+    if (resultOfDecision(change.before.lasting, decision) === 'fails') return true
+    return mayOpenPort(change, denial) && !isRuledOut(change, denial)
+  })
+  if (untested.length === 0) return []
+  const titles = new Set(untested.map((subject) => titleOfDecision({ subject })))
+  const message = `these denials were not checked, because the input does not show whether a rule admits them: ${joinWithLimit([...titles], 5)}`
+  return [reviewFinding('review.weak-evidence', { message })]
 }
 
-/** `example` is undefined if the new access is for other workloads of the input, or depends on a selector that cannot be searched. */
-type DenialAtRisk = {
-  readonly denial: Denial
-  readonly namespace: string
-  readonly example: ExampleConnection | undefined
+/** True if a changed policy at one end of a denial has an allow rule that can include its port. */
+function mayOpenPort({ after, policies }: Change, { source, target, port }: Denial): boolean {
+  const mayHavePort = ({ ports }: PolicyRule): boolean =>
+    ports === 'any' || ports.some((one) => one.kind !== 'range' || hasPort(one.range, port))
+  return after.lasting.policyIndex.policies.some(
+    ({ source: { object }, direction, rules }) =>
+      policies.has(printRef(object)) &&
+      (!object.namespace || (direction === 'egress' ? source : target).startsWith(`${object.namespace}/`)) &&
+      rules.some((rule) => rule.action === 'allow' && mayHavePort(rule)),
+  )
 }
 
-/** Returns the denials that no other item tests, and between whose possible ends the change may open their port. */
+type DenialAtRisk = { readonly denial: Denial; readonly namespace: string; readonly example: ExampleConnection }
+
+/** Returns the denials that no other item tests, and whose port the change opens only for pods that the input lacks. */
 const denialsAtRisk = memoize((change: Change): readonly DenialAtRisk[] => {
   const { lasting } = change.lingering ?? change.after
   const { inventory, decisions, clusterNeeds } = lasting
   if (decisions.denials.length === 0) return []
   const known = new Set([...clusterNeeds.all.values()].flatMap((need) => denialsOf(lasting, need)))
-  const search = (pattern: Pattern, exceptions: readonly Pattern[]): Possibility =>
-    findPossible(populationOf(lasting), {
-      pattern,
-      exceptions,
-      earlier: { population: populationOf(change.before.lasting), exceptions: [] },
-    })
   const absent = new Map(decisions.denials.filter((one) => !known.has(one)).map((one) => [one.id, one]))
   return [...absent.values()].flatMap((denial) => {
     const patterns = patternsOfDenial(inventory, denial)
     const namespace = patterns.flatMap(podEndsOf).find((end) => change.touched.includes(end.namespace))?.namespace
     if (namespace === undefined || isTestedByNeeds(lasting, namespace, denial)) return []
-    const opened = patterns.filter((pattern) => search(pattern, []).kind !== 'none')
-    if (opened.length === 0) return []
-    const [example] = opened
-      .map((pattern) => search(pattern, patternsOfOtherWorkloads(inventory, pattern)))
-      .flatMap((found) => (found.kind === 'none' ? [] : (found.example ?? [])))
-    return { denial, namespace, example: example && describeExample(example) }
+    const [example] = patterns.flatMap((pattern) => {
+      const found = findPossible(populationOf(lasting), newAccessIn(change, pattern))
+      if (found.kind === 'none' || found.example === undefined) return []
+      return opensForKnownPod(change, pattern, found.example) ? [] : found.example
+    })
+    return example === undefined ? [] : { denial, namespace, example: describeExample(example) }
   })
 })
 
@@ -119,11 +135,33 @@ function endOfTitle(inventory: PodInventory, title: string): PatternEnd | undefi
   return ownersOfEnd(inventory, workload).length > 0 ? workload : { kind: 'labels', namespace, labels: {} }
 }
 
-/** Returns the parts of a denial's pattern in which a workload of the input takes the place of an absent end. */
-function patternsOfOtherWorkloads(inventory: PodInventory, pattern: Pattern): readonly Pattern[] {
-  return (['client', 'server'] as const).flatMap((role) => {
+function newAccessIn({ before }: Change, pattern: Pattern): ReachQuestion {
+  return { pattern, exceptions: [], earlier: { population: populationOf(before.lasting), exceptions: [] } }
+}
+
+/** True if the new access is for the labels of a pod of the input, in the place of an absent end. That pod explains the rule. */
+function opensForKnownPod(change: Change, pattern: Pattern, example: Example): boolean {
+  const { lasting } = change.lingering ?? change.after
+  const population = populationOf(lasting)
+  return (['client', 'server'] as const).some((role) => {
     const end = pattern[role]
-    const owners = end.kind === 'labels' ? ownersOfEnd(inventory, end) : []
-    return owners.map((owner) => ({ ...pattern, [role]: endOfOwner(inventory, owner) }))
+    if (end.kind !== 'labels') return false
+    const opensFor = (pod: Member): boolean => {
+      const pair = { ...example, [role]: pod }
+      return judgePair(population, newAccessIn(change, pattern), pair.client, pair.server).kind === 'allowed'
+    }
+    const unlabeled = memberOf(lasting.policyIndex, 'any pod', unlabeledPodOf(lasting, end.namespace).endpoint)
+    return ownersOfEnd(lasting.inventory, end).flatMap(population.podsOf).some(opensFor) && !opensFor(unlabeled)
   })
+}
+
+/** True if the input has the namespaces of a denial, and no pod that they can get gains its access. */
+function isRuledOut(change: Change, denial: Denial): boolean {
+  const population = populationOf((change.lingering ?? change.after).lasting)
+  const patterns = patternsOfDenial(population.inventory, denial)
+  return (
+    patterns.length > 0 &&
+    patterns.flatMap(podEndsOf).every(({ namespace }) => population.namespaces.has(namespace)) &&
+    patterns.every((pattern) => findPossible(population, newAccessIn(change, pattern)).kind === 'none')
+  )
 }
