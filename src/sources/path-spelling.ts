@@ -3,7 +3,7 @@
  * Windows and macOS ignore letter case, and Windows accepts backslashes. Deployers run on Linux, which does neither.
  */
 
-import { existsSync, readdirSync } from 'node:fs'
+import { existsSync, readdirSync, statSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
 import { basename, dirname, isAbsolute, join } from '#system/paths'
 import { isFile } from './optional-files'
@@ -34,6 +34,25 @@ export function nameOnDisk(directory: string, name: string): string {
   const has = (spelling: string): boolean => existsSync(join(directory, spelling))
   // A directory can have thousands of files, and need not be listed if it distinguishes letter case.
   if (lower === upper || (has(name) && !has(name === upper ? lower : upper))) return name
-  const names = undefinedOnError(() => readdirSync(directory)) ?? []
-  return names.includes(name) ? name : (names.find((one) => one.toLowerCase() === lower) ?? name)
+  const names = undefinedOnError(() => namesIn(directory)) ?? new Set<string>()
+  return names.has(name) ? name : ([...names].find((one) => one.toLowerCase() === lower) ?? name)
+}
+
+type DirectoryListing = { readonly version: string; readonly names: ReadonlySet<string> }
+
+const listings = new Map<string, DirectoryListing>()
+
+/** FAT has the coarsest timestamps. A directory that changed within this time can change again and keep its timestamp. */
+const timestampStepMs = 2000
+
+/** Lists a directory once for all of its files, and again after it has changed. */
+function namesIn(directory: string): ReadonlySet<string> {
+  const { ino, mtimeMs, ctimeMs } = statSync(directory)
+  const version = `${ino} ${mtimeMs} ${ctimeMs}`
+  const known = listings.get(directory)
+  if (known?.version === version) return known.names
+  const isSettled = Date.now() - mtimeMs > timestampStepMs
+  const names = new Set(readdirSync(directory))
+  if (isSettled) listings.set(directory, { version, names })
+  return names
 }
