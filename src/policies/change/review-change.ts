@@ -50,6 +50,7 @@ import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-i
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
+import { replacedDenialNotes } from './replaced-denials'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
 import { countsWithoutRecord, openedAccessNotes, unjudgedPolicyItems } from './unrecorded-change'
 
@@ -253,6 +254,7 @@ function judge(
       ...objectNotes(applied),
       ...notesOf(change),
       ...untestedDenialNotes(change),
+      ...replacedDenialNotes(change),
       ...uncompared.map(uncomparedCutNote),
     ],
     ...(exposure && { exposure }),

@@ -1,5 +1,6 @@
 /** The words for what the policies do to the connections that the user has denied. */
 
+import { joinWithLimit } from '#base/text'
 import type { CheckedDenial, DenialResult } from '#policies/review/checked-denials'
 import { type Block, field } from './layout'
 import { counted, firstLines, minuteOf } from './phrases'
@@ -38,6 +39,15 @@ export function layOutDenials(denials: readonly CheckedDenial[], maxLines: numbe
         reason,
       ),
     )
-  const passing = wordUnprovenDenials(denials.filter(({ result }) => result === 'passes'))
-  return [...field('Still open', firstLines(passing, maxLines)), ...field('Denied', firstLines(trying, maxLines))]
+  const having = (wanted: DenialResult): readonly CheckedDenial[] => denials.filter(({ result }) => result === wanted)
+  const untested = [...new Set(having('untested').map(({ title }) => title))]
+  return [
+    ...field('Still open', firstLines(wordUnprovenDenials(having('passes')), maxLines)),
+    ...field('Denied', [
+      ...firstLines([...trying, ...wordUnprovenDenials(having('unknown'))], maxLines),
+      ...(untested.length === 0
+        ? []
+        : [`not checked, because the input has no such connection: ${joinWithLimit(untested, maxLines)}`]),
+    ]),
+  ]
 }

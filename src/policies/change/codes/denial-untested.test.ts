@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { closed, decisions, shop } from '../../../../test/support/stated-cases'
+import { deployment } from '../../../../test/support/stated-cluster'
 
 function egress(labels: string, peer: string, port: number): string {
   return `apiVersion: networking.k8s.io/v1
@@ -59,4 +60,25 @@ test('a denial whose namespace is not in the input is named as not checked', asy
   const peer = '{namespaceSelector: {matchLabels: {team: data}}, podSelector: {matchLabels: {app: dump}}}'
   const review = await changeBeside('shop/web → etl/dump:5432', egress('app: web', peer, 5432))
   expect((await review()).out).toMatch(/were not checked[^:]*:\s+shop\/web → etl\/dump/)
+})
+
+test.each([
+  ['is replaced by another', deployment('shop/storefront'), true],
+  ['is only removed', '', false],
+])('if the workload of a denial %s, the warning names only a possible successor', async (_, manifest, isWarned) => {
+  const { write, read, copyPolicies, print } = await closed()
+  write(decisions, `${read(decisions)}deny 0000aaaa shop/web → 10.20.0.5:5432\n`)
+  write('policies/shop/workloads.yaml', deployment('shop/api') + deployment('shop/web'))
+  copyPolicies('base')
+  write('policies/shop/workloads.yaml', deployment('shop/api') + manifest)
+  const { out } = await print('--base', './base')
+  expect(/do not apply to shop\/storefront[^:]*: shop\/web → 10.20.0.5/.test(out.replace(/\s+/g, ' '))).toBe(isWarned)
+})
+
+test('a review without --base names only the denials that it cannot test', async () => {
+  const { write, read, print } = await closed()
+  write(decisions, `${read(decisions)}deny 0000aaaa shop/web → 10.20.0.5:5432\n`)
+  expect((await print()).out).not.toContain('not checked')
+  write(decisions, `${read(decisions)}deny 0000bbbb shop/build → 10.20.0.5:5432\n`)
+  expect(await print()).toMatchObject({ code: 0, out: expect.stringMatching(/not checked[^:]*:\s+shop\/build → /) })
 })

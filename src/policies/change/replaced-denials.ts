@@ -1,0 +1,34 @@
+/** A denial names its workloads, so it stops protecting one that a change renames. */
+
+import type { Finding } from '#base/finding'
+import { joinWithLimit } from '#base/text'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { reviewFinding } from '#policies/findings/review-findings'
+import type { Change } from './assess-change'
+import { changedWorkloads } from './changed-workloads'
+
+/**
+ * Returns a warning about the denials of the removed workloads, if the change also adds workloads.
+ * Only the user knows whether a new one is an old one under another name or in another namespace.
+ */
+export function replacedDenialNotes(change: Change): readonly Finding[] {
+  const { added, removed } = changedWorkloads(change)
+  const [addedTitles, removedTitles] = [added.map(titleOf), removed.map(titleOf)]
+  // A denial still applies to a workload that changes only its kind.
+  const successors = addedTitles.filter((title) => !removedTitles.includes(title))
+  const gone = new Set(removedTitles.filter((title) => !addedTitles.includes(title)))
+  const denials = change.after.lasting.decisions.denials
+    .filter(({ source, target }) => gone.has(source) || gone.has(target))
+    .map((subject) => titleOfDecision({ subject }))
+  if (denials.length === 0 || successors.length === 0) return []
+  return [
+    reviewFinding('review.weak-evidence', {
+      message: `these denials name a workload that the change removes, and do not apply to ${joinWithLimit(successors, 3)}: ${joinWithLimit([...new Set(denials)], 5)}`,
+      hint: "if the workload was renamed, state a guarantee for its new name with --deny 'CLIENT -> SERVER:PORT', in a review without --base",
+    }),
+  ]
+}
+
+function titleOf({ namespace, name }: { readonly namespace: string; readonly name: string }): string {
+  return `${namespace}/${name}`
+}
