@@ -216,3 +216,64 @@ test("denying one member's call leaves the other members of its group their own 
   const working = shop.attempts.filter(({ port }) => port === 443).filter(shop.access())
   expect(new Set(working.map(({ client }) => client.id))).toEqual(new Set(['shop/web']))
 })
+
+test('the id of blocked DNS lookups restores them in a namespace that has only its egress closed', async () => {
+  const policies = [{ ...defaultDenyOf('shop'), spec: { podSelector: {}, policyTypes: ['Egress'] } }]
+  const lookups = { ...call('shop/web', 'kube-system/kube-dns', 53), days: daysBetween(0, 20) }
+  const shop = await reviewed({ workloads: [web], calls: [lookups], policies })
+  shop.applied = policies
+  shop.pass(2)
+  await shop.refresh()
+  expect(await shop.decide(...choiceOf(shop, 'shop/web → cluster DNS:53/UDP and TCP', 'allow').args)).toBeUndefined()
+  for (const protocol of ['TCP', 'UDP'] as const) expect(shop.access()({ ...shop.attempts[0], protocol })).toBe(true)
+})
+
+test('a declared call against a guarantee is not part of the item of its unseen server', async () => {
+  const declared = { ...call('shop/web', 'shop/db', 5432), days: [], setting: 'DB_URL' }
+  const shop = await reviewed({ calls: [call('shop/web', 'office', 443), declared] })
+  await shop.decide('--deny', 'shop/web -> shop/db')
+  expect(await shop.decide(...choiceOf(shop, 'Deployment shop/db', 'allow').args)).toBeUndefined()
+  expect(shop.review.summary.patterns.guarantees).toMatchObject([{ status: 'holds' }])
+  expect(choiceOf(shop, 'shop/web → shop/db:5432', 'deny')).toBeDefined()
+})
+
+test.each(['eks-auto', 'cilium'] as const)('on %s, closing an address keeps the rule for a name', async (platform) => {
+  const shop = await reviewed({
+    platform,
+    hosts: [
+      ...hosts,
+      { id: 'stats', kind: 'outside', name: 'stats.example.com', addresses: ['151.101.9.75'] },
+      { id: 'shell', kind: 'outside', addresses: ['45.33.32.156'] },
+    ],
+    calls: [call('shop/web', 'stats', 443), call('shop/web', 'shell', 443)],
+  })
+  const [, id] = choiceOf(shop, 'shop/web → 45.33.32.156:443', 'allow').args
+  const working = () => new Set(shop.attempts.filter(shop.access()).map(({ server }) => server.id))
+  await shop.decide('--allow', id, ...choiceOf(shop, 'shop/web → stats.example.com:443', 'allow').args)
+  expect(working()).toEqual(new Set(['stats', 'shell']))
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+  expect(working()).toEqual(new Set(['stats']))
+
+  const egress = [{ to: [{ ipBlock: { cidr: '45.33.32.156/32' } }], ports: [{ port: 443 }] }]
+  const spec = { podSelector: { matchLabels: web.selector }, policyTypes: ['Egress'], egress }
+  shop.writePolicies('policies', [{ ...defaultDenyOf('shop'), metadata: { namespace: 'shop', name: 'old' }, spec }])
+  await shop.refresh()
+  expect(await shop.decide(...choiceOf(shop, 'shop/web → 45.33.32.156:443', 'remove').args)).toBeUndefined()
+  expect(working()).toEqual(new Set(['stats']))
+})
+
+test('a pattern that leaves out a denied address is not blamed for another rule that admits it', async () => {
+  const shop = await reviewed({
+    hosts: [...hosts, { id: 'shell', kind: 'outside', addresses: ['45.33.32.156'] }],
+    calls: [call('shop/web', 'shell', 443)],
+  })
+  await shop.decide(...choiceOf(shop, 'shop/web → 45.33.32.156:443', 'deny').args)
+  await shop.decide('--allow', 'shop/web -> internet:443')
+  const egress = [{ to: [{ ipBlock: { cidr: '45.33.32.156/32' } }], ports: [{ port: 443 }] }]
+  const spec = { podSelector: { matchLabels: web.selector }, policyTypes: ['Egress'], egress }
+  shop.writePolicies('policies', [{ ...defaultDenyOf('shop'), metadata: { namespace: 'shop', name: 'old' }, spec }])
+  await shop.refresh()
+  expect(await shop.decide(...choiceOf(shop, 'shop/web → 45.33.32.156:443', 'remove').args)).toBeUndefined()
+  expect(shop.attempts.filter(shop.access())).toEqual([])
+  expect(shop.review.summary.patterns.allowed).toHaveLength(1)
+})

@@ -1,8 +1,8 @@
 /** The denied addresses that the rule of an allowed `internet` leaves out. */
 
-import { type Ip, parseIp } from '#base/ip'
+import { type Ip, parseIp, printIp } from '#base/ip'
 import { classifyAddress } from '#flows/address'
-import { workloadEnd } from '#policies/needs/need'
+import { type Need, workloadEnd } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
@@ -30,4 +30,12 @@ export function addressesLeftOutOf(
       )
     })
   return [...new Set(denials.map(({ target }) => target))].sort().flatMap((address) => parseIp(address) ?? [])
+}
+
+export function leavesOutNeed(
+  deciding: Pick<Deciding, 'decisions' | 'inventory'>,
+  pattern: Pattern,
+  { target }: Need,
+): boolean {
+  return addressesLeftOutOf(deciding, pattern).map(printIp).includes(target.key)
 }

@@ -8,7 +8,7 @@ import { theInternet } from '#policies/needs/address-ranges'
 import { isGuessed } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import type { Item, RulePart } from './item'
-import { allowingRules, narrowestOf, prefixOf } from './rule-parts'
+import { narrowestOf, prefixOf, rulesToClose } from './rule-parts'
 
 export function partsOfAllowed(
   view: Judging & EditScope,
@@ -29,7 +29,7 @@ export function rulesOfAllowed(
   const wide = widening?.peer?.kind === 'world' ? theInternet.peer : widening?.peer
   const blocks = wide?.kind === 'ranges' ? wide.blocks : []
   const matched = connections
-    .flatMap((need) => allowingRules(view, need, editableDirections(view, need)))
+    .flatMap((need) => rulesToClose(view, need, editableDirections(view, need)))
     .flatMap((one) => one.matched)
   const matchesWholeFamily = matched.some(({ peers }) => peers.some((peer) => prefixOf(peer)?.length === 0))
   const takesBothFamilies = connections.some(isGuessed) || (isReplaced && matchesWholeFamily)

@@ -1,13 +1,13 @@
 /** Tests the choices of an item against the denials and the guarantees, before it is listed. */
 
-import { parseIp, printIp } from '#base/ip'
+import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { DecidedConnection } from '#policies/decisions/decisions'
-import { addressesLeftOutOf } from '#policies/decisions/left-out-addresses'
+import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { type Need, needTitle } from '#policies/needs/need'
@@ -98,8 +98,7 @@ export function withAdmittedDenials(
   denied: readonly Need[],
 ): Choice {
   const admits = (pattern: Pattern, need: Need): boolean =>
-    overlapsNeed(assessment, pattern, need) &&
-    !addressesLeftOutOf(assessment, pattern).map(printIp).includes(need.target.key)
+    overlapsNeed(assessment, pattern, need) && !leavesOutNeed(assessment, pattern, need)
   const connections = denied.filter((need) => patterns.some((pattern) => admits(pattern, need))).map(needTitle)
   if (connections.length === 0) return own
   return { ...own, isSuggested: false, risks: [{ kind: 'admits-denied', connections }, ...own.risks] }

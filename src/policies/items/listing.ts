@@ -24,6 +24,7 @@ import { blockedOf } from '#policies/standing/blocked'
 import type { Standing } from '#policies/standing/standing'
 import type { Trial } from '#policies/trial/list-trials'
 import { irregularityOf } from './irregularity'
+import { guaranteeAgainstRule } from './pattern-facts'
 import { unseenWorkloads } from './unseen-workloads'
 
 /** This many workloads with the same peer are one item. */
@@ -95,16 +96,18 @@ export const unseenOf = memoize(unseenWorkloads)
 /**
  * Returns the unseen workload whose item decides this need, if any.
  * The declared connections of a workload that did not run are decided with it, and later ones on their own.
+ * One that a guarantee forbids has its own item too, because its rule would make the workload's whole edit fail.
  */
 export function awaitedWorkload(assessed: Assessed, need: Need): PodOwner | undefined {
   if (isRecorded(need) || need.group?.widening || need.group?.isStandard || !canBeAllowed(assessed, need))
     return undefined
-  return ownersOf(need).find(
+  const awaited = ownersOf(need).find(
     (owner) =>
       assessed.judged.has(owner.namespace) &&
       unseenOf(viewOf(assessed.assessment, owner.namespace)).has(owner) &&
       !assessed.decisions.byId.has(unseenIdOf(owner)),
   )
+  return awaited === undefined || guaranteeAgainstRule(assessed, need) !== undefined ? undefined : awaited
 }
 
 /** Whether a rule in the files would help. Only Cilium has rules for pings. */

@@ -17,7 +17,7 @@ import type { CompiledPolicy, Direction, PeerMatch, PolicyRule, PortMatch } from
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
 import type { Need } from '#policies/needs/need'
-import { ownersOf } from '#policies/needs/need'
+import { isGuessed, ownersOf } from '#policies/needs/need'
 import { hopOf, nextPair } from '#policies/standing/judge-need'
 import type { ClassifiedUse, Judging } from '#policies/standing/judging'
 
@@ -57,10 +57,28 @@ export function allowingRules(
   })
 }
 
+/**
+ * The allow rules that must go to close a need.
+ * Every rule for a DNS name may match a bare address. Such a rule counts only if no other one certainly admits the address.
+ */
+export function rulesToClose(
+  assessed: Judging & Pick<Assessed, 'verdictOf'>,
+  need: Need,
+  directions: readonly Direction[],
+  more: readonly ClassifiedUse[] = [],
+): readonly AllowingRules[] {
+  const rules = allowingRules(assessed, need, directions, more)
+  if (need.target.owner !== undefined || need.target.kind === 'name' || isGuessed(need)) return rules
+  return rules.map(({ direction, matched }) => {
+    const certain = matched.filter(({ isCertain }) => isCertain)
+    return { direction, matched: certain.length > 0 ? certain : matched }
+  })
+}
+
 /** The least that must go to close these needs: a port of a rule with several, and otherwise its peers. */
 export function narrowestParts(assessed: Judging & EditScope, needs: readonly Need[]): readonly RulePart[] {
   const matched = needs.flatMap((need) =>
-    allowingRules(assessed, need, editableDirections(assessed, need)).flatMap((one) => one.matched),
+    rulesToClose(assessed, need, editableDirections(assessed, need)).flatMap((one) => one.matched),
   )
   return narrowestOf(matched)
 }

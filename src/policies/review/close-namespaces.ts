@@ -174,7 +174,7 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
     })
     return { ...outcome, edited: { ...outcome.edited, paths: joinPaths(ahead.paths, outcome.edited.paths) } }
   }
-  if (isRepair(before, setting)) return repair(given, closing, judged, setting)
+  if (isRepair(before, setting)) return repair(given, closing, judged, { ...setting, shown: seen })
   const shown = before
   // A baseline comes first, so that no rule is written which it covers.
   const offered = chooseItems(before, setting).allow.filter(({ offer }) => offer !== undefined)
@@ -245,7 +245,10 @@ function isRepair(review: Listing, choices: Choices): boolean {
     .every((id) => id !== 'all' && id !== 'usual' && findDecidedItem(review, id)?.section === 'blocked')
 }
 
-/** Applies the decisions without writing a default deny. Nobody wants to finish a rollout during an incident. */
+/**
+ * Applies the decisions without writing a default deny. Nobody wants to finish a rollout during an incident.
+ * The items are grouped differently without it, so `shown` must have the review whose ids the user gave.
+ */
 function repair(
   given: Pick<ClusterAssessment, 'workspace'>,
   closing: Closing,

@@ -8,6 +8,7 @@ import { type Assessed, editableDirections } from '#policies/assessment/namespac
 import { decisionsOf, denialsOf, isDeniedByUser, ownersByTitle } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
+import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
@@ -28,7 +29,7 @@ import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
 import type { Item } from '../item'
 import { isListedHere } from '../listing'
-import { allowingRules, distinct, keyOfPart, partsOf, prefixOf } from '../rule-parts'
+import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
 
 /** `pattern` is set if the rule is that of an allowed pattern. */
@@ -49,7 +50,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       decisionsOf(assessed, need, 'open').length === 0 &&
       (isListedHere(assessed, need) || isFirstOfOpenEnds(assessed, need))
     const parts = isOpen
-      ? partsOf(allowingRules(assessed, need, editableDirections(assessed, need), laterUsesOf(need)))
+      ? partsOf(rulesToClose(assessed, need, editableDirections(assessed, need), laterUsesOf(need)))
       : []
     return parts.length === 0 ? [] : { need, parts }
   })
@@ -84,7 +85,9 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       widening: isWide ? theInternet : undefined,
       isDecidedByNeed: true,
     }
-    const stated = patternsWith(assessed, 'allow').find(({ pattern }) => overlapsNeed(assessed, pattern, need))
+    const stated = patternsWith(assessed, 'allow').find(
+      ({ pattern }) => overlapsNeed(assessed, pattern, need) && (isWide || !leavesOutNeed(assessed, pattern, need)),
+    )
     return stated === undefined ? item : withWithdrawal(item, stated, isWide)
   })
 }
@@ -108,7 +111,7 @@ function rulesThatGoWhole(assessed: Assessed, need: Need): readonly WideRule[] {
 function risksOfDeleting(view: Assessed, denied: Need, wide: readonly WideRule[]): readonly Risk[] {
   const direction = denied.target.owner === undefined ? 'egress' : 'ingress'
   const dependsOnThem = (need: Need): boolean => {
-    const matched = allowingRules(view, need, [direction]).flatMap((rules) => rules.matched)
+    const matched = rulesToClose(view, need, [direction]).flatMap((rules) => rules.matched)
     return matched.length > 0 && matched.every(({ rule }) => wide.some((one) => one.rule === rule))
   }
   const connections = view.needs

@@ -18,7 +18,7 @@ import { alone } from '../group-needs'
 import type { Item, ListedItem, RulePart } from '../item'
 import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
-import { allowingRules, keyOfPart, partsOf } from '../rule-parts'
+import { allowingRules, keyOfPart, partsOf, rulesToClose } from '../rule-parts'
 import { teamOf, teamsOf } from '../teams'
 import { wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
@@ -165,7 +165,7 @@ function partsToBlock(
   const shared = new Set(
     neighbors
       .flatMap((need) => [
-        ...partsOf(allowingRules(view, need, ['egress'])),
+        ...partsOf(rulesToClose(view, need, ['egress'])),
         ...partsOfAllowed(view, { connections: [need], widening: item.widening }),
       ])
       .map(keyOfPart),
