@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync, readdirSync } from 'node:fs'
+import { cpSync, mkdirSync, readdirSync, rmSync } from 'node:fs'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 
@@ -66,4 +66,23 @@ test('without kubectl, the change that adds the first policy is unknown', async 
   const { status, items } = await review(command)
   expect(status).toBe('unknown')
   expect(JSON.stringify(items)).toContain('kubectl is not on the PATH')
+})
+
+test.each(['-A', '-n shop'])('with %s, policies that do not render are unknown, and not absent', async (scope) => {
+  const { review, write, path } = withOverlays()
+  rmSync(path('repo/staging'), { recursive: true })
+  write('repo/base/deny.yaml', defaultDeny)
+  write('repo/base/kustomization.yaml', 'resources: [web.yaml, deny.yaml]\n')
+  const command = `./repo ${scope} ${inputs}`
+  expect((await review(command)).code).toBe(1)
+  vi.stubEnv('PATH', '')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(await review(command)).toMatchObject({ code: 3, status: 'unknown' })
+})
+
+test('a broken overlay without policies does not fail a review that leaves its namespace open', async () => {
+  const { review, path, setResources } = withOverlays()
+  rmSync(path('repo/staging'), { recursive: true })
+  setResources('prod', '../base, absent.yaml')
+  expect((await review(`./repo -A ${inputs}`)).code).toBe(0)
 })

@@ -8,7 +8,7 @@ import type { Period } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { gapMayHideKinds } from '#objects/model/gap'
 import { enforcedToday } from '#policies/assessment/denied-today'
-import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import {
   decisionsAtKey,
   type NamespaceInput,
@@ -38,6 +38,7 @@ import { describeTrial, type TrialReport } from './describe-trial'
 import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
 import { unmatchedNotes } from './unmatched-notes'
+import { unrenderedPolicySources } from './unread-notes'
 
 export type ReviewStatus = 'ready' | 'not-ready' | 'unknown'
 
@@ -46,8 +47,10 @@ export type NamespaceReport = {
   readonly namespace: string
   /** Whether the files or the cluster have a default deny, or the user has made a decision. */
   readonly isStarted: boolean
-  /** A namespace that is not started affects the status only if its present policies break something. */
+  /** A namespace that is not started affects the status only if its present policies break something, or were not rendered. */
   readonly affectsStatus: boolean
+  /** The sources whose policies the review lacks, because they fail to render. */
+  readonly unrendered: readonly string[]
   readonly directions: readonly Direction[]
   /** The directions in which the cluster enforces a default deny now. A namespace on trial has none. */
   readonly enforced: readonly Direction[]
@@ -107,7 +110,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const blind = blindFindings(view, setting.findings)
   const lacksFlows = period === undefined && !isSilenceAccepted(view)
   const { isUnrecorded = false, unjudged } = outcome
-  const ofFiles = isUnrecorded
+  const ofItems = isUnrecorded
     ? statusWithoutRecord(
         view,
         items.filter(({ id }) => !unjudged?.has(id)),
@@ -118,7 +121,12 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
         setting,
         blind.length > 0 || lacksFlows,
       )
-  const unapplied = unappliedOf(namespace, setting.files.get(namespace) ?? input, setting)
+  const files = setting.files.get(namespace) ?? input
+  const unrendered = unrenderedPolicySources(view)
+  // If none of its policies was read, only the cluster can show a fault.
+  const isUnread = unrendered.length > 0 && !hasOwnPolicies(namespace, files)
+  const ofFiles = isUnread && !items.some(({ section }) => section === 'blocked') ? 'unknown' : ofItems
+  const unapplied = unappliedOf(namespace, files, setting)
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && !input.isApplied && unapplied?.length !== 0
   const { decided, obsolete } = countNeeds(view.needs.map(view.standingOf))
   const isViolated = items.some(isViolatedBesideFiles)
@@ -128,10 +136,12 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     isStarted: setting.isStarted,
     affectsStatus:
       setting.isStarted ||
+      unrendered.length > 0 ||
       (isUnrecorded && !input.isApplied) ||
       (!judged.has(namespace) &&
         (ofFiles === 'not-ready' || isViolated || items.some(({ section }) => section === 'guarantee'))) ||
       (failsAsUnapplied && unapplied !== null),
+    unrendered,
     directions: outcome.closed.get(namespace) ?? [],
     enforced: enforcedToday(view),
     unapplied,

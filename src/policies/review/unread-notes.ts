@@ -42,6 +42,13 @@ export function unreadNotes(
   ]
 }
 
+/** The names of the sources that have policy files for the namespace, and fail to render. An excluded source raises no doubt. */
+export function unrenderedPolicySources({ parsed }: Pick<Assessed, 'parsed'>): readonly string[] {
+  if (parsed.doubts.length === 0) return []
+  const failed = (parsed.sources.unread ?? []).filter(({ failure, hasPolicyFile }) => failure && hasPolicyFile)
+  return [...new Set(failed.map(({ name }) => name))]
+}
+
 function describeBorrowedDefaultDeny(
   assessed: NamespacePolicies & Pick<Assessed, 'input' | 'parsed'>,
 ): string | undefined {

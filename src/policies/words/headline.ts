@@ -30,11 +30,17 @@ export function wordHeadline(
       : [...outage, wordReadyCluster(review), ...wordOpenDirections(review)]
   if (status === 'not-started') return [...outage, wordProgress(reports)]
   const shared = only?.sharedItems.length ? [`Another namespace lists ${joinWithLimit(only.sharedItems, 5)}.`] : []
-  const causes = [...countItems(review, items, unit), ...shared]
+  const causes = [...wordUnrendered(review), ...countItems(review, items, unit), ...shared]
   const [first = '', ...others] = causes.length > 0 ? causes : [reasonOfStatus(review, items)]
   return only === undefined
     ? [...outage, first, ...others, wordProgress(reports)]
     : [...outage, `${scopeOf(only)}: ${first.charAt(0).toLowerCase()}${first.slice(1)}`, ...others]
+}
+
+function wordUnrendered({ status, reports }: Review): readonly string[] {
+  const sources = [...new Set(reports.flatMap(({ unrendered }) => unrendered))]
+  if (status !== 'unknown' || sources.length === 0) return []
+  return [`The policies of ${joinWithLimit(sources, 3)} cannot be rendered.`]
 }
 
 function scopeOf({ namespace, directions }: NamespaceReport): string {

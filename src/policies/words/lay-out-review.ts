@@ -11,7 +11,6 @@ import type { ApplyPlan } from '#policies/review/apply-plan'
 import { rowOfWaiting } from '#policies/review/list-waiting'
 import type { NamespaceReport, StatedDecision } from '#policies/review/report-namespace'
 import { shownReportsOf } from '#policies/review/review-cluster'
-import type { StoppingTraffic } from '#policies/review/stopping-traffic'
 import type { Review } from '#policies/review/summarize-review'
 import { isBlocking, sectionHeadings } from '#wire/review-sections'
 import { layOutApplyPlan } from './apply-words'
@@ -185,7 +184,9 @@ export function layOutSummaryFields(
   const [maxLines, maxNames] = isWide ? [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] : [4, 4]
   const compares = comparesFiles(review)
   const open =
-    review.isCluster && compares ? reports.filter((one) => !one.isStarted).map(({ namespace }) => namespace) : []
+    review.isCluster && compares
+      ? reports.filter((one) => !one.isStarted && one.unrendered.length === 0).map(({ namespace }) => namespace)
+      : []
   const wayToClose = namesFlags ? `, until you pass ${open.length === 1 ? 'its name' : 'their names'} to --start` : ''
   const wide = [...wordWideAccess(summary.wide, maxNames), ...wordBaselines(summary.baselines)]
   return [
@@ -194,7 +195,7 @@ export function layOutSummaryFields(
       'Blocked',
       firstLines(summary.stillBlocked, maxLines).map((title) => `${title}, until the files are applied`),
     ),
-    ...field('Will stop', compares ? wordStopping(summary.stopping, maxLines) : []),
+    ...field('Will stop', compares ? wordStopping(review, maxLines) : []),
     ...layOutDenials(summary.denials, maxLines),
     ...field('Waiting', wordWaits(review, maxLines, namesFlags)),
     ...field('Still wide', [
@@ -234,11 +235,14 @@ function wordCalendarDays({ from, until }: Period): string {
   return `, over ${Math.floor(until / dayMicros) - Math.floor(from / dayMicros) + 1} calendar days`
 }
 
-function wordStopping({ decided, undecided, ended }: StoppingTraffic, maxLines: number): readonly string[] {
+function wordStopping({ summary, reports }: Review, maxLines: number): readonly string[] {
+  const { decided, undecided, ended } = summary.stopping
+  const unread = reports.flatMap(({ namespace, unrendered }) => (unrendered.length > 0 ? namespace : []))
   const titlesOfEnded = ended
     .toSorted((a, b) => compareText(b.lastSeen, a.lastSeen))
     .map(({ client, server }) => `${client} → ${server}`)
   const lines = [
+    ...(unread.length === 0 ? [] : [`unknown for ${joinWithLimit(unread, maxLines)}, until every policy is rendered`]),
     ...(undecided.length === 0
       ? []
       : [`${counted(undecided.length, 'recorded connection')} that you have not decided yet`]),
