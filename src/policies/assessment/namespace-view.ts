@@ -135,10 +135,12 @@ export function hasDefaultDeny(
 ): boolean {
   const { policyIndex, unlabeledPod, parsed, inventory, namespace, endpointOf } = assessed
   const workloads = (inventory.byLabel.get(namespace) ?? []).map(endpointOf)
+  // A source that was not rendered can have the applied one.
+  const countsApplied = assessed.input.isApplied || parsed.sources.unrendered.length > 0
   return policiesSelecting(policyIndex, direction, unlabeledPod.of).policies.some(
     (policy) =>
       policy.isolates &&
-      (assessed.input.isApplied || parsed.manifests.has(printRef(policy.source.object)) || closesCluster(policy)) &&
+      (countsApplied || parsed.manifests.has(printRef(policy.source.object)) || closesCluster(policy)) &&
       workloads.every(({ of }) => policyIndex.semantics.matchSubject(policy.subject, of)),
   )
 }

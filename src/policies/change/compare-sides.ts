@@ -72,10 +72,11 @@ function unrenderedPolicies(base: ChangeSide, head: ChangeSide): ReadonlyMap<str
   const isUnrendered = ([name, { meta }]: readonly [string, Policy]): boolean =>
     head.unread.some((source) => source.name === name) ||
     head.unread.some(
-      ({ namespace, failure }) =>
+      ({ namespace, failure, hasPolicyFile }) =>
         failure !== undefined &&
         [namespace, ''].includes(meta.namespace) &&
-        base.sourceKeys.get(name)?.includes(failure.key),
+        // The policies of a plain directory have no keys.
+        (base.sourceKeys.get(name)?.includes(failure.key) ?? hasPolicyFile),
     )
   return new Map([...policiesByName(base.policies)].filter(isUnrendered))
 }

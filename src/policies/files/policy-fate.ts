@@ -25,7 +25,7 @@ type RuleWithAction = { readonly path: string; readonly action?: string }
  */
 export type Fate = 'stays' | 'probably-stays' | 'may-be-pruned' | 'dropped'
 
-export type Ownership = Pick<PlainDirectory, 'owners' | 'unread'> & {
+export type Ownership = Pick<PlainDirectory, 'owners' | 'unread' | 'unrendered'> & {
   /** The marks of the applied policies that the files still have. */
   readonly keptMarks: ReadonlySet<string | undefined>
   readonly hasClusterWide: boolean
@@ -35,12 +35,14 @@ export type Ownership = Pick<PlainDirectory, 'owners' | 'unread'> & {
 /** Returns the fate of an applied policy that the files lack. The mark of its deployer decides, if it has one. */
 export function fateOf(
   policy: Policy,
-  { owners, unread = [], keptMarks, hasClusterWide, isRendered }: Ownership,
+  { owners, unread = [], unrendered = [], keptMarks, hasClusterWide, isRendered }: Ownership,
 ): Fate {
   const { meta } = policy
   if (meta.ownerReferences.length > 0 || trialLabel in meta.labels) return 'stays'
   const mark = ownerMarkOf(meta)
   const owner = owners?.get(mark ?? '')
+  // The files may still have it.
+  if (unrendered.length > 0 && !owner?.isRead) return 'stays'
   if (owner?.isRead ?? (mark !== undefined && keptMarks.has(mark))) return 'dropped'
   if (meta.labels['app.kubernetes.io/managed-by'] === 'portolan') return 'dropped'
   if (unread.some(({ policyNames }) => policyNames?.includes(meta.name))) return 'stays'

@@ -26,7 +26,7 @@ export type ParsedFiles = {
   readonly templated: readonly string[]
   readonly homes: Homes
   readonly rendering: Rendering | undefined
-  readonly sources: Pick<Rendering, 'owners' | 'unread'>
+  readonly sources: Pick<Rendering, 'owners' | 'unread'> & Required<Pick<Rendering, 'unrendered'>>
   readonly deployed: Rendering['deployed']
   /** Reasons why the files can differ from the policies that they become. */
   readonly doubts: readonly Finding[]
@@ -76,7 +76,8 @@ export function parsePolicyFiles(
     templated,
     homes,
     rendering,
-    sources: given,
+    // An excluded source raises no doubt. Only a review that cannot be READY may rely on what it has not read.
+    sources: { ...given, unrendered: notes.length === 0 ? [] : (given.unrendered ?? []) },
     deployed: given.deployed,
     doubts: notes,
   }

@@ -22,7 +22,8 @@ export const isNetworkPolicy = ({ kind, apiVersion }: RawObject): boolean =>
 
 const isPolicyKind = (kind: string): boolean => /NetworkPolicy$|^CiliumCIDRGroup$|NetworkSet$|^Tier$/i.test(kind)
 
-export const isClusterWide = ({ kind }: RawObject): boolean => /Cluster|Admin|Global|CIDRGroup|^Tier$/.test(kind)
+export const isClusterWide = ({ kind }: Pick<RawObject, 'kind'>): boolean =>
+  /Cluster|Admin|Global|CIDRGroup|^Tier$/.test(kind)
 
 export function namespaceOf(object: RawObject): string | undefined {
   const { namespace } = recordOf(object.value.metadata)

@@ -41,7 +41,7 @@ export type UnreadSource = {
   readonly digest: string
   /** Set if files of the repository fail to render. Its policies would have `key` among their `sourceKeys`. */
   readonly failure?: { readonly key: string; readonly reason: string }
-  /** Set if a file of a source that was not rendered has a policy. */
+  /** Set if a file of a source that was not rendered can have a policy. */
   readonly hasPolicyFile?: boolean
   /** The mark of its applied objects. */
   readonly mark?: string | undefined
@@ -62,6 +62,10 @@ export type Rendering = {
   /** By the mark that they leave on applied objects. */
   readonly owners?: ReadonlyMap<string, DeployerState>
   readonly unread?: readonly UnreadSource[]
+  /** The names of the sources in the repository that can have policies for the namespace, and were not rendered. */
+  readonly unrendered?: readonly string[]
+  /** With `-n`, those of the other namespaces. */
+  readonly unrenderedElsewhere?: readonly string[]
   /** The other versions of the namespace, which the cluster has ruled out. */
   readonly outvoted?: readonly string[]
   /** Set if the repository's own manifests take the place of a cluster. */
@@ -71,7 +75,15 @@ export type Rendering = {
 /** A directory that needs no rendering. Unless `isOnly`, it is reviewed for every namespace. */
 export type PlainDirectory = Pick<
   Rendering,
-  'doubts' | 'parse' | 'deployed' | 'owners' | 'unread' | 'outvoted' | 'isOwnCluster'
+  | 'doubts'
+  | 'parse'
+  | 'deployed'
+  | 'owners'
+  | 'unread'
+  | 'unrendered'
+  | 'unrenderedElsewhere'
+  | 'outvoted'
+  | 'isOwnCluster'
 > & {
   readonly isOnly?: boolean
 }

@@ -38,7 +38,6 @@ import { describeTrial, type TrialReport } from './describe-trial'
 import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
 import { unmatchedNotes } from './unmatched-notes'
-import { unrenderedPolicySources } from './unread-notes'
 
 export type ReviewStatus = 'ready' | 'not-ready' | 'unknown'
 
@@ -51,6 +50,8 @@ export type NamespaceReport = {
   readonly affectsStatus: boolean
   /** The sources whose policies the review lacks, because they fail to render. */
   readonly unrendered: readonly string[]
+  /** All sources that were not read, including remote charts. */
+  readonly unread: readonly string[]
   readonly directions: readonly Direction[]
   /** The directions in which the cluster enforces a default deny now. A namespace on trial has none. */
   readonly enforced: readonly Direction[]
@@ -122,7 +123,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
         blind.length > 0 || lacksFlows,
       )
   const files = setting.files.get(namespace) ?? input
-  const unrendered = unrenderedPolicySources(view)
+  const { unrendered, unread = [] } = view.parsed.sources
   // If none of its policies was read, only the cluster can show a fault.
   const isUnread = unrendered.length > 0 && !hasOwnPolicies(namespace, files)
   const ofFiles = isUnread && !items.some(({ section }) => section === 'blocked') ? 'unknown' : ofItems
@@ -142,6 +143,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
         (ofFiles === 'not-ready' || isViolated || items.some(({ section }) => section === 'guarantee'))) ||
       (failsAsUnapplied && unapplied !== null),
     unrendered,
+    unread: unread.map(({ name }) => name),
     directions: outcome.closed.get(namespace) ?? [],
     enforced: enforcedToday(view),
     unapplied,

@@ -33,7 +33,6 @@ import { expandAnswers, hasTableIds } from './questions/expand-answers'
 import { listQuestions } from './questions/list-questions'
 import { type NamespaceReport, type ReportSetting, reportNamespace } from './report-namespace'
 import { rejectUnknownTeam } from './team-sheet'
-import { unrenderedPolicySources } from './unread-notes'
 
 export type ClusterRequest = ReviewOptions & {
   /** Reviews only this namespace, and starts it. */
@@ -184,7 +183,7 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
     ...repaired.map(homeOf),
     ...outcome.items.map((item) => item.namespace),
     ...outcome.edited.paths.keys(),
-    ...names.filter((name) => unrenderedPolicySources(viewOf(given, name)).length > 0),
+    ...names.filter((name) => viewOf(given, name).parsed.sources.unrendered.length > 0),
   ])
   const waiting = isApplied ? [] : names.filter((name) => !started.has(name) && !troubled.has(name))
   const reportOf = (name: string, listed: Outcome): NamespaceReport =>

@@ -15,12 +15,19 @@ import type { Judging } from '#policies/standing/judging'
 export function unreadNotes(
   assessed: NamespacePolicies & NamespaceFiles & Pick<Assessed, 'needs' | 'verdictOf'>,
 ): readonly Finding[] {
-  const { unread: sources = [], outvoted = [], isOwnCluster = false } = assessed.input.rendering ?? {}
+  const {
+    unread: sources = [],
+    unrenderedElsewhere = [],
+    outvoted = [],
+    isOwnCluster = false,
+  } = assessed.input.rendering ?? {}
   const unread = sources.filter(({ isReadWithDefaults }) => !isReadWithDefaults)
   const withDefaults = sources.flatMap(({ name, isReadWithDefaults }) => (isReadWithDefaults ? name : []))
   const messages = [
     unread.length > 0 &&
       `not read, so a change there is not checked: ${[...new Set(unread.map(({ name }) => name))].join(', ')}`,
+    unrenderedElsewhere.length > 0 &&
+      `not rendered, so the other end of a connection is judged by its applied policies: ${joinWithLimit(unrenderedElsewhere, 5)}`,
     withDefaults.length > 0 &&
       `read with the chart's default values: ${withDefaults.join(', ')}. If you install it with others, add --values FILE`,
     outvoted.length > 0 &&
@@ -40,13 +47,6 @@ export function unreadNotes(
     ),
     ...messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : [])),
   ]
-}
-
-/** The names of the sources that have policy files for the namespace, and fail to render. An excluded source raises no doubt. */
-export function unrenderedPolicySources({ parsed }: Pick<Assessed, 'parsed'>): readonly string[] {
-  if (parsed.doubts.length === 0) return []
-  const failed = (parsed.sources.unread ?? []).filter(({ failure, hasPolicyFile }) => failure && hasPolicyFile)
-  return [...new Set(failed.map(({ name }) => name))]
 }
 
 function describeBorrowedDefaultDeny(

@@ -156,11 +156,22 @@ export function layOutFindings(review: Review, isWide: boolean): readonly Block[
       )
       return field('Warning', [same.length >= reports.length ? message : `${namespaces}: ${message}`, ...hints])
     }),
+    ...field('Warning', wordUnreadOfOpenNamespaces(review)),
     ...field(
       'Note',
       mayBeDecided ? ['without a directory, the review does not know what you have blocked or guaranteed'] : [],
     ),
     ...field('Warning', lacksObjects ? ['the input does not show the applied policies, so add --context'] : []),
+  ]
+}
+
+/** A namespace that is not started has no warnings of its own, although a source that was not read can close it. */
+function wordUnreadOfOpenNamespaces(review: Review): readonly string[] {
+  const shown = new Set(shownReportsOf(review).flatMap(({ unread }) => unread))
+  const names = [...new Set(review.reports.flatMap(({ unread }) => unread))].filter((name) => !shown.has(name))
+  if (names.length === 0) return []
+  return [
+    `not read in the namespaces that are not started, so a new policy there is not checked: ${joinWithLimit(names, 5)}`,
   ]
 }
 

@@ -5,8 +5,8 @@ import { isNetworkPolicy, keyOfObject, mayHavePolicy } from '#policies/files/pol
 import { relative } from '#system/paths'
 import { isWithin } from '../repository/boundary'
 import { isMisnamedKustomization } from '../repository/read-manifest'
+import type { DeploymentSelection } from './choose-deployments'
 import {
-  type EntryPoint,
   type GroupedRepository,
   hasApplied,
   holds,
@@ -14,6 +14,7 @@ import {
   namesService,
   searchableTextOf,
 } from './group-pieces'
+import type { FailedSource } from './list-unrendered'
 import type { Piece } from './trace-policies'
 
 const settings = 'under values in .portolan.yaml'
@@ -30,6 +31,7 @@ type Rendered = {
   /** The suppliers, and the other pieces whose rendering can matter to the namespace. */
   readonly relevant: readonly Piece[]
   readonly hasOneEntryPoint: boolean
+  readonly failed: readonly FailedSource[]
 }
 
 type RenderFailure = Piece['failures'][number]
@@ -37,20 +39,26 @@ type Values = NonNullable<Piece['values']>
 
 /**
  * Returns the reasons why the deployment can differ from what Portolan has rendered.
- * `taken` supply the policies. A piece of another namespace matters only if it names a Service of this one.
+ * `taken` supply the policies. A piece of another namespace matters only if it names a Service of this one,
+ * or is among the `failed` sources of its policies.
  */
 export function doubtRendering(
   repository: GroupedRepository,
-  possible: readonly EntryPoint[],
-  taken: readonly EntryPoint[],
+  { possible, taken }: DeploymentSelection,
+  failed: readonly FailedSource[],
   scope: NamespaceScope,
 ): readonly string[] {
-  const pieces = possible.flatMap((one) => one.pieces)
+  const pieces = possible.flat().flatMap((one) => one.pieces)
   const suppliers = taken.flatMap((one) => one.pieces).filter((piece) => holds(repository, piece, scope))
   const touchesNamespace = (piece: Piece): boolean =>
     holds(repository, piece, scope) || namesService(repository, piece, scope)
-  const relevant = pieces.filter((piece) => suppliers.includes(piece) || (canDiffer(piece) && touchesNamespace(piece)))
-  const rendered = { repository, scope, pieces, suppliers, relevant, hasOneEntryPoint: taken.length === 1 }
+  const relevant = pieces.filter(
+    (piece) =>
+      suppliers.includes(piece) ||
+      failed.some((source) => source.piece === piece) ||
+      (canDiffer(piece) && touchesNamespace(piece)),
+  )
+  const rendered = { repository, scope, pieces, suppliers, relevant, failed, hasOneEntryPoint: taken.length === 1 }
   const doubts = relevant.flatMap((piece) => [
     ...piece.failures.map((failure) => doubtFailure(rendered, piece, failure)),
     doubtValues(rendered, piece),
@@ -74,6 +82,8 @@ function doubtFailure(rendered: Rendered, piece: Piece, failure: RenderFailure):
   }
   if (isExcluded(path)) return undefined
   if (mayHideWorkloads(rendered, piece, failure)) return `${doubt}; to review without its workloads, ${exclude}`
+  if (rendered.failed.some((source) => source.failure === failure))
+    return `${doubt}; to review without its policies, ${exclude}`
   return stopsFlux(rendered, piece, failure) ? [doubt, failure.hint ?? []].flat().join('; ') : undefined
 }
 

@@ -62,10 +62,10 @@ function failuresIn(repository: GroupedRepository): ReadonlyMap<string, Cause> {
   return failures
 }
 
-/** The file that defines the piece, the piece that renders that file, and so on. */
+/** The piece itself, the file that defines it, the piece that renders that file, and so on. */
 function sourcesAbove({ root, pieces }: GroupedRepository, piece: Piece): readonly string[] {
   return lineageOf(pieces, piece).flatMap((one) => [
-    ...(one === piece ? [] : [identityOf(root, one)]),
+    identityOf(root, one),
     ...(one.definedIn === undefined ? [] : [relative(root, one.definedIn)]),
   ])
 }

@@ -10,18 +10,21 @@ import { markOfPiece } from './applied-marks'
 import { clusterWidePoliciesOf } from './compare-with-cluster'
 import type { EntryPoint, GroupedRepository, NamespaceScope } from './group-pieces'
 import { keyOfPiece } from './lineage'
+import { isLocalFailure, mayHidePolicyFiles, type UnrenderedSources } from './list-unrendered'
 import type { Piece } from './trace-policies'
 
 export function listUnread(
   repository: GroupedRepository,
   pieces: readonly Piece[],
+  { failed, templates }: UnrenderedSources,
   scope: NamespaceScope,
 ): readonly UnreadSource[] {
-  const all = pieces.flatMap((piece) => [
+  const ofPieces = [...pieces, ...failed.map(({ piece }) => piece)].flatMap((piece) => [
     ...unrendered(repository, piece, scope),
     ...unknownValues(repository, piece),
     ...piece.objects.flatMap((object) => templateOf(object, scope) ?? []),
   ])
+  const all = [...ofPieces, ...templates.map(({ source }) => source)]
   return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
 }
 
@@ -49,16 +52,14 @@ function unrendered(
   const mark = markOfPiece(piece)
   const applied = marks.get(namespace)
   const isNew = by?.chart !== undefined && applied !== undefined && ![...applied.values()].includes(mark)
-  const isLocal = by === undefined || (by.path !== undefined && by.blocker === undefined)
   const failed = failures.map((failure): UnreadSource => {
-    const { file, reason, isRemote } = failure
-    const files = file === undefined ? piece.slots.flatMap((slot) => slot.files) : [file]
-    const hasPolicyFile = files.some((one) => mayHavePolicy(repository.textOf(one) ?? ''))
+    const { file, reason } = failure
+    const hasPolicyFile = mayHidePolicyFiles(repository, { piece, failure })
     const source = { ...sourceOfFailure(repository, piece, failure), hasPolicyFile }
     if (file !== undefined) return { ...source, failure: { key: source.name, reason } }
     return {
       ...source,
-      ...(isLocal && !isRemote && { failure: { key: keyOfPiece(root, piece), reason } }),
+      ...(isLocalFailure(piece, failure) && { failure: { key: keyOfPiece(root, piece), reason } }),
       mark,
       isNew,
     }

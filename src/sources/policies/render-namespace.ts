@@ -32,7 +32,8 @@ import { findStrays } from './find-strays'
 import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, place, slotsIn } from './group-pieces'
 import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
-import { listUnread, listUnreadClusterWide } from './list-unread'
+import { listUnread, listUnreadClusterWide, sourceOfFailure } from './list-unread'
+import { describeVariable, type FailedSource, listUnrendered } from './list-unrendered'
 import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
@@ -60,11 +61,20 @@ export function renderNamespace(
   const holding = pieces.filter(isHolding)
   const mayHold = possible.flat().flatMap((entry) => entry.pieces.filter(isHolding))
   const hidden = listHidden(repository, mayHold, scope)
+  const unrendered = listUnrendered(repository, choice, scope)
+  const { failed, failedElsewhere, templates } = unrendered
+  const nameOf = ({ piece, failure }: FailedSource): string => sourceOfFailure(repository, piece, failure).name
   const common: PlainDirectory = {
     // The failure that hides a deployment also explains why nothing seems to deploy its directory.
-    doubts: [...(hidden.length > 0 ? [] : doubts), ...doubtRendering(repository, possible.flat(), taken, scope)],
+    doubts: [
+      ...(hidden.length > 0 ? [] : doubts),
+      ...doubtRendering(repository, choice, failed, scope),
+      ...templates.flatMap(({ doubt }) => doubt ?? []),
+    ],
     deployed: deployedBy(repository, possible, [...taken, ...beside], scope),
-    unread: [...listUnread(repository, mayHold, scope), ...hidden, ...listUnreadClusterWide(taken, scope)],
+    unread: [...listUnread(repository, mayHold, unrendered, scope), ...hidden, ...listUnreadClusterWide(taken, scope)],
+    unrendered: [...new Set([...failed.map(nameOf), ...templates.map(({ file }) => file)])],
+    unrenderedElsewhere: scope.isOnly ? [...new Set(failedElsewhere.map(nameOf))] : [],
     isOwnCluster: repository.isOwnCluster,
     outvoted: choice.outvoted.map(({ name }) => name),
     owners: ownersOf(repository, pieces, scope),
@@ -131,7 +141,7 @@ function renderPieces(
       policies,
       files,
       homes: { namespace: home, workloads: home },
-      doubts: [...common.doubts, ...doubts, ...new Set(skipped)],
+      doubts: [...new Set([...common.doubts, ...doubts, ...skipped])],
       unread: [...(common.unread ?? []), ...strays.unread],
     },
     places: [
@@ -177,7 +187,7 @@ function collectPolicies(
       const key = keyOfObject(object)
       const first = policies.get(key)?.object
       if (isTemplate(object)) {
-        if (isOurs) doubts.push(`${key} in ${object.origin.file} has a variable whose value is not in the repository`)
+        if (isOurs) doubts.push(describeVariable(object))
       } else if (first !== undefined) {
         if (isOurs && contentOf(first) !== contentOf(object))
           doubts.push(`${first.origin.file} and ${object.origin.file} both define ${key}`)

@@ -27,6 +27,7 @@ import { type BaseSettings, openRepository } from '../repository/open-repository
 import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
+import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
 import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
@@ -84,6 +85,7 @@ export type Traced = Pick<TracedRepository, 'writtenTargets'> & {
   readonly layout?: RepositoryLayout
   /** The YAML and JSON files that no kustomization or chart includes. */
   readonly separateFiles: readonly string[]
+  readonly templateFiles: readonly TemplateFile[]
   readonly pieces: readonly Piece[]
   /** Set if `pieces` leaves out owners whose files remain, because a change prunes them. */
   readonly hasPruned?: true
@@ -108,6 +110,7 @@ const nothing: Traced = {
   ownPieces: [],
   writtenTargets: [],
   separateFiles: [],
+  templateFiles: [],
   excludedUsers: new Map(),
   textOf: () => undefined,
   isExcluded: () => false,
@@ -139,6 +142,7 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
     writtenTargets: repository.writtenTargets,
     layout,
     separateFiles: [...layout.plainFiles, ...layout.looseFiles],
+    templateFiles: await readTemplateFiles(layout),
     ownPieces: readOwnPieces(root, used, tracer),
     excludedUsers: await findExcludedUsers(root, settings, used, textOf),
     isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)),

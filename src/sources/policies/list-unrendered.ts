@@ -1,0 +1,173 @@
+/**
+ * Lists the sources in the repository that can have policies for a namespace, and that Portolan could not turn into objects.
+ * Their text cannot show what they do. So each counts for every namespace, unless it names all of its namespaces literally.
+ */
+
+import { readdirSync } from 'node:fs'
+import { undefinedOnError } from '#base/failure'
+import { memoize } from '#base/memoize'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { isClusterWide, keyOfObject, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
+import type { UnreadSource } from '#policies/files/rendering'
+import { join, relative } from '#system/paths'
+import { isDirectory } from '../optional-files'
+import { digestOf } from '../render-cache'
+import { isTemplate } from '../repository/apply-gitops'
+import { isWithin } from '../repository/boundary'
+import type { DeploymentSelection } from './choose-deployments'
+import { type GroupedRepository, holds, type NamespaceScope, place, searchableTextOf } from './group-pieces'
+import type { Piece, Slot } from './trace-policies'
+
+type RenderFailure = Piece['failures'][number]
+
+export type FailedSource = { readonly piece: Piece; readonly failure: RenderFailure }
+
+export type UnrenderedSources = {
+  readonly failed: readonly FailedSource[]
+  /** The failed sources whose policies are for other namespaces. */
+  readonly failedElsewhere: readonly FailedSource[]
+  readonly templates: readonly PolicyTemplate[]
+}
+
+/** A file or a policy that only the user's pipeline can render. `doubt` is absent if the reader of the policies reports it. */
+type PolicyTemplate = { readonly file: string; readonly source: UnreadSource; readonly doubt?: string }
+
+export function listUnrendered(
+  repository: GroupedRepository,
+  { taken, possible }: DeploymentSelection,
+  scope: NamespaceScope,
+): UnrenderedSources {
+  const entries = taken.length > 0 ? taken : possible.flat().filter(({ isRelated }) => isRelated)
+  const pieces = entries.flatMap((entry) => entry.pieces)
+  const failed = pieces.flatMap((piece) =>
+    piece.failures
+      .filter((failure) => isLocalFailure(piece, failure) && mayHidePolicyFiles(repository, { piece, failure }))
+      .map((failure) => ({ piece, failure })),
+  )
+  const concernsNamespace = (source: FailedSource): boolean =>
+    holds(repository, source.piece, scope) ||
+    policyTextsOf(repository, source).some(
+      ({ text, slot }) =>
+        hasClusterWidePolicy(text) ||
+        (slot?.namespace === undefined && namespacesWrittenIn(text).some((name) => mayBe(name, scope))),
+    )
+  return {
+    failed: failed.filter(concernsNamespace),
+    failedElsewhere: failed.filter((source) => !concernsNamespace(source)),
+    templates: [
+      ...pieces.flatMap((piece) => policiesWithVariables(repository, piece, scope)),
+      ...templateFilesOf(repository, scope),
+    ],
+  }
+}
+
+/** True if the failed source is in the repository. A remote chart is not. */
+export function isLocalFailure({ by }: Piece, { file, isRemote }: RenderFailure): boolean {
+  if (file !== undefined) return true
+  return !isRemote && (by === undefined || (by.path !== undefined && by.blocker === undefined))
+}
+
+/** True if a failed source has a policy in its own files, or can have one in a subchart. */
+export function mayHidePolicyFiles(repository: GroupedRepository, source: FailedSource): boolean {
+  const hasSubcharts = ({ kind, directory, spec }: Slot): boolean =>
+    kind === 'chart'
+      ? isDirectory(join(directory, 'charts')) ||
+        /^dependencies:(?! *\[\])/m.test(searchableTextOf(repository, join(directory, 'Chart.yaml')))
+      : spec?.helmCharts !== undefined
+  return (
+    policyTextsOf(repository, source).length > 0 ||
+    (source.failure.file === undefined && source.piece.slots.some(hasSubcharts))
+  )
+}
+
+type PolicyText = { readonly text: string; readonly slot?: Slot }
+
+function policyTextsOf(repository: GroupedRepository, { piece, failure }: FailedSource): readonly PolicyText[] {
+  if (failure.file === undefined) return policyTextsIn(repository)(piece)
+  return [{ text: searchableTextOf(repository, failure.file) }].filter(({ text }) => mayHavePolicy(text))
+}
+
+/** The fault of a kustomization can be in its list of files, so the unlisted files below it count too. */
+const policyTextsIn = memoize((repository: GroupedRepository) =>
+  memoize(({ slots }: Piece): readonly PolicyText[] =>
+    slots.flatMap((slot) =>
+      [...slot.files, ...(slot.kustomization === undefined ? [] : manifestsBeside(repository, slot))]
+        .map((file) => ({ text: searchableTextOf(repository, file), slot }))
+        .filter(({ text }) => mayHavePolicy(text)),
+    ),
+  ),
+)
+
+function manifestsBeside({ separateFiles, isExcluded }: GroupedRepository, { directory }: Slot): readonly string[] {
+  const names = undefinedOnError(() => readdirSync(directory)) ?? []
+  return [
+    ...names
+      .map((name) => join(directory, name))
+      .filter((file) => /\.(?:ya?ml|json)$/i.test(file) && !isExcluded(file)),
+    ...separateFiles.filter((file) => isWithin(directory, file)),
+  ]
+}
+
+function policiesWithVariables(
+  repository: GroupedRepository,
+  piece: Piece,
+  scope: NamespaceScope,
+): readonly PolicyTemplate[] {
+  return variablePoliciesIn(piece).flatMap((written) => {
+    const object = place(repository, piece, written, scope)
+    if (object === undefined) return []
+    const namespace = namespaceOf(object) ?? scope.namespace
+    const template = {
+      file: relative(repository.root, object.origin.file),
+      source: { name: keyOfObject(written), digest: digestOf(JSON.stringify(written.value)), policyNames: [] },
+    }
+    if (!hasVariable(namespace)) return namespace === scope.namespace ? template : []
+    return mayBe(namespace, scope) ? { ...template, doubt: describeVariable(object) } : []
+  })
+}
+
+const variablePoliciesIn = memoize(({ policies }: Piece): readonly RawObject[] =>
+  policies.map(({ object }) => object).filter((object) => isTemplate(object) || hasVariable(namespaceOf(object) ?? '')),
+)
+
+export function describeVariable(policy: RawObject): string {
+  return `${keyOfObject(policy)} in ${policy.origin.file} has a variable whose value is not in the repository`
+}
+
+/** The files such as `policy.yaml.j2` in the reviewed directory. Their pipeline chooses the namespace of a policy that names none. */
+function templateFilesOf(repository: GroupedRepository, scope: NamespaceScope): readonly PolicyTemplate[] {
+  const { templateFiles, root, directory, isOwnCluster } = repository
+  // The objects then come from the repository, and have a gap for each template.
+  if (isOwnCluster) return []
+  const concernsNamespace = (document: string): boolean => {
+    const names = namespacesWrittenIn(document)
+    return hasClusterWidePolicy(document) || names.length === 0 || names.some((name) => mayBe(name, scope))
+  }
+  return templateFiles
+    .filter((file) => file.holds === 'policies' && isWithin(directory, join(root, file.name)))
+    .filter(({ text }) => text === '' || text.split(/^---/m).filter(mayHavePolicy).some(concernsNamespace))
+    .map(({ name, text }) => ({
+      file: name,
+      source: { name, digest: digestOf(text), policyNames: [] },
+      doubt: `the policies in the template ${name} are not read; review its rendered output, or list it under exclude in .portolan.yaml`,
+    }))
+}
+
+/** The value of each `namespace` key, other than that of a Helm release. */
+function namespacesWrittenIn(text: string): readonly string[] {
+  return [...text.matchAll(/(?<![\w./-])namespace["']?: *["']?([^\s"',}]*\{\{.*?\}\}|[^\s"',}]+)/g)]
+    .map(([, name = '']) => name)
+    .filter((name) => !/^\{\{-? *\$?\.Release\.Namespace *(?:\| *quote *)?-?\}\}$/.test(name))
+}
+
+function hasClusterWidePolicy(text: string): boolean {
+  return [...text.matchAll(/\bkind["']?: *["']?(\w*NetworkPolicy)/g)].some(([, kind = '']) => isClusterWide({ kind }))
+}
+
+/** True if a namespace is not a legal name, which only a variable explains. */
+const hasVariable = (namespace: string): boolean => /[^a-z\d-]/.test(namespace)
+
+/** True if the written namespace is that of the scope, or can become it. The text before a variable must match. */
+function mayBe(written: string, { namespace }: NamespaceScope): boolean {
+  return hasVariable(written) ? namespace.startsWith(written.replace(/[^a-z\d-].*/s, '')) : written === namespace
+}
