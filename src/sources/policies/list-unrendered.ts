@@ -67,7 +67,7 @@ export function isLocalFailure({ by }: Piece, { file, isRemote }: RenderFailure)
   return !isRemote && (by === undefined || (by.path !== undefined && by.blocker === undefined))
 }
 
-/** True if a failed source has a policy in its own files, or can have one in a subchart. */
+/** True if a failed source has a policy in its own files, or can have one in a subchart that needs no download. */
 export function mayHidePolicyFiles(repository: GroupedRepository, source: FailedSource): boolean {
   const hasSubcharts = ({ kind, directory, spec }: Slot): boolean =>
     kind === 'chart'
@@ -76,7 +76,9 @@ export function mayHidePolicyFiles(repository: GroupedRepository, source: Failed
       : spec?.helmCharts !== undefined
   return (
     policyTextsOf(repository, source).length > 0 ||
-    (source.failure.file === undefined && source.piece.slots.some(hasSubcharts))
+    (source.failure.file === undefined &&
+      isLocalFailure(source.piece, source.failure) &&
+      source.piece.slots.some(hasSubcharts))
   )
 }
 
