@@ -17,9 +17,18 @@ export function chainCommands(commands: readonly string[]): string {
 const specialInSingleQuotes = /['‘-‛]|\\(?=['‘-‛\\]|$)/g
 const specialInDoubleQuotes = /["“-„$`\\!]/
 
-/** A word that needs both kinds of quotes becomes several arguments in PowerShell. No shell runs a part of it. */
+/** A start of a word that needs no quotes. PowerShell would read a dot before a quote as an argument of its own. */
+const plainStart = /^[./]*[\p{L}\d_/]/u
+
+/**
+ * PowerShell joins both kinds of quotes into one argument only if the word starts without a quote.
+ * A word without a plain start becomes several arguments there. No shell runs a part of it.
+ */
 function quote(word: string): string {
   if (/^[\w./:-]+$/.test(word)) return word
   const escaped = word.replace(specialInSingleQuotes, (character) => `'"${character.replace('\\', '\\\\')}"'`)
-  return escaped === word || specialInDoubleQuotes.test(word) ? `'${escaped}'` : `"${word}"`
+  if (escaped === word) return `'${word}'`
+  if (!specialInDoubleQuotes.test(word)) return `"${word}"`
+  const [start = ''] = plainStart.exec(word) ?? []
+  return `${start}'${escaped.slice(start.length)}'`
 }

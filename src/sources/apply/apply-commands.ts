@@ -58,7 +58,8 @@ export function applySeparateCommands(applying: Applying, directory: string): re
 /** Returns kubectl's option for one path, after a space. kubectl reads the value as a line of CSV. */
 export function filenameOption(path: string): string {
   const field = /[",\n]/.test(path) ? `"${path.replaceAll('"', '""')}"` : path
-  return shellCommand` -f ${field}`
+  // PowerShell splits a word that starts with a quote and needs both kinds of quotes.
+  return field !== path && /['‘-‛]/.test(path) ? shellCommand` --filename=${field}` : shellCommand` -f ${field}`
 }
 
 /** The policies whose files have no policy for every pod. */

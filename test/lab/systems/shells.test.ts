@@ -5,6 +5,7 @@ import { closeSync, openSync, readdirSync, readFileSync, writeFileSync } from 'n
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { shellCommand } from '#base/shell-command'
+import { filenameOption } from '#sources/apply/apply-commands'
 import { installPowerShell } from '../binaries'
 import { describeLabWith } from '../describe-lab'
 import { printedCommands } from '../shop/printed-commands'
@@ -113,12 +114,28 @@ describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
   })
 
   test.each(shells)('%s passes a quoted value unchanged', async (shell) => {
-    const values = ['* -> shop/db:5432', "the intruder's call", 'it’s', '$HOME!', 'say "no"', 'a\\b', 'a,b', '0012e345']
+    const withBothQuotes = ["Bob's $x!", "../Bob's $(helm)", `/it's "a"; helm`, "./$a'", "1'$a", 'é’$a']
+    const values = [
+      ...withBothQuotes,
+      '* -> shop/db:5432',
+      "the intruder's call",
+      'it’s',
+      '$HOME!',
+      'say "no"',
+      'a\\b',
+      'a,b',
+      '0012e345',
+    ]
     const calls = await paste(
       shell,
       values.map((value) => shellCommand`portolan ${value}`),
     )
     expect(calls).toEqual(values.map((value) => `portolan [${value}]`))
+  })
+
+  test.each(shells)('%s passes a directory with an apostrophe and a comma to kubectl', async (shell) => {
+    const calls = await paste(shell, [`kubectl${filenameOption("Bob's, Inc")}`])
+    expect(calls).toEqual([`kubectl [--filename="Bob's, Inc"]`])
   })
 
   test.each(shells)('%s runs no part of a value that needs both kinds of quotes', async (shell) => {
