@@ -260,5 +260,8 @@ function shorten(stderr: string): string {
     .replaceAll(/\\+"/g, '"')
     .replaceAll(/\s+/g, ' ')
     .replaceAll(/^["< ]+|["> \\]+$/g, '')
-  return escapeControlCharacters(text.length > 160 ? `...${text.slice(-160).replace(/^\S* /, ' ')}` : text)
+  // Helm names a value file first. Its directory is a temporary one, whose length depends on the system.
+  const [, file, cause = text] = /^failed to parse .*?[\\/]([^\\/]+\.yaml): (.*)/.exec(text) ?? []
+  const end = cause.length > 160 ? `...${cause.slice(-160).replace(/^\S* /, ' ')}` : cause
+  return escapeControlCharacters(file === undefined ? end : `failed to parse ${file}: ${end}`)
 }
