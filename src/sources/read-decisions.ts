@@ -4,10 +4,10 @@ import { statSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { decisionsOfFiles } from '#policies/assessment/workspace'
 import { type Decisions, decisionsFile } from '#policies/decisions/decisions'
-import { basename, dirname, join } from '#system/paths'
+import { basename, dirname } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
-import { isExactFile } from './path-spelling'
+import { pathIn } from './path-spelling'
 
 export async function readDecisions(paths: readonly string[]): Promise<Decisions> {
   return decisionsOfFiles(await readDecisionFiles(paths))
@@ -22,7 +22,7 @@ export async function readDecisionFiles(paths: readonly string[]): Promise<Decis
   for (const path of paths.filter((one) => one !== '-')) {
     const candidates = statOf(path)?.isDirectory()
       ? (await listDirectory(path)).ignored
-      : [join(dirname(path), decisionsFile)].filter(isExactFile)
+      : [pathIn(dirname(path), decisionsFile)]
     for (const file of candidates) if (basename(file) === decisionsFile && statOf(file)?.isFile()) found.add(file)
   }
   const read = (path: string): Promise<string> =>

@@ -5,6 +5,7 @@ import { mkdir, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/p
 import { homedir } from 'node:os'
 import { dirname, join, relative, resolveLinks } from '#system/paths'
 import { findProgram } from '#system/programs'
+import { asWritten } from './path-spelling'
 
 /** These directories are never part of a chart. `.git` can hold the token of a CI job. */
 export const unrelatedNames: readonly string[] = ['.git', 'node_modules']
@@ -42,7 +43,7 @@ export function digestFiles(
 ): string {
   const hash = createHash('sha256')
   const add = (path: string, parents: readonly string[]): void => {
-    hash.update(`\0${relative(root, path)}\0`)
+    hash.update(`\0${asWritten(relative(root, path))}\0`)
     if (!mayRead(path)) return
     try {
       const stats = statSync(path)

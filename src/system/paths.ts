@@ -30,6 +30,15 @@ export function resolve(...parts: readonly string[]): string {
   return withSlashes(native.resolve(...parts))
 }
 
+export function absolutePathOf(path: string): string {
+  return resolve(path)
+}
+
+/** Returns the start of an absolute path, such as `/` or `C:/`, with a drive letter in uppercase. */
+export function rootOf(path: string): string {
+  return withSlashes(native.parse(path).root).replace(/^[a-z]:/, (drive) => drive.toUpperCase())
+}
+
 export function relative(from: string, to: string): string {
   return withSlashes(native.relative(from, to))
 }

@@ -4,7 +4,8 @@ import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import { isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
-import { join, relative } from '#system/paths'
+import { relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { markOfPiece } from './applied-marks'
 import { validCluster } from './deployed-objects'
 import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, place, slotsIn } from './group-pieces'
@@ -117,7 +118,7 @@ export function isPathOfOwner(
   if (top === undefined || entry.isDeclared) return false
   const owners = new Set(marks.get(scope.namespace)?.values())
   return writtenTargets.some(
-    (by) => by.path && relative(join(root, by.path), top.directory) === '' && owners.has(markOfPiece({ by })),
+    (by) => by.path && relative(pathIn(root, by.path), top.directory) === '' && owners.has(markOfPiece({ by })),
   )
 }
 

@@ -3,7 +3,8 @@
 import { recordOf } from '#base/json'
 import { joinWithLimit } from '#base/text'
 import { contentOf, isNetworkPolicy } from '#policies/files/policy-manifest'
-import { join, relative } from '#system/paths'
+import { relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type DeploymentSelection, isRefuted } from './choose-deployments'
@@ -106,7 +107,7 @@ function ambiguityOf({ candidates, repository, scope }: Facts): Ambiguity | unde
 function doubtUndeclared({ repository, considered, chosen, near, holding, possible, scope }: Facts): readonly string[] {
   const { root, directory, listedPaths } = repository
   const isListed = ({ location }: EntryPoint): boolean =>
-    listedPaths.some((path) => relative(join(root, path), location) === '')
+    listedPaths.some((path) => relative(pathIn(root, path), location) === '')
   const first = chosen.find((entry) => !isListed(entry) && !deploysItself(repository, entry))
   if (chosen.length > 0 && first === undefined) return []
   if (first?.isDeclared || isSideline(relative(root, directory)) || isWithin(ownDirectoryOf(root), directory)) return []
@@ -137,7 +138,7 @@ function deploysItself({ root }: GroupedRepository, { pieces, location, isOmitte
   return own.some(({ value }) => {
     const { path, sourceRef } = recordOf(value.spec)
     return (
-      recordOf(sourceRef).name === 'flux-system' && typeof path === 'string' && isWithin(join(root, path), location)
+      recordOf(sourceRef).name === 'flux-system' && typeof path === 'string' && isWithin(pathIn(root, path), location)
     )
   })
 }

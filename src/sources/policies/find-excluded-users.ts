@@ -1,7 +1,8 @@
 /** The settings leave other environments out of the review, but those still deploy the bases that they share. */
 
 import { parseManifestText } from '#objects/manifests/parse-text'
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { whyExcessive } from '../repository/excessive-file'
 import { findUnits, isSideline, type RepositoryLayout } from '../repository/find-units'
@@ -45,5 +46,5 @@ function targetsIn(file: string, { boundary }: RepositoryLayout, textOf: TextOf)
   if (!/fluxcd\.io|argoproj\.io/.test(text)) return []
   return parseManifestText(text, file)
     .value.flatMap((object) => gitOpsTargetsOf(object))
-    .flatMap(({ path = '.' }) => (path === '.' ? [] : join(boundary.directory, path)))
+    .flatMap(({ path = '.' }) => (path === '.' ? [] : pathIn(boundary.directory, path)))
 }

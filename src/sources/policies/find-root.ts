@@ -5,6 +5,7 @@ import { homedir, tmpdir } from 'node:os'
 import { undefinedOnError } from '#base/failure'
 import { isKustomization } from '#policies/files/policy-manifest'
 import { dirname, join, resolve } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { findGitRoot, isWithin } from '../repository/boundary'
 import { isRemote, readDocuments, readSmallFile } from '../repository/read-kustomizations'
 
@@ -60,7 +61,7 @@ async function linksOf(from: string): Promise<readonly Link[]> {
   const text = (await readSmallFile(from)) ?? ''
   if (!/fluxcd\.io|argoproj\.io/.test(text)) return []
   return [...text.matchAll(/\b(?:path|chart): *["']?(?:\.\/)?(\w[\w./-]*)/g)].flatMap(([, path = '']) => {
-    const base = parents.find((one) => entriesOf(join(one, path)).length > 0)
+    const base = parents.find((one) => entriesOf(pathIn(one, path)).length > 0)
     return base === undefined ? [] : { from, to: resolve(base, path), base }
   })
 }

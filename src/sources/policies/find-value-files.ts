@@ -4,6 +4,7 @@ import { getOrAdd } from '#base/get-or-add'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isNetworkPolicy, mayHavePolicy } from '#policies/files/policy-manifest'
 import { basename, extname, join, resolve } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { valueFilesBeside } from '../repository/chart-variants'
 import type { TracedRepository } from '../repository/find-units'
@@ -58,7 +59,7 @@ export function findValueFiles(
       names.flatMap((name) => (pattern.test(name) ? join(chart, name) : []))
     const templates = pathsOf(/(?:^|\/)templates\//).filter((file) => textOf(file)?.includes('.Values'))
     const known = new Set([
-      ...keysOf(join(chart, 'values.yaml')),
+      ...keysOf(pathIn(chart, 'values.yaml')),
       ...names.flatMap((name) => /^charts\/([\w-]+?)(?:-v?\d.*\.tgz)?$/.exec(name)?.[1] ?? []),
       ...templates.flatMap((file) => [...(textOf(file) ?? '').matchAll(/\.Values\.(\w+)/g)].map(([, key]) => key)),
     ])
@@ -96,7 +97,7 @@ export function findValueFiles(
       policy:
         templates.find((file) => mayHavePolicy(textOf(file) ?? '')) ??
         // Values can turn off a whole dependency.
-        objects.find((one) => isNetworkPolicy(one) && !isWithin(join(chart, 'templates'), one.origin.file))?.origin
+        objects.find((one) => isNetworkPolicy(one) && !isWithin(pathIn(chart, 'templates'), one.origin.file))?.origin
           .file,
     }
   }

@@ -1,5 +1,6 @@
 /** A chart can require credentials that only its users have. They decide no connection, so a placeholder can replace them. */
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { RenderFailure } from '../render-directory'
 import { valueAt } from './absent-section'
 import { isNetworkValue } from './network-values'
@@ -34,7 +35,7 @@ async function demandedBy({ message }: RenderFailure, file: string): Promise<rea
   const places = [...message.matchAll(/[( ][\w.-]+\/(templates(?:\/[\w-][\w.-]*)+):(\d+):\d+/g)]
   const lines = await Promise.all(
     places.map(async ([, template = '', line]) => {
-      const text = (await readSmallFile(join(dirname(file), template))) ?? ''
+      const text = (await readSmallFile(pathIn(dirname(file), template))) ?? ''
       const [previous = '', own = ''] = ['', ...text.split('\n')].slice(Number(line) - 1)
       return /\bfail\b/.test(own) ? `${previous} ${own}` : own
     }),

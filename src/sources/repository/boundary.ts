@@ -3,6 +3,7 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { basename, dirname, isAbsolute, join, relative, resolve, resolveLinks } from '#system/paths'
 import { isDirectory } from '../optional-files'
+import { asWritten } from '../path-spelling'
 import { unrelatedNames } from '../render-cache'
 
 export type Boundary = {
@@ -31,7 +32,7 @@ export function createBoundary(directory: string): Boundary {
     const [limit, real] = [isWrittenInside ? root : gitRoot, realPathOf(path)]
     return isWithin(limit, real) && !relative(limit, real).toLowerCase().split('/').includes('.git')
   }
-  const nameOf = (path: string): string => relative(directory, path) || '.'
+  const nameOf = (path: string): string => asWritten(relative(directory, path)) || '.'
   const boundary: Boundary = {
     directory,
     contains,

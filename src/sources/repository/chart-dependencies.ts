@@ -7,7 +7,8 @@ import { isRecord } from '#base/json'
 import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters } from '#base/text'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import { basename, dirname, join, resolve } from '#system/paths'
+import { absolutePathOf, basename, dirname, isAbsolute, posix } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { unrelatedNames } from '../render-cache'
 import { RenderFailure } from '../render-directory'
 import { withScratchDirectory } from '../run-render-tool'
@@ -37,22 +38,22 @@ export async function findDependencies(
   for (const dependency of await unbuiltDependencies(chart)) {
     const { name, repository = '', version = '' } = dependency
     // Helm reads the name of a subchart from its Chart.yaml, so the directory name only has to be safe.
-    const to = join('charts', name.replaceAll(/[^\w-]/g, '-'))
-    const local = repository.startsWith('file://') ? resolve(chart, repository.slice('file://'.length)) : undefined
+    const to = posix.join('charts', name.replaceAll(/[^\w-]/g, '-'))
+    const local = localPathOf(repository, chart)
     const isUsable =
       local !== undefined &&
       finder.boundary.containsAll(local) &&
-      existsSync(join(local, 'Chart.yaml')) &&
+      existsSync(pathIn(local, 'Chart.yaml')) &&
       !chain.includes(await realpath(local))
     if (isUsable) {
       const nested = await findDependencies(local, finder, chain)
-      additions.push({ from: local, to }, ...nested.additions.map((one) => ({ ...one, to: join(to, one.to) })))
+      additions.push({ from: local, to }, ...nested.additions.map((one) => ({ ...one, to: posix.join(to, one.to) })))
       missing.push(...nested.missing)
       continue
     }
     const found = local === undefined ? await finder.remote.chart(dependency) : { title: name, name }
     if ('file' in found) {
-      additions.push({ from: found.file, to: join('charts', basename(found.file)) })
+      additions.push({ from: found.file, to: posix.join('charts', basename(found.file)) })
       continue
     }
     missing.push(found)
@@ -63,9 +64,9 @@ export async function findDependencies(
       version: /^\d+\.\d+\.\d+-\S+$/.test(version) ? version : `${major}.${minor}.${patch}`,
     }
     additions.push(
-      { to: join(to, 'Chart.yaml'), text: JSON.stringify(stub) },
+      { to: posix.join(to, 'Chart.yaml'), text: JSON.stringify(stub) },
       {
-        to: join(to, 'templates', 'marker.yaml'),
+        to: posix.join(to, 'templates', 'marker.yaml'),
         text: JSON.stringify(chartMarker(name, '{{ .Release.Namespace }}').value),
       },
     )
@@ -73,14 +74,21 @@ export async function findDependencies(
   return { additions, missing }
 }
 
+/** Returns the absolute path that a `file://` repository names. */
+function localPathOf(repository: string, chart: string): string | undefined {
+  if (!repository.startsWith('file://')) return undefined
+  const path = repository.slice('file://'.length)
+  return absolutePathOf(isAbsolute(path) ? path : pathIn(chart, path))
+}
+
 async function unbuiltDependencies(chart: string): Promise<readonly RemoteChart[]> {
   const built: unknown[] = []
-  for (const entry of await readdir(join(chart, 'charts')).catch(() => [])) {
-    const [subchart] = await readDocuments(join(chart, 'charts', entry, 'Chart.yaml'))
+  for (const entry of await readdir(pathIn(chart, 'charts')).catch(() => [])) {
+    const [subchart] = await readDocuments(pathIn(chart, 'charts', entry, 'Chart.yaml'))
     built.push(subchart?.name ?? entry.replace(/(?:-v?\d+\.\d+\.\d+.*)?\.tgz$/, ''))
   }
-  const [spec] = await readDocuments(join(chart, 'Chart.yaml'))
-  const [requirements] = await readDocuments(join(chart, 'requirements.yaml'))
+  const [spec] = await readDocuments(pathIn(chart, 'Chart.yaml'))
+  const [requirements] = await readDocuments(pathIn(chart, 'requirements.yaml'))
   const textOf = (value: unknown): string | undefined => (typeof value === 'string' ? value : undefined)
   return listAt(requirements ?? spec, 'dependencies')
     .filter(isRecord)
@@ -103,8 +111,8 @@ export function renderCopyOfChart(
 ): Promise<ParsedText> {
   return withScratchDirectory(async (scratch) => {
     // The directory name is the default release name.
-    const root = join(scratch, basename(resolve(dirname(file))))
-    const placed = additions.map((one) => ({ ...one, to: join(root, one.to) }))
+    const root = pathIn(scratch, basename(absolutePathOf(dirname(file))))
+    const placed = additions.map((one) => ({ ...one, to: pathIn(root, one.to) }))
     const all = [{ from: dirname(file), to: root }, ...placed.filter((one) => 'from' in one)]
     // Links are followed, so that no later copy can write through one into the repository.
     const options = {
@@ -126,7 +134,7 @@ export function renderCopyOfChart(
     }
     const original = (origin: Origin | undefined): Origin => {
       const paths = all.flatMap(({ from, to }) =>
-        origin?.file.startsWith(to) ? join(from, origin.file.slice(to.length)) : [],
+        origin?.file.startsWith(to) ? pathIn(from, origin.file.slice(to.length)) : [],
       )
       const found = paths.findLast((path) => existsSync(path))
       return found === undefined ? { file } : { ...origin, file: found }
@@ -134,7 +142,7 @@ export function renderCopyOfChart(
     // The copy is gone by the time that the user reads the message.
     const restore = (message: string): string =>
       message.replaceAll(shellCommand`${root}`, () => escapeControlCharacters(shellCommand`${dirname(file)}`))
-    const text = await render(join(root, 'Chart.yaml')).catch((error: unknown) => {
+    const text = await render(pathIn(root, 'Chart.yaml')).catch((error: unknown) => {
       if (!(error instanceof RenderFailure)) throw error
       const { summary, duplicate, kind } = error
       throw new RenderFailure(restore(error.message), error, { summary: restore(summary), duplicate, kind })

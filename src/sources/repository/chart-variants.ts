@@ -7,7 +7,8 @@ import type { Template } from '#diagnosis/checks/repository-coverage'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { refOfManifest } from '#policies/files/policy-manifest'
-import { basename, dirname, join, relative } from '#system/paths'
+import { basename, dirname, relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { digestOf } from '../render-cache'
 import { isWithin } from './boundary'
 import type { RepositoryLayout, UnitOrSkipped } from './find-units'
@@ -36,7 +37,7 @@ export async function renderVariants(
     for (const {
       files,
       texts = [],
-      paths = files.map((one) => join(boundary.directory, one)),
+      paths = files.map((one) => pathIn(boundary.directory, one)),
       title = files.join(', '),
       namespace,
       release = defaultReleaseName(dirname(file), renderer),
@@ -127,12 +128,12 @@ export async function renderVariants(
   if (installed.length > 0) return installed
   if (named.length > 0) return withTemplates(await render(named, false))
   // chart-testing installs a chart once with each of these files.
-  const directory = join(dirname(file), 'ci')
+  const directory = pathIn(dirname(file), 'ci')
   const names = boundary.containsAll(directory) ? listBelow(directory) : []
   const tested = await render(
     names
       .filter((name) => /^[^\\/]*values\.ya?ml$/.test(name))
-      .map((name) => ({ files: [boundary.nameOf(join(directory, name))], title: `ci/${name}` })),
+      .map((name) => ({ files: [boundary.nameOf(pathIn(directory, name))], title: `ci/${name}` })),
     true,
   )
   const beside = await render(
@@ -149,7 +150,7 @@ export async function renderVariants(
 
 export function valueFilesBeside(chart: string): readonly string[] {
   return readdirSync(chart).flatMap((name) =>
-    /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(name) ? join(chart, name) : [],
+    /^(?:values[._-].+|.+[._-]values)\.ya?ml$/.test(name) ? pathIn(chart, name) : [],
   )
 }
 
@@ -168,8 +169,10 @@ async function readOptionalFiles(
   const objects = parts.flatMap((part) => ('text' in part ? part.text.value : []))
   const rendered = new Set(objects.map(({ origin }) => boundary.nameOf(origin.file)))
   const found: Template[] = []
-  const templates = listBelow(join(chart, 'templates')).filter((one) => !/(?:^|[\\/])(?:_|tests?[\\/]|NOTES)/.test(one))
-  for (const path of templates.map((one) => join(chart, 'templates', one))) {
+  const templates = listBelow(pathIn(chart, 'templates')).filter(
+    (one) => !/(?:^|[\\/])(?:_|tests?[\\/]|NOTES)/.test(one),
+  )
+  for (const path of templates.map((one) => pathIn(chart, 'templates', one))) {
     const text = (await readSmallFile(path)) ?? ''
     const kinds = [...text.matchAll(/^kind: *["']?(?:\w*(?=\{))?(\{\{|\w+)/gm)].map(([, kind = '']) => kind)
     if (!kinds.some((kind) => kind === '{{' || isCheckedKind(kind) || referenceKinds.has(kind))) continue
@@ -206,7 +209,7 @@ export async function readValueFlags(
   const read = await Promise.all(
     files.map(async (file) => {
       const isOwn = isWithin(tree, file)
-      const path = isOwn ? join(directory, relative(tree, file)) : file
+      const path = isOwn ? pathIn(directory, relative(tree, file)) : file
       const text = !isOwn || contains(path) ? await readSmallFile(path) : undefined
       if (text === undefined && directory === tree)
         throw new Failure(

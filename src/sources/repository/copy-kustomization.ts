@@ -7,7 +7,8 @@ import { errorMessageOf, undefinedOnError } from '#base/failure'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
-import { basename, dirname, join } from '#system/paths'
+import { basename, dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { RenderCopy } from '../render-directory'
 import { type Boundary, findGitRoot, isWithin, realPathOf } from './boundary'
 import { whyExcessive } from './excessive-file'
@@ -210,7 +211,7 @@ function stringsOf(config: RawRecord, place: KustomizationInCopy): readonly stri
 /** True if the path is in a submodule that is not checked out. Git leaves an empty directory only for a submodule. */
 function isInAbsentSubmodule(path: string, boundary: Boundary): boolean {
   if (!existsSync(path)) return isInAbsentSubmodule(dirname(path), boundary)
-  const list = join(findGitRoot(boundary.directory) ?? boundary.directory, '.gitmodules')
+  const list = pathIn(findGitRoot(boundary.directory) ?? boundary.directory, '.gitmodules')
   return existsSync(list) && statSync(path).isDirectory() && readdirSync(path).length === 0
 }
 

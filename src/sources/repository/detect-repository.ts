@@ -3,8 +3,9 @@
 import { existsSync, readdirSync } from 'node:fs'
 import { kindTable } from '#objects/manifests/kind-table'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import { basename, dirname, join, relative, resolve } from '#system/paths'
+import { absolutePathOf, basename, dirname, relative } from '#system/paths'
 import { isBundleDirectory } from '../bundle/open-bundle'
+import { pathIn } from '../path-spelling'
 import { kindOfPath, progressFromOptions } from '../read-text'
 import { isRenderRoot } from '../render-directory'
 import { isTemplate } from './apply-gitops'
@@ -21,17 +22,17 @@ import { valueAtPath } from './targets'
 export async function isRepository(path: string): Promise<boolean> {
   if (path === '-' || (await kindOfPath(path)) !== 'folder') return false
   const isUntrusted = process.env.PORTOLAN_UNTRUSTED === '1'
-  if (existsSync(join(path, settingsFileName))) return true
+  if (existsSync(pathIn(path, settingsFileName))) return true
   if (!isUntrusted && (await isBundleDirectory(path))) return false
-  if (existsSync(join(path, '.git'))) return true
+  if (existsSync(pathIn(path, '.git'))) return true
   // Only a repository is rendered from a copy.
   if (isUntrusted && readdirSync(path).some(isRenderRoot)) return true
   const layout = await findUnits(path)
   const { roots, plainFiles, helmfiles, outerLinks, boundary } = layout
-  const top = roots.find(({ file }) => resolve(dirname(file)) === resolve(path))
+  const top = roots.find(({ file }) => absolutePathOf(dirname(file)) === absolutePathOf(path))
   if (top === undefined) return roots.length + helmfiles.length + outerLinks.length > 0
   if (basename(top.file) === 'Chart.yaml') {
-    if (!boundary.containsAll(path) || existsSync(join(path, 'ci'))) return true
+    if (!boundary.containsAll(path) || existsSync(pathIn(path, 'ci'))) return true
     const remote = await createRemoteInputs({}, progressFromOptions({}))
     return (await findDependencies(path, { boundary, remote })).additions.length > 0
   }

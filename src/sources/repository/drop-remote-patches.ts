@@ -2,7 +2,8 @@
 
 import { isRecord } from '#base/json'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { type LocalContents, parseDocuments, readDocuments } from './read-kustomizations'
 import { listAt, valueAtPath } from './targets'
 
@@ -26,7 +27,7 @@ export async function dropRemotePatches(
     /** Returns the documents of a patch that apply to local objects, as inline patches. */
     const localPart = async (text: unknown, path: unknown): Promise<readonly string[]> => {
       const documents =
-        typeof text === 'string' ? parseDocuments(text) : await readDocuments(join(dirname(file), String(path)))
+        typeof text === 'string' ? parseDocuments(text) : await readDocuments(pathIn(dirname(file), String(path)))
       return documents.filter(isLocal).map((one) => JSON.stringify(one))
     }
     const patches: unknown[] = []

@@ -5,8 +5,9 @@ import type { UnitContext } from '#diagnosis/checks/change/pair-units'
 import type { SkippedInput, Template } from '#diagnosis/checks/repository-coverage'
 import type { ParsedText } from '#objects/manifests/parse-text'
 import type { Gap } from '#objects/model/gap'
-import { basename, dirname, join, resolve } from '#system/paths'
+import { absolutePathOf, basename, dirname } from '#system/paths'
 import { listDirectory, manifestFileName } from '../list-directory'
+import { pathIn } from '../path-spelling'
 import type { InstalledRelease } from '../read-text'
 import { isRenderRoot } from '../render-directory'
 import { type Boundary, createBoundary } from './boundary'
@@ -115,7 +116,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
     if (!isInside) links.push(path)
     return isInside
   })
-  const prefix = join(directory, 'x').length - 1
+  const prefix = pathIn(directory, '_').length - 1
   const isOwn = (file: string): boolean =>
     !vendored.test(file.slice(prefix)) && !isAtOrBelow(exclude, boundary.nameOf(file))
   const markers = [...files, ...ignored].filter((file) => isRenderRoot(file) && isOwn(file))
@@ -123,7 +124,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
   const isInChart = (file: string): boolean => charts.some((chart) => chart !== file && isInDirectoryOf(chart, file))
   const kustomizations = markers.filter((file) => !charts.includes(file) && !isInChart(file))
   const graph = await readKustomizations(boundary, kustomizations)
-  const byDirectory = new Map(kustomizations.map((file) => [resolve(dirname(file)), file]))
+  const byDirectory = new Map(kustomizations.map((file) => [absolutePathOf(dirname(file)), file]))
   const rootOf = (file: string): RenderRoot =>
     (graph.downloadOf(file) ?? graph.absentFileOf(file)) === undefined ? { file } : { file, isIncomplete: true }
   const included = new Set(kustomizations.flatMap((file) => [...graph.includesOf(file), ...graph.dataFilesOf(file)]))
@@ -160,12 +161,12 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
       .filter((file) => templateFile.test(file) && isOwn(file) && !isInChart(file) && !included.has(file))
       .filter((file) => existsSync(file) && statSync(file).isFile()),
     outerLinks: links.filter(
-      (link) => isOwn(join(link, 'x')) && !isInChart(link) && !included.has(link) && mayHaveObjects(link),
+      (link) => isOwn(pathIn(link, '_')) && !isInChart(link) && !included.has(link) && mayHaveObjects(link),
     ),
     plainFiles: others.filter((file) => !mayBePatch(file)),
-    looseFiles: others.filter((file) => mayBePatch(file) && !byDirectory.has(resolve(dirname(file)))),
+    looseFiles: others.filter((file) => mayBePatch(file) && !byDirectory.has(absolutePathOf(dirname(file)))),
     kustomizationAt: (path) => {
-      const file = byDirectory.get(resolve(path))
+      const file = byDirectory.get(absolutePathOf(path))
       return file === undefined ? undefined : rootOf(file)
     },
   }
@@ -174,7 +175,9 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
 /** The layout in which a kustomization or a Chart.yaml is the only unit. */
 export async function findUnitAt(file: string): Promise<RepositoryLayout> {
   const layout = await findUnits(dirname(file))
-  const root = layout.kustomizationAt(dirname(file)) ?? layout.roots.find((one) => resolve(one.file) === resolve(file))
+  const root =
+    layout.kustomizationAt(dirname(file)) ??
+    layout.roots.find((one) => absolutePathOf(one.file) === absolutePathOf(file))
   const outerLinks = root === undefined ? [file] : []
   return {
     ...layout,

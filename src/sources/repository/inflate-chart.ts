@@ -1,8 +1,8 @@
 /** Renders an entry of a kustomization's `helmCharts`. Mirrors HelmChartInflationGenerator of Kustomize 5. */
 
 import { existsSync } from 'node:fs'
-import { dirname, join } from '#system/paths'
-import { isMisspelled } from '../path-spelling'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { Unit } from './find-units'
 import type { MissingInput } from './missing-inputs'
 import { localChartPaths, type RemovedEntry, readSmallFile } from './read-kustomizations'
@@ -24,12 +24,6 @@ export async function inflateChart(entry: ChartEntry, renderer: Renderer): Promi
   const unknown = Object.keys(chart).find((key) => !knownFields.includes(key))
   const field = unknown ?? ((chart.valuesMerge ?? 'override') === 'override' ? undefined : 'valuesMerge')
   if (field !== undefined) return { ...input, failure: `Portolan does not apply its field ${field}` }
-  const misspelled = valueEntriesOf(entry).find((path) => isMisspelled(dirname(file), path))
-  if (misspelled !== undefined)
-    return {
-      ...input,
-      failure: `its value file ${misspelled} needs forward slashes and exact letter case to work on Linux`,
-    }
   const local = localChartPaths(entry).find((path) => boundary.contains(path) && existsSync(path))
   const found = local
     ? { file: local }
@@ -38,9 +32,9 @@ export async function inflateChart(entry: ChartEntry, renderer: Renderer): Promi
   const [main, ...additional] = [
     textAt(chart, 'valuesFile'),
     ...listAt(chart, 'additionalValuesFiles').map(String),
-  ].map((path) => path && boundary.nameOf(join(dirname(file), path)))
+  ].map((path) => path && boundary.nameOf(pathIn(dirname(file), path)))
   // The inline values override the main file, and the additional files override both.
-  const texts = await Promise.all(additional.map((path = '') => readValues(join(boundary.directory, path), renderer)))
+  const texts = await Promise.all(additional.map((path = '') => readValues(pathIn(boundary.directory, path), renderer)))
   if (texts.includes(undefined)) return { ...input, failure: 'an additional value file is not in the repository' }
   const part = await renderChart(found.file, renderer, {
     owner: `${input.title} in ${boundary.nameOf(dirname(file))}`,
@@ -63,10 +57,7 @@ async function readValues(path: string, { layout }: Renderer): Promise<string | 
   return layout.boundary.contains(path) ? readSmallFile(path) : undefined
 }
 
-export function valueFilesOf(entry: ChartEntry): readonly string[] {
-  return valueEntriesOf(entry).map((path) => join(dirname(entry.file), path))
-}
-
-function valueEntriesOf({ chart }: ChartEntry): readonly string[] {
-  return [textAt(chart, 'valuesFile') ?? [], listAt(chart, 'additionalValuesFiles')].flat().map(String)
+export function valueFilesOf({ chart, file }: ChartEntry): readonly string[] {
+  const entries = [textAt(chart, 'valuesFile') ?? [], listAt(chart, 'additionalValuesFiles')].flat()
+  return entries.map((entry) => pathIn(dirname(file), String(entry)))
 }

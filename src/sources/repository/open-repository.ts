@@ -1,7 +1,8 @@
 /** The one reader of a repository: its settings, downloads and values, and the units that result. */
 
 import { badArgument } from '#base/failure'
-import { basename, join, resolve } from '#system/paths'
+import { absolutePathOf, basename } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
 import { readValueFlags } from './chart-variants'
 import { findUnitAt, findUnits, type TracedRepository } from './find-units'
@@ -27,7 +28,7 @@ export async function openRepository(
   const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds, ignore } = settings
   if (options.download === true && allowedHosts === undefined && !['', 'false', '0'].includes(process.env.CI ?? ''))
     throw badArgument(
-      `in CI, --download requires allowedHosts in ${join(base?.directory ?? path, settingsFileName)}; check without --download lists the hosts`,
+      `in CI, --download requires allowedHosts in ${pathIn(base?.directory ?? path, settingsFileName)}; check without --download lists the hosts`,
     )
   const download = options.download ? { allowedHosts, timeoutSeconds, silentHosts: new Set<string>() } : undefined
   const read = async (root: string, without?: readonly string[]): Promise<TracedRepository> => {
@@ -42,7 +43,7 @@ export async function openRepository(
       charts: options.charts,
       download,
       settings: { ...settings, values: given.length > 0 ? given : settings.values, isStrict: base === undefined },
-      rootName: basename(resolve(path)),
+      rootName: basename(absolutePathOf(path)),
     })
   }
   return { read, ignore }

@@ -3,7 +3,7 @@
 import { readdir } from 'node:fs/promises'
 import { satisfies, validRange } from 'semver'
 import { errorMessageOf, Failure } from '#base/failure'
-import { join } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { RemoteChart } from './targets'
 
 /** Returns the path of a chart's archive. */
@@ -26,7 +26,7 @@ export async function readPulledCharts(directory: string | undefined): Promise<C
         : undefined
       return own !== undefined && isWanted(own, version)
     })
-    return file && join(directory, file)
+    return file && pathIn(directory, file)
   }
 }
 

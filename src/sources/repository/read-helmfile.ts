@@ -2,7 +2,8 @@
 
 import { isRecord } from '#base/json'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { digestFiles, digestOf } from '../render-cache'
 import type { Boundary } from './boundary'
 import type { SkippedUnit, Unit } from './find-units'
@@ -58,10 +59,10 @@ async function targetOf(
     ? alias
     : source && `${source.oci === true ? 'oci://' : ''}${source.url}`
   const values = listAt(release, 'values')
-  const files = values.filter((one) => typeof one === 'string').map((one) => join(directory, one))
+  const files = values.filter((one) => typeof one === 'string').map((one) => pathIn(directory, one))
   const texts: (string | undefined)[] = []
   for (const entry of values) {
-    const path = join(directory, String(entry))
+    const path = pathIn(directory, String(entry))
     if (typeof entry !== 'string') texts.push(JSON.stringify(entry))
     else texts.push(boundary.contains(path) && !entry.endsWith('.gotmpl') ? await readSmallFile(path) : undefined)
   }
@@ -79,7 +80,7 @@ async function targetOf(
   const version = release.version === undefined ? undefined : String(release.version)
   return {
     owner: ownerName(object),
-    path: repository === undefined ? boundary.nameOf(join(directory, chart)) : undefined,
+    path: repository === undefined ? boundary.nameOf(pathIn(directory, chart)) : undefined,
     ...(repository !== undefined && { chart: { name: rest, version, repository, origin: object.origin } }),
     cluster: textAt(release, 'kubeContext') ?? '',
     namespace: textAt(release, 'namespace'),

@@ -6,8 +6,9 @@ import { isRecord } from '#base/json'
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
-import { dirname, isAbsolute, join, resolve, resolveLinks } from '#system/paths'
-import { correctSpelling, isExactFile } from '../path-spelling'
+import { absolutePathOf, dirname, isAbsolute, resolveLinks } from '#system/paths'
+import { isFile } from '../optional-files'
+import { correctSpelling, pathIn } from '../path-spelling'
 import { type Boundary, realPathOf } from './boundary'
 
 /** The part of a kustomization that is in the repository. */
@@ -79,7 +80,7 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
   const byRealPath = new Map(found.map((file) => [realDirectoryOf(file), file]))
   const queue = new Set(found)
   const fileAt = (path: string): string | undefined => {
-    const file = fileNames.map((name) => join(path, name)).find(isExactFile)
+    const file = fileNames.map((name) => pathIn(path, name)).find(isFile)
     if (file === undefined || !boundary.contains(path)) return undefined
     return boundary.contains(file) ? (byRealPath.get(realDirectoryOf(file)) ?? file) : file
   }
@@ -159,8 +160,10 @@ export async function readKustomizations(boundary: Boundary, found: readonly str
  */
 export function pathFrom(file: string, entry: string): string {
   if (isAbsolute(entry)) return entry
-  const [written, actual] = [join(dirname(file), entry), join(realDirectoryOf(file), entry)]
-  return !entry.includes('..') || realPathOf(written) === realPathOf(actual) ? written : actual
+  const written = pathIn(dirname(file), entry)
+  if (!entry.includes('..')) return written
+  const actual = pathIn(realDirectoryOf(file), entry)
+  return realPathOf(written) === realPathOf(actual) ? written : actual
 }
 
 /** Resolves an entry even if it has backslashes or the wrong letter case. Rendering refuses such an entry. */
@@ -261,7 +264,7 @@ export function localChartPaths({
   chart: { name, version },
   home,
 }: Extract<RemovedEntry, { readonly chart: unknown }>): readonly string[] {
-  return [join(home, `${name}-${version}`), home].map((parent) => join(parent, String(name), 'Chart.yaml'))
+  return [pathIn(home, `${name}-${version}`), home].map((parent) => pathIn(parent, String(name), 'Chart.yaml'))
 }
 
 function isAbsent(file: string, entry: string): boolean {
@@ -308,7 +311,7 @@ function withoutKey(entry: string): string {
 
 /** Whether `path` is in the directory that contains `file`, at any depth. */
 export function isInDirectoryOf(file: string, path: string): boolean {
-  return resolve(path).startsWith(`${resolve(dirname(file))}/`)
+  return absolutePathOf(path).startsWith(`${absolutePathOf(dirname(file))}/`)
 }
 
 function realDirectoryOf(file: string): string {

@@ -8,8 +8,8 @@ import { escapeControlCharacters } from '#base/text'
 import { kindTable } from '#objects/manifests/kind-table'
 import { platformKinds } from '#objects/manifests/platform-kinds'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
-import { basename, dirname, join, posix } from '#system/paths'
-import { isMisspelled } from '../path-spelling'
+import { basename, dirname, posix } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { digestSources } from '../render-cache'
 import { withoutTemplates } from './apply-gitops'
 import { renderVariants } from './chart-variants'
@@ -49,7 +49,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
   const unused = settings.paths.find((path) => !names.some((name) => isAtOrBelow([path], name)))
   if (unused !== undefined && settings.isStrict)
     throw badArgument(
-      `${join(directory, settingsFileName)}: paths has ${escapeControlCharacters(unused)}, which has no manifest, chart or top-level kustomization`,
+      `${pathIn(directory, settingsFileName)}: paths has ${escapeControlCharacters(unused)}, which has no manifest, chart or top-level kustomization`,
     )
   const results: UnitOrSkipped[] = []
   const queue = layout.roots.entries()
@@ -80,9 +80,9 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     files,
     looseFiles: await readFiles(layout.looseFiles, reader),
     helmfileTargets: new Map(helmfiles.flatMap(({ targets }) => [...targets])),
-    isKustomization: (path) => layout.kustomizationAt(join(directory, path)) !== undefined,
+    isKustomization: (path) => layout.kustomizationAt(pathIn(directory, path)) !== undefined,
     renderBase: (path) => {
-      const root = layout.kustomizationAt(join(directory, path))
+      const root = layout.kustomizationAt(pathIn(directory, path))
       if (root !== undefined && !bases.has(path)) bases.set(path, render(root))
       return bases.get(path)
     },
@@ -100,7 +100,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     isDirectory: (path) => isDirectory(path, layout),
     isSelected: (name) => settings.paths.length === 0 || isAtOrBelow(settings.paths, name),
     settingsIn: (path) => {
-      const file = join(directory, path, settingsFileName)
+      const file = pathIn(directory, path, settingsFileName)
       return isDirectory(path, layout) && existsSync(file) ? { name: nameOf(file), origin: file } : undefined
     },
     isIgnoredByFlux: createSourceIgnore(layout.boundary),
@@ -108,7 +108,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     digestOf: (paths) =>
       digestSources(
         directory,
-        paths.map((path) => join(directory, path)).filter((path) => layout.boundary.containsAll(path)),
+        paths.map((path) => pathIn(directory, path)).filter((path) => layout.boundary.containsAll(path)),
       ),
     renderRelease,
     variantsOf: async (part) => {
@@ -185,8 +185,7 @@ function withParents(path: string): readonly string[] {
 
 /** True for a directory inside the repository, which a path from a manifest must not leave. */
 function isDirectory(path: string, { boundary }: RepositoryLayout): boolean {
-  if (isMisspelled(boundary.directory, path)) return false
-  const full = join(boundary.directory, path)
+  const full = pathIn(boundary.directory, path)
   try {
     return !path.split('/').includes('..') && boundary.contains(full) && statSync(full).isDirectory()
   } catch {

@@ -6,7 +6,8 @@ import type { RepositoryTree } from '#diagnosis/checks/repository-coverage'
 import { createContext, type QueryOptions } from '#diagnosis/context/context'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { objectSourceAt } from '../read-from'
 import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
 import { digestOf } from '../render-cache'
@@ -48,7 +49,7 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
             units: [{ name: '.', text: await objectSourceAt(root, reading)(progressFromOptions(reading)) }],
             skipped: [],
           }
-    const directory = isFolder || isRenderRoot(root) ? join(isFolder ? root : dirname(root), 'x').slice(0, -1) : root
+    const directory = isFolder || isRenderRoot(root) ? pathIn(isFolder ? root : dirname(root), '_').slice(0, -1) : root
     return { ...toTree(repository, options.query, namespaces), directory }
   }
   return { ...(base !== undefined && { base: await read(base) }), tree: await read(path), ignore: reader.ignore }

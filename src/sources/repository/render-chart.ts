@@ -4,9 +4,9 @@ import { readFile, writeFile } from 'node:fs/promises'
 import { errorMessageOf, Failure, undefinedOnError } from '#base/failure'
 import { joinWithLimit } from '#base/text'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import { basename, dirname, join, listRecursively, resolve } from '#system/paths'
+import { absolutePathOf, basename, dirname, listRecursively } from '#system/paths'
 import { isFile } from '../optional-files'
-import { isMisspelled } from '../path-spelling'
+import { pathIn } from '../path-spelling'
 import { digestOf, digestSources } from '../render-cache'
 import { EmptyRenderFailure, type HelmReleaseOptions, RenderFailure, renderDirectory } from '../render-directory'
 import { withScratchDirectory } from '../run-render-tool'
@@ -73,7 +73,7 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     : await findDependencies(chart, { boundary, remote: renderer.remote })
   const copied = additions.flatMap((one) => ('from' in one ? one.from : []))
   const unreadValues = (): NonNullable<SkippedUnit['values']> => {
-    const files = [...(isArchive ? [] : [join(chart, 'values.yaml')]), ...valueFiles].filter(isFile)
+    const files = [...(isArchive ? [] : [pathIn(chart, 'values.yaml')]), ...valueFiles].filter(isFile)
     const file = files.at(-1)
     return {
       origin: file === undefined ? target?.chart?.origin : { file },
@@ -133,7 +133,7 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
     if (enabled.length === 0) return { ...unit, text: own, omitted: lacking }
     if (markers.length === value.length) return skip(skipForMissing(name, 'it depends on', enabled))
     // A change to the chart's own templates is checked, so only the dependencies and the values count.
-    const values = [join(chart, 'values.yaml'), ...valueFiles].map((path) => digestSources(path, [path]))
+    const values = [pathIn(chart, 'values.yaml'), ...valueFiles].map((path) => digestSources(path, [path]))
     const digest = digestOf(target?.release, enabled, values)
     const omitted = [{ ...skipForMissing(`part of ${name}`, 'it depends on', enabled), digest, values: unreadValues() }]
     return { ...unit, text: own, omitted: [...omitted, ...lacking] }
@@ -155,7 +155,7 @@ export async function renderChart(file: string, renderer: Renderer, target?: Rel
  * The two checkouts of a change are in directories with different names, and must get the same release name.
  */
 export function defaultReleaseName(chart: string, { layout, rootName }: Renderer): string {
-  return (layout.boundary.nameOf(chart) === '.' ? rootName : undefined) ?? basename(resolve(chart))
+  return (layout.boundary.nameOf(chart) === '.' ? rootName : undefined) ?? basename(absolutePathOf(chart))
 }
 
 export function withoutNotes(text: ParsedText): ParsedText {
@@ -166,21 +166,21 @@ export function withoutNotes(text: ParsedText): ParsedText {
 }
 
 /** Expands glob patterns. `absent` is the first required file that is not in the repository. */
-function findValueFiles(
+export function findValueFiles(
   release: GitOpsTarget['release'],
   boundary: Boundary,
 ): { readonly found: readonly string[]; readonly absent: string | undefined } {
   const matches = (release?.valueFiles ?? []).map((pattern) => {
     const [, parent = '', glob] = /^((?:[^*?[/]*\/)*)(.*[*?[].*)$/.exec(pattern) ?? []
-    const start = join(boundary.directory, parent)
+    const start = pathIn(boundary.directory, parent)
     const paths =
       glob === undefined
-        ? [join(boundary.directory, pattern)]
+        ? [pathIn(boundary.directory, pattern)]
         : (boundary.containsAll(start) ? listBelow(start) : [])
             .filter((path) => matchesGlob(glob, path.replaceAll('\\', '/')))
-            .map((path) => join(start, path))
+            .map((path) => pathIn(start, path))
     const isUnsafe = !paths.every(boundary.contains)
-    const files = isUnsafe || isMisspelled(boundary.directory, pattern) ? [] : paths.filter(isFile)
+    const files = isUnsafe ? [] : paths.filter(isFile)
     return { pattern, files, isAbsent: isUnsafe || (files.length === 0 && release?.ignoresMissingFiles !== true) }
   })
   return { found: matches.flatMap(({ files }) => files), absent: matches.find(({ isAbsent }) => isAbsent)?.pattern }
@@ -203,7 +203,7 @@ async function renderWithValues(
   const texts = [...(await Promise.all(release.valueFiles.map(readValues))), ...(release.baseValues ?? [])]
   if (texts.length === 0) return renderDirectory(file, options)
   return withScratchDirectory(async (scratch) => {
-    const pathOf = (index: number): string => join(scratch, `values-${index}.yaml`)
+    const pathOf = (index: number): string => pathIn(scratch, `values-${index}.yaml`)
     for (const [index, text] of texts.entries()) await writeFile(pathOf(index), text)
     const valueFiles = texts.map((_text, index) => pathOf(index))
     return renderDirectory(file, { ...options, release: { ...release, valueFiles } }).catch((error: unknown) => {

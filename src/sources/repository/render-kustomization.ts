@@ -8,7 +8,8 @@ import { escapeControlCharacters } from '#base/text'
 import type { Fault } from '#diagnosis/checks/fault'
 import type { ParsedText } from '#objects/manifests/parse-text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { dirname, join, relative } from '#system/paths'
+import { dirname, relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { digestOf, digestSources } from '../render-cache'
 import { EmptyRenderFailure, RenderFailure, renderDirectory } from '../render-directory'
 import { CopyRefusal, copyKustomization, type KustomizationCopy } from './copy-kustomization'
@@ -183,7 +184,7 @@ async function renderRemoteBase(url: string, renderer: Renderer): Promise<Unit |
   const base = await renderer.remote.base(url)
   if (!('checkout' in base)) return base
   const layout = await findUnits(base.checkout)
-  const path = join(base.checkout, base.path)
+  const path = pathIn(base.checkout, base.path)
   const root = layout.kustomizationAt(path)
   if (root !== undefined) {
     const part = await renderKustomization(root, { ...renderer, layout, depth: renderer.depth + 1 })

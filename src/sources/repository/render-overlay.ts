@@ -1,7 +1,7 @@
 /** Applies the Kustomize fields of a Flux or Argo CD object with kubectl kustomize. */
 
 import type { RawObject } from '#objects/manifests/text/raw-object'
-import { join } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { RenderRoot, RepositoryLayout, SkippedUnit, Unit } from './find-units'
 import { readDocuments } from './read-kustomizations'
 import type { Renderer } from './render-chart'
@@ -46,7 +46,7 @@ export async function renderWithTargetComponents(
 }
 
 function rootAt(layout: RepositoryLayout, path: string): RenderRoot | undefined {
-  return layout.kustomizationAt(join(layout.boundary.directory, path))
+  return layout.kustomizationAt(pathIn(layout.boundary.directory, path))
 }
 
 /** Returns the components that apply, and the first of them that is not fully in the repository. */
@@ -80,7 +80,7 @@ async function renderOverlay(
     unit.text.value.flatMap((object) => [keyOf, renamed].map((key) => [key(object), object.origin] as const)),
   )
   // The kustomization exists only in the copy.
-  const file = join(directory, 'overlay')
+  const file = pathIn(directory, 'overlay')
   const specs = new Map([
     [file, { ...fields, patches, components }],
     ...components.flatMap((path) => [...layout.localContentsOf(rootAt(layout, path)?.file ?? '').kustomizations]),
@@ -95,7 +95,7 @@ async function renderOverlay(
       ...(isBroken && { isBroken }),
     }
   }
-  const added = { file: join(directory, components[0] ?? unit.name) }
+  const added = { file: pathIn(directory, components[0] ?? unit.name) }
   const value = result.value.map((object) => ({ ...object, origin: origins.get(keyOf(object)) ?? added }))
   return { ...unit, text: { ...unit.text, value } }
 }

@@ -8,9 +8,9 @@ import { escapeControlCharacters } from '#base/text'
 import { parseYaml } from '#objects/manifests/text/parse-yaml'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { splitYaml } from '#objects/manifests/text/split-yaml'
-import { join } from '#system/paths'
 import { decodeLeniently } from '../decode-text'
 import { isFile } from '../optional-files'
+import { pathIn } from '../path-spelling'
 import { createBoundary } from './boundary'
 import { normalize } from './targets'
 
@@ -55,7 +55,7 @@ export const defaultSettings: Settings = {
 }
 
 export async function readSettings(directory: string): Promise<Settings> {
-  const file = join(directory, settingsFileName)
+  const file = pathIn(directory, settingsFileName)
   if (!existsSync(file)) return defaultSettings
   const reject = (problem: string): never => {
     throw new Failure('usage.bad-argument', escapeControlCharacters(`${file}: ${problem}`))

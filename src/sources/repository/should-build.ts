@@ -1,6 +1,7 @@
 /** Tells a kustomization that should build as it is from one that needs something else first. */
 import { existsSync } from 'node:fs'
-import { dirname, join } from '#system/paths'
+import { dirname } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { RepositoryLayout } from './find-units'
 import { isAtOrBelow } from './glob'
 import { readSmallFile } from './read-kustomizations'
@@ -26,7 +27,7 @@ export async function shouldBuild(
   if (layout.includesOf(file).length === 0 && /^["']?patches/m.test(text)) return false
   // A script, a submodule or a variable supplies some files.
   const isIgnored = createSourceIgnore(layout.boundary, '.gitignore')
-  const modules = join(directory, '.gitmodules')
+  const modules = pathIn(directory, '.gitmodules')
   const submodules = (contains(modules) && (await readSmallFile(modules))?.match(/(?<=^\s*path = )\S+/gm)) || []
   const isSupplied = (path: string): boolean =>
     isAtOrBelow(submodules, nameOf(path)) ||

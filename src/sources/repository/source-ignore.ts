@@ -1,6 +1,6 @@
 /** Applies `.gitignore` files, or the `.sourceignore` files with which Flux leaves files out of a source. */
 import { readFileSync, statSync } from 'node:fs'
-import { join } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { Boundary } from './boundary'
 import { isAtOrBelow } from './glob'
 
@@ -8,7 +8,7 @@ import { isAtOrBelow } from './glob'
 export function createSourceIgnore(boundary: Boundary, fileName = '.sourceignore'): (name: string) => boolean {
   const known = new Map<string, readonly string[]>()
   const linesIn = (directory: string): readonly string[] => {
-    const file = join(boundary.directory, directory, fileName)
+    const file = pathIn(boundary.directory, directory, fileName)
     const read = (): string =>
       statSync(file, { throwIfNoEntry: false })?.isFile() && boundary.contains(file) ? readFileSync(file, 'utf8') : ''
     const lines = known.get(directory) ?? read().match(/^[^#\s].*/gm) ?? []
