@@ -104,6 +104,8 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
     const exported = [withUids, ...policies].join('---\n')
     const words = [...review, '--flows', '../sample/flows.jsonl', '--from', 'exports/prod.yaml']
     expect((await expectSameAsLinux(wine.run, { ...others, 'exports/prod.yaml': exported }, words)).code).toBe(1)
+    const inUppercase: System = (root) => wine.run(root, [...words.slice(0, -1), 'EXPORTS\\Prod.yaml'])
+    await expectSameAsLinux(inUppercase, { ...others, 'exports/prod.yaml': exported }, words)
   })
 
   test('a base below the head is not a part of the head', async () => {
@@ -119,6 +121,39 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
   ])('a kustomization with %s is not rendered', async (_, overlay) => {
     const { out } = await expectSameAsLinux(wine.run, { ...kustomized('base', app), ...overlay }, ['check', '.'])
     expect(out).toContain('Linux')
+  })
+
+  const dependingOn = (path: string): Files => ({
+    'all/Chart.yaml': `apiVersion: v2\nname: all\nversion: 1.0.0\ndependencies: [{name: shop, version: 1.0.0, repository: 'file://${path}'}]\n`,
+  })
+  const releaseWith = (path: string): Files => ({
+    'helmfile.yaml': `releases: [{name: shop, chart: ./charts/shop, values: ['${path}']}]\n`,
+    'env/prod.yaml': 'replicas: 2\n',
+  })
+
+  test.each<[string, Files]>([
+    ['a dependency with a backslash', dependingOn('..\\charts\\shop')],
+    ['a dependency in another letter case', dependingOn('../Charts/shop')],
+    ['a value file with a backslash', releaseWith('env\\prod.yaml')],
+    ['a value file in another letter case', releaseWith('env/Prod.yaml')],
+    [
+      'a chartHome in another letter case',
+      { 'kustomization.yaml': 'helmGlobals: {chartHome: Charts}\nhelmCharts: [{name: shop}]\n' },
+    ],
+    ['a path of Flux in another letter case', { ...below('apps/Shop', app), ...deployedByFlux('shop') }],
+    ['.SourceIgnore', { ...below('apps/shop', app), ...deployedByFlux('shop'), '.SourceIgnore': 'app.yaml\n' }],
+    ['.Portolan.yaml', { '.Portolan.yaml': 'exclude: [charts]\n' }],
+  ])('%s is not found', async (_, files) => {
+    await expectSameAsLinux(wine.run, { ...layouts['a chart'], ...files }, ['check', '.', '-o', 'json'])
+  })
+
+  test('an error of Helm names the value file', async () => {
+    const files = {
+      ...layouts['a chart'],
+      'prod.yaml': 'a: [',
+      '.portolan.yaml': 'values: [{chart: charts/shop, files: [prod.yaml]}]\n',
+    }
+    expect((await expectSameAsLinux(wine.run, files, ['check', '.'])).out).toMatch(/parse\s+prod\.yaml/)
   })
 
   test('a decisions file in another letter case does not apply', async () => {
