@@ -162,6 +162,7 @@ async function readPlainDirectory(directory: string, options: ReadOptions, progr
   return {
     ...joined,
     findings: [sourceFinding('source.unit-skipped', { message }), ...tree.findings, ...joined.findings],
+    gaps: [...(tree.gaps ?? []), ...(joined.gaps ?? [])],
   }
 }
 

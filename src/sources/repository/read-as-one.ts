@@ -11,10 +11,12 @@ import { openRepository } from './open-repository'
 import { describePlacement, findNamespace, placeObjects } from './place-objects'
 import { valueAtPath } from './targets'
 import { gapsOfTemplateFiles, notesOfTemplateFiles, readTemplateFiles } from './template-files'
+import { gapsOfUnrendered } from './unrendered-gaps'
 
 /** Reads a repository as one cluster. Of units that define the same object, only one is used. A warning names the others. */
 export async function readAsSingleUnit(directory: string, options: ReadOptions): Promise<ParsedText> {
-  const { units, skipped, layout } = await (await openRepository(directory, options)).read(directory)
+  const repository = await (await openRepository(directory, options)).read(directory)
+  const { units, skipped, layout } = repository
   const used = chooseUnits(units, options.skipsCopies === true)
   const [main] = combineUnits(
     units.filter((unit) => used.includes(unit)),
@@ -52,7 +54,13 @@ export async function readAsSingleUnit(directory: string, options: ReadOptions):
   return {
     value: placeObjects(objects, namespace),
     findings,
-    gaps: [...(main?.text.gaps ?? []), ...(main?.templateGaps ?? []), ...gapsOfTemplateFiles(templates), ...unread],
+    gaps: [
+      ...(main?.text.gaps ?? []),
+      ...(main?.templateGaps ?? []),
+      ...gapsOfTemplateFiles(templates),
+      ...(await gapsOfUnrendered(repository, main)),
+      ...unread,
+    ],
   }
 }
 
