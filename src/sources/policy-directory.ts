@@ -19,13 +19,18 @@ import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { makeDirectories } from './make-directories'
 import { nameOnDisk } from './path-spelling'
+import { isWithin } from './repository/boundary'
 import { whyExcessive } from './repository/excessive-file'
 
-/** By path in the directory. A directory that does not exist yet is empty, and so is a skipped file. */
+/**
+ * By path in the directory. A directory that does not exist yet is empty, and so is a skipped file.
+ * `isReadOnly` allows the encodings that an edit would not preserve.
+ */
 export async function readPolicyFiles(
   directory: string,
   mayRead: (path: string) => boolean,
   isSkipped: (path: string) => boolean,
+  isReadOnly: boolean,
 ): Promise<ReadonlyMap<string, string>> {
   if (!existsSync(directory)) return new Map()
   const { files, ignored } = await listDirectory(directory, (link) => {
@@ -45,7 +50,7 @@ export async function readPolicyFiles(
     }
     const bytes = await readBytes(path)
     const text = decodeLeniently(bytes)
-    const isText = !text.includes('\0') && bytes.equals(Buffer.from(text))
+    const isText = !text.includes('\0') && (isReadOnly || bytes.equals(Buffer.from(text)))
     // An edit would lose the bytes that do not decode.
     const isUsed = isKustomization(path) || mayHavePolicy(text.replaceAll('\0', ''))
     if (isUsed && !isText) throw new Failure('input.unreadable', `${path} is not UTF-8 text; save it as UTF-8`)
@@ -92,8 +97,8 @@ export async function rejectExcessiveFiles(directory: string, isRead: (path: str
 }
 
 /** Throws if a file is no longer as it was read, because a review of the old text would overwrite the change. */
-export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: readonly string[]): void {
-  for (const path of written) rejectOtherCase(path)
+export function rejectChangedFiles(root: string, read: ReadonlyMap<string, string>, written: readonly string[]): void {
+  for (const path of written) rejectOtherCase(root, path)
   for (const path of new Set([...read.keys(), ...written])) {
     if (!existsSync(path) && lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink())
       throw badArgument(`${path} is a broken symbolic link, so no file was written; fix or delete it`)
@@ -107,8 +112,10 @@ export function rejectChangedFiles(read: ReadonlyMap<string, string>, written: r
   }
 }
 
-/** Throws if the file exists in another letter case. A checkout on Windows or macOS cannot have both. */
-function rejectOtherCase(path: string): void {
+/** Throws if the file or a directory below `root` exists in another letter case. A checkout on Windows or macOS cannot have both. */
+function rejectOtherCase(root: string, path: string): void {
+  if (isWithin(path, root) || dirname(path) === path) return
+  rejectOtherCase(root, dirname(path))
   const name = nameOnDisk(dirname(path), basename(path))
   if (name !== basename(path))
     throw badArgument(`${path} differs from ${name} only in letter case, so no file was written; rename ${name}`)

@@ -151,6 +151,39 @@ test('no file is written beside one whose name differs only in letter case', asy
   expect(await verdict('--deny', 'shop/api -> shop/web')).toEqual(naming(2, 'rename Portolan-Decisions.txt'))
 })
 
+test('no directory is created beside one whose name differs only in letter case', async () => {
+  const { write, print } = statedCluster(shop)
+  write('policies/Shop/README.md', 'The shop\n')
+  const { code, err } = await print('-A', '--start', 'shop', '--allow', 'usual')
+  expect({ code, text: err.replaceAll(/\s+/g, ' ') }).toEqual(naming(2, 'rename Shop'))
+})
+
+test('a change can re-encode or remove a policy in UTF-16', async () => {
+  const { path, write, verdict } = await closedShop()
+  write('base/shop/extra.yaml', policy)
+  const removal = await verdict('--base', './base')
+  writeFileSync(path('base/shop/extra.yaml'), inUtf16(policy))
+  expect(await verdict('--base', './base')).toEqual(removal)
+  write('policies/shop/extra.yaml', policy)
+  expect(await verdict('--base', './base')).toEqual({ code: 0, text: expect.not.stringContaining('Warning') })
+})
+
+test('a policy with null bytes makes a base incomplete', async () => {
+  const { path, verdict } = await closedShop()
+  writeFileSync(path('base/shop/extra.yaml'), policy, 'utf16le')
+  expect((await verdict('--base', './base')).text).toContain('the base is incomplete')
+})
+
+test.each([
+  ['extra.yaml.j2', policy],
+  ['teams.yaml', 'teams: [shop]\n'],
+])('%s is unchanged if only its line ends differ', async (name, text) => {
+  const { write, verdict } = await closedShop()
+  write(`base/${name}`, text)
+  write(`policies/${name}`, text.replaceAll('\n', '\r\n'))
+  expect((await verdict('--base', './base')).text).not.toContain('changed, and not read')
+})
+
 test('another path to the reviewed directory is refused as its base', async () => {
   const { path, print } = statedCluster(shop)
   symlinkSync(path('policies'), path('link'))

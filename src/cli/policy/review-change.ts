@@ -1,10 +1,11 @@
 /** `portolan policy review --base`: reads both sides of a change, and the record only if they differ. */
 
-import { badArgument } from '#base/failure'
+import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
+import { badRequest } from '#diagnosis/context/query-error'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
@@ -62,7 +63,7 @@ export async function reviewChange(io: Io, setting: ChangeSetting): Promise<Exit
   const differences = new Map<string, Difference>()
   const compare = (names: readonly string[], candidate: number): Difference =>
     getOrAdd(differences, `${candidate} ${names}`, () => {
-      const before = sideOf(toleratingErrors(filesOf(base, candidate), errors), names)
+      const before = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
       const after = sideOf(filesOf(head, candidate), names)
       const gaps = gapsOfBase(before, after, context.cluster)
       const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
@@ -165,6 +166,19 @@ async function openSides(
       namespace,
     )
   return [before, after]
+}
+
+/** The author of a change cannot repair its base, so an unreadable file there is tolerated like an invalid one. */
+function filesOfBase(base: PolicyStore, candidate: number): SideFiles {
+  const files = filesOf(base, candidate)
+  const inputOf: SideFiles['inputOf'] = (namespace) => {
+    try {
+      return files.inputOf(namespace)
+    } catch (error) {
+      throw error instanceof Failure && error.code === 'input.unreadable' ? badRequest(error.message) : error
+    }
+  }
+  return { ...files, inputOf }
 }
 
 function filesOf({ candidateOf, repository: { root, textOf } }: PolicyStore, candidate: number): SideFiles {

@@ -14,6 +14,7 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import { versionsOf } from '#policies/needs/deployed-objects'
 import { type GroupedRepository, isUnplaced } from '#sources/policies/group-pieces'
 import type { TreePair } from '#sources/policies/pair-trees'
+import { digestOf } from '#sources/render-cache'
 import { isTemplate } from '#sources/repository/apply-gitops'
 import { isWithin } from '#sources/repository/boundary'
 import { settingsFileName } from '#sources/repository/settings'
@@ -60,7 +61,7 @@ export async function changedTemplateFiles(
   head: GroupedRepository,
 ): Promise<readonly Finding[]> {
   const [old = [], next = []] = await Promise.all([base, head].map(({ layout }) => layout && readTemplateFiles(layout)))
-  const keyOf = ({ name, text }: TemplateFile): string => `${name} ${text}`
+  const keyOf = ({ name, text }: TemplateFile): string => digestOf(name, text)
   const names = new Set([...onlyIn(old, next, keyOf), ...onlyIn(next, old, keyOf)].map(({ name }) => name))
   if (names.size === 0) return []
   const message = `changed, and not read: ${joinWithLimit([...names], 5)}. Render the templates of both versions, and review the results`
@@ -150,7 +151,7 @@ export function changedSettings({ baseSettings }: TreePair): readonly Finding[] 
  */
 export function changedInputs(base: GroupedRepository, head: GroupedRepository): readonly Finding[] {
   const names = [...new Set([...inputsOf(base), ...inputsOf(head)])].filter(
-    (name) => textOf(base, name) !== textOf(head, name),
+    (name) => digestOf(textOf(base, name)) !== digestOf(textOf(head, name)),
   )
   if (names.length === 0) return []
   const message = `changed, and not read as a manifest or as values: ${joinWithLimit(names, 5)}. If a pipeline renders manifests from such a file, review that render`

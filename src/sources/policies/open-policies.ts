@@ -129,7 +129,7 @@ export async function openPolicies(
     async write(edited) {
       const edits = await checkEdits(opened, edited, filesOf)
       const read = textsOf([...views.values()])
-      if (edits.size > 0) rejectChangedFiles(read, [...edits.keys()])
+      if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
       await opened.rejectChanges(read)
       if (edits.size === 0) return
       writeFiles(given, new Map([...edits].map(([path, text]) => [relative(given, path), text])))
@@ -173,7 +173,8 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
   const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
-  const plain = await readPolicyFiles(given, mayRead, isSkipped).then(
+  const isBase = tree !== undefined && base === undefined
+  const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase).then(
     (files) => {
       const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))
       return { files: new Map(kept.filter(([key]) => key !== decisionsFile)), hasExcluded: kept.length < files.size }
