@@ -8,6 +8,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { inNamespace, isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { join, relative, resolve } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Marks, markOfPiece, supersededPieces } from './applied-marks'
@@ -120,7 +121,7 @@ function splitByCluster(
 function locationOf(pieces: readonly [Piece, ...Piece[]], root: string): string {
   const [{ definedIn, slots }] = pieces
   const start = definedIn ?? slots[0]?.directory ?? root
-  const paths = pieces.flatMap(({ by }) => (by?.path === undefined || by.path === '.' ? [] : join(root, by.path)))
+  const paths = pieces.flatMap(({ by }) => (by?.path === undefined || by.path === '.' ? [] : pathIn(root, by.path)))
   return paths.find((path) => isWithin(path, start)) ?? start
 }
 
@@ -197,7 +198,7 @@ export function namesService(
   const part = new RegExp(`namespace\\W{1,6}${namespace}(?![\\w-])`, 'i')
   const files = [
     ...(values ? [...values.files, ...values.own] : slots.flatMap(filesOf)),
-    ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),
+    ...(by?.release?.valueFiles ?? []).map((file) => pathIn(root, file)),
   ]
   const texts = [...files.map(textOf), JSON.stringify([by?.release, by?.overlays])].map((text = '') =>
     text.replaceAll(/\.Values(?:\.\w+)+/g, ''),
@@ -227,7 +228,7 @@ export function takesAnyNamespace({ root, directory }: GroupedRepository, { by, 
     by?.path !== undefined &&
     by.namespace === undefined &&
     relative(root, directory) !== '' &&
-    relative(join(root, by.path), directory) === '' &&
+    relative(pathIn(root, by.path), directory) === '' &&
     slots.every(({ kind, namespace }) => kind === 'plain' && namespace === undefined) &&
     objects.every((one) => one.kind === 'Namespace' || isNetworkPolicy(one))
   )
