@@ -56,10 +56,6 @@ function correctCase(directory: string, path: string): string {
   return names.join('/')
 }
 
-export function isMisspelled(directory: string, path: string): boolean {
-  return correctSpelling(directory, path) !== path
-}
-
 /** True if the path is a file whose name has this letter case. */
 export function isExactFile(path: string): boolean {
   return isFile(path) && nameOnDisk(dirname(path), basename(path)) === basename(path)

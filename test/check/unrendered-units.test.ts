@@ -43,7 +43,6 @@ test.each<[string, Files]>([
   ['a kustomization with a policy', brokenKustomization(policy)],
   ['a kustomization with an absent resource', { 'app/kustomization.yaml': 'resources: [absent.yaml]\n' }],
   ['a kustomization that is not valid YAML', { 'app/kustomization.yaml': 'resources: [\n' }],
-  ['a remote chart in the namespace', remoteRelease('shop')],
 ])('%s makes the result unknown', async (_, files) => {
   expect(await evaluateWith(files)).toBe(3)
 })
@@ -52,7 +51,7 @@ test.each<[string, Files]>([
   ['a chart without a policy', brokenChart('app', workload)],
   ['a kustomization without a policy', brokenKustomization(workload)],
   ['an example', brokenChart('examples/app', policy)],
-  ['a remote chart in another namespace', remoteRelease('cache')],
+  ['a remote chart', remoteRelease('shop')],
 ])('%s leaves the result definite', async (_, files) => {
   expect(await evaluateWith(files)).toBe(0)
 })

@@ -18,7 +18,7 @@ import { isRenderedAsWritten } from '#policies/files/rendering'
 import { dirname, join, relative } from '#system/paths'
 import { decodeLeniently } from '../decode-text'
 import { isDirectory } from '../optional-files'
-import { isExactFile, isMisspelled } from '../path-spelling'
+import { isExactFile, pathIn } from '../path-spelling'
 import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isWithin } from '../repository/boundary'
 import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '../repository/find-units'
@@ -28,6 +28,7 @@ import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
 import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
+import { needsDownload } from '../repository/unrendered-gaps'
 import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
@@ -97,7 +98,9 @@ export type Traced = Pick<TracedRepository, 'writtenTargets'> & {
 
 const maxSlots = 5000
 
-export const ownDirectoryOf = (root: string): string => join(root, 'portolan-policies')
+const ownDirectoryName = 'portolan-policies'
+
+export const ownDirectoryOf = (root: string): string => join(root, ownDirectoryName)
 
 type Tracer = Pick<Traced, 'textOf'> & {
   readonly layout: RepositoryLayout
@@ -178,7 +181,7 @@ function pieceOf(
       ),
   )
   const unrendered = parts.flatMap((part) =>
-    'reason' in part ? { reason: part.reason, digest: part.digest, isRemote: 'hosts' in part || 'pull' in part } : [],
+    'reason' in part ? { reason: part.reason, digest: part.digest, isRemote: needsDownload(part) } : [],
   )
   const unreadable = units
     .flatMap(({ text }) => text.findings)
@@ -213,7 +216,7 @@ function readOwnPieces(
 ): readonly OwnPiece[] {
   const namesIn = (path: string): readonly string[] =>
     layout.boundary.contains(path) && isDirectory(path) ? readdirSync(path) : []
-  return namesIn(ownDirectoryOf(root)).flatMap((entry) => {
+  return namesIn(pathIn(root, ownDirectoryName)).flatMap((entry) => {
     const directory = join(ownDirectoryOf(root), entry)
     const files = namesIn(directory)
       .map((name) => join(directory, name))
@@ -275,8 +278,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
   const plain: string[] = []
   const components = by?.overlays?.flatMap((overlay) => overlay.components) ?? []
   for (const path of [...paths, ...components]
-    .filter((name) => by === undefined || !isMisspelled(boundary.directory, name))
-    .map((name) => join(boundary.directory, name))
+    .map((name) => pathIn(boundary.directory, name))
     .filter(boundary.contains)) {
     if (isFile(path)) {
       plain.push(path)
@@ -284,7 +286,7 @@ function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Sl
     }
     const [file, directory] = [layout.fileAt(path), join(path, 'templates')]
     if (file !== undefined) walk(file, layout.localContentsOf(file).kustomizations, [])
-    else if (isExactFile(join(path, 'Chart.yaml')))
+    else if (isFile(pathIn(path, 'Chart.yaml')))
       slots.push({
         kind: 'chart',
         directory: path,

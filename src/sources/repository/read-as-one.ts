@@ -58,7 +58,7 @@ export async function readAsSingleUnit(directory: string, options: ReadOptions):
       ...(main?.text.gaps ?? []),
       ...(main?.templateGaps ?? []),
       ...gapsOfTemplateFiles(templates),
-      ...(await gapsOfUnrendered(repository, main)),
+      ...(await gapsOfUnrendered(repository)),
       ...unread,
     ],
   }

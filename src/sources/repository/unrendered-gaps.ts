@@ -1,50 +1,42 @@
 /** Finds the units that were not rendered and can have policies. Those policies can change the result of any query. */
 
+import { existsSync } from 'node:fs'
 import type { Gap } from '#objects/model/gap'
 import { mayHavePolicy } from '#policies/files/policy-manifest'
 import { isFile } from '../optional-files'
 import { pathIn } from '../path-spelling'
-import {
-  type Delivery,
-  isSideline,
-  type RepositoryLayout,
-  type SkippedUnit,
-  type TracedRepository,
-  type Unit,
-} from './find-units'
+import { type Delivery, isSideline, type RepositoryLayout, type SkippedUnit, type TracedRepository } from './find-units'
 import { readSmallFile } from './read-kustomizations'
 import { findValueFiles, listBelow } from './render-chart'
 
-/** `used` is the unit that stands for the cluster. Tests and examples are not deployed beside it. */
-export async function gapsOfUnrendered(
-  { deliveries, layout }: TracedRepository,
-  used: Unit | undefined,
-): Promise<readonly Gap[]> {
+/** Tests and examples are not deployed beside the other units. As in a review, a remote source only gets a warning. */
+export async function gapsOfUnrendered({ deliveries, layout }: TracedRepository): Promise<readonly Gap[]> {
   const main = deliveries.filter(({ entry }) => !isSideline(entry))
   const gaps: Gap[] = []
-  for (const delivery of main.length > 0 ? main : deliveries) {
-    // As in a review, a chart from elsewhere is assumed to stay in the namespace of its release.
-    const namespace = delivery.by?.path === undefined ? delivery.by?.namespace : undefined
+  for (const delivery of main.length > 0 ? main : deliveries)
     for (const part of delivery.parts) {
-      if ('text' in part) {
-        const missing = (part.omitted ?? []).filter((one) => one.releases !== undefined && used?.omitted?.includes(one))
-        gaps.push(...missing.map((one) => gapOf(one, namespace)))
-      } else if (!isFailedSample(part, delivery, deliveries) && (await mayDeployPolicy(part, delivery, layout)))
-        gaps.push(gapOf(part, namespace))
+      if ('text' in part || needsDownload(part) || !isInRepository(delivery, layout)) continue
+      if (!isFailedSample(part, delivery, deliveries) && (await mayDeployPolicy(part, delivery, layout)))
+        gaps.push(gapOf(part))
     }
-  }
   return gaps
 }
 
-function gapOf({ name, reason, hosts }: SkippedUnit, namespace: string | undefined): Gap {
+export function needsDownload(unit: SkippedUnit): boolean {
+  return 'hosts' in unit || 'pull' in unit
+}
+
+function isInRepository({ by, paths }: Delivery, { boundary }: RepositoryLayout): boolean {
+  return by?.blocker === undefined && paths.some((name) => existsSync(pathIn(boundary.directory, name)))
+}
+
+function gapOf({ name, reason }: SkippedUnit): Gap {
   return {
     reason: 'unsupported',
     isTemplate: true,
     kind: 'NetworkPolicy',
-    ...(namespace !== undefined && { namespace }),
     message: `${name === '.' ? 'the directory' : name} can have policies, and is not rendered`,
-    hint:
-      hosts === undefined ? `make it render, or list it under exclude in .portolan.yaml (${reason})` : 'add --download',
+    hint: `make it render, or list it under exclude in .portolan.yaml (${reason})`,
   }
 }
 
@@ -75,9 +67,8 @@ async function mayDeployPolicy(
   for (const file of [...given, ...findValueFiles(by?.release, boundary).found])
     texts.push(boundary.contains(file) ? await readSmallFile(file) : undefined)
   // An archive and UTF-16 have null bytes.
-  return (
-    paths.length === 0 ||
-    texts.some((text) => text === undefined || text.includes('\0') || mayHavePolicy(text) || leadsElsewhere.test(text))
+  return texts.some(
+    (text) => text === undefined || text.includes('\0') || mayHavePolicy(text) || leadsElsewhere.test(text),
   )
 }
 
