@@ -51,3 +51,53 @@ test('a trial in another namespace does not let a new workload pass', async () =
   )
   expect([code, items]).toMatchObject([3, [{ kind: 'unseen', title: expect.stringContaining('oven') }]])
 })
+
+describe('the decisions of a base that two overlays share', () => {
+  const change = './new/overlays/prod --base ./old/overlays/prod'
+
+  /** `old` and `new` are equal repositories, with these decisions in `file`. */
+  function withOverlays(decisions: string, file = 'base/portolan-decisions.txt') {
+    const copy = copyOfCase('kiln')
+    for (const tree of ['old', 'new']) {
+      mkdirSync(copy.path(`${tree}/.git`), { recursive: true })
+      copy.write(`${tree}/base/kustomization.yaml`, 'resources: [policies.yaml]\n')
+      copy.write(`${tree}/base/policies.yaml`, copy.read('closed/policies.yaml'))
+      for (const overlay of ['prod', 'staging']) {
+        copy.write(`${tree}/overlays/${overlay}/kustomization.yaml`, 'resources: [../../base]\n')
+        copy.write(`${tree}/overlays/${overlay}/portolan-decisions.txt`, '')
+      }
+      copy.write(`${tree}/${file}`, `${decisions}\n`)
+    }
+    return copy
+  }
+  const printer = 'kiln/glaze → 172.22.5.9:631'
+
+  test.each([
+    [`deny 980ed889 ${printer}`, 'base', 'connection-admitted'],
+    [`deny ${printer}`, 'base', 'guarantee-violated'],
+    [`deny ${printer}`, '.', 'guarantee-violated'],
+  ])('"%s" in %s fails a change of one overlay', async (line, directory, expected) => {
+    const { review, read, write } = withOverlays(line, `${directory}/portolan-decisions.txt`)
+    write('new/overlays/prod/printers.yaml', read('range/printers.yaml'))
+    write('new/overlays/prod/kustomization.yaml', 'resources: [../../base, printers.yaml]\n')
+    const { code, items } = await review(`${change} ${inputs}`)
+    expect([code, items.map((item) => item.code)]).toEqual([1, expect.arrayContaining([expected])])
+  })
+
+  test.each([
+    ['overlays/prod', false],
+    ['base', true],
+    ['overlays/staging', true],
+  ])('a connection that is retired in %s is still an item: %s', async (directory, isListed) => {
+    const line = `retire 980ed889 2099-01-01T00:00:00Z ${printer}`
+    const { review } = withOverlays(line, `${directory}/portolan-decisions.txt`)
+    const { titles, err } = await review(`./new/overlays/prod -n kiln ${inputs}`)
+    expect([err, titles.includes(`denied ${printer}`)]).toEqual(['', isListed])
+  })
+
+  test('a misnamed file gets a warning', async () => {
+    const { review } = withOverlays(`deny ${printer}`, 'base/portolan_decisions.txt')
+    const { findings } = await review(`./new/overlays/prod -n kiln ${inputs}`)
+    expect(findings.map(({ code }) => code)).toContain('review.misnamed-decisions')
+  })
+})

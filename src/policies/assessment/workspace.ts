@@ -3,8 +3,9 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { closedCluster } from '#policies/decisions/closed-cluster'
 import { type Decisions, decisionsFile, indexDecisions, rootDecisionsKey } from '#policies/decisions/decisions'
-import { parseDecisions } from '#policies/decisions/decisions-text'
+import { type DecisionsFile, parseDecisions } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
@@ -22,6 +23,8 @@ export type NamespaceInput = {
   readonly rootDecisions?: NamespaceInput['decisions'] | undefined
   /** The decisions files below the directory, wherever the policies are. Those of another cluster's overlay are `isForeign`. */
   readonly allDecisions?: readonly { readonly file: NamespaceInput['decisions']; readonly isForeign: boolean }[]
+  /** The decisions files of the bases and parent directories that the deployment uses. Other clusters can share them. */
+  readonly inheritedDecisions?: readonly NamespaceInput['decisions'][]
   /** The paths of the files that are probably meant as decisions, and are not read. */
   readonly misnamedDecisions?: readonly string[]
   /** Set if these files also supply the policies of the namespaces that have no input of their own. */
@@ -67,12 +70,29 @@ export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['de
 )
 
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
-  return decisionsOfFiles(decisionFilesOf([...workspace.values()]))
+  const inputs = [...workspace.values()]
+  const own = decisionFilesOf(inputs)
+  const ownPaths = new Set(own.map(({ path }) => path))
+  const inherited = [...new Set(inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions))]
+    .filter(({ path }) => !ownPaths.has(path))
+    .map((file) => forEveryCluster(parseDecisionsOf(file)))
+  return joinDecisions([...inherited, ...own.map(parseDecisionsOf)])
 }
 
-/** Returns everything that the files decide. Every command reads its decisions through this. */
+/**
+ * Returns the decisions of a shared file that hold in every cluster.
+ * An accepted risk and a retired connection depend on the record of one cluster, so each cluster decides them itself.
+ */
+function forEveryCluster(file: DecisionsFile): DecisionsFile {
+  return { ...file, decisions: file.decisions.filter(({ verb, id }) => verb === 'deny' || id === closedCluster.id) }
+}
+
+/** Returns everything that the files decide. */
 export function decisionsOfFiles(texts: readonly NamespaceInput['decisions'][]): Decisions {
-  const files = texts.map(parseDecisionsOf)
+  return joinDecisions(texts.map(parseDecisionsOf))
+}
+
+function joinDecisions(files: readonly DecisionsFile[]): Decisions {
   return indexDecisions(
     files.flatMap(({ decisions }) => decisions),
     files.flatMap(({ asked }) => asked),

@@ -2,13 +2,9 @@
 
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { parseDecisionsOf } from '#policies/assessment/workspace'
+import { closedCluster } from '#policies/decisions/closed-cluster'
 import { printDecision } from '#policies/decisions/decisions-text'
-import {
-  closedCluster,
-  isClusterClosed,
-  type NamespaceOpen,
-  openNamespaceItems,
-} from '#policies/items/codes/namespace-open'
+import { isClusterClosed, type NamespaceOpen, openNamespaceItems } from '#policies/items/codes/namespace-open'
 import type { ListedItem } from '#policies/items/item'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { type DecisionLine, editDecisions, joinPaths } from '#policies/plans/edit-workspace'

@@ -32,7 +32,7 @@ import type { Ambiguity } from './doubt-choice'
 import { withoutPruned } from './drop-pruned'
 import { type DecisionsFinder, openDecisions } from './find-decisions'
 import { findRoot, isUntrusted } from './find-root'
-import { type GroupedRepository, groupPieces, type NamespaceScope } from './group-pieces'
+import { type GroupedRepository, groupPieces, holds, type NamespaceScope } from './group-pieces'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
 import { renderNamespace } from './render-namespace'
@@ -201,8 +201,14 @@ function readView(
   if ('rendering' in found) {
     const stored = withRoot(opened.decisions.nearest(found.places, repository.root))
     const { files, homes } = found.rendering
+    const holding = repository.entryPoints
+      .filter(({ isRelated, isSample }) => isRelated && !isSample)
+      .flatMap(({ pieces }) => pieces.filter((piece) => holds(repository, piece, scope)))
+    const inherited = opened.decisions.inheritedBy([...found.pieces, ...holding], found.foreignDirectories)
     return {
       ...common,
+      inheritedDecisions: inherited.files,
+      misnamedDecisions: [...new Set([...common.misnamedDecisions, ...inherited.misnamed])],
       files,
       ...stored,
       allDecisions: opened.decisions.all(found.foreignDirectories),

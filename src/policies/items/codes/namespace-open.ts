@@ -3,7 +3,8 @@
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import type { Decision, Decisions } from '#policies/decisions/decisions'
+import { closedCluster } from '#policies/decisions/closed-cluster'
+import type { Decisions } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
 import { withoutNumbers } from '#policies/record/compare-labels'
 import { labelsText } from '#policies/record/required-labels'
@@ -16,13 +17,6 @@ export type NamespaceOpen = {
   readonly namespaces: readonly string[]
   /** Set if they replace each other, so that an acceptance covers the next ones too. */
   readonly isFamily: boolean
-}
-
-/** Remembers `--start all`. It is an acceptance, so that an older release can still read the file. */
-export const closedCluster: Decision = {
-  verb: 'accept',
-  id: itemId('open', '', 'start all'),
-  subject: '--start all: a new namespace is an item until it is closed or accepted',
 }
 
 export function isClusterClosed({ acceptances }: Decisions): boolean {
