@@ -31,6 +31,8 @@ export type ApplyPlan = {
   readonly isApplied: boolean
   /** The namespaces whose files differ from the cluster, and must wait until their review is READY. */
   readonly waiting: readonly string[]
+  /** Those of `waiting` that this review does not judge, so that its status says nothing about their files. */
+  readonly unreviewed: readonly string[]
   /** The namespaces that are ready, and have no commands here because the list would be long. */
   readonly others: readonly string[]
   /** Applies the files, so that they are enforced at once. */

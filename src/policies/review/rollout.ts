@@ -99,6 +99,11 @@ export function isOnlyAddition(assessed: Assessed): boolean {
   const closed = closedToday(assessed)
   if (closed.length === 0 || directions.some((one) => hasDefaultDeny(assessed, one) !== closed.includes(one)))
     return false
+  return keepsAllAccess(assessed)
+}
+
+/** Whether applying the files of a namespace in the usual order takes no access away. */
+export function keepsAllAccess(assessed: Assessed): boolean {
   if (assessed.parsed.doubts.length > 0 || rolloutOrderOf(assessed).everyPod !== 'last') return false
   for (const { isOpened } of accessChanges({ ...assessed, ...assessed.todayWithoutTrials }, assessed))
     if (!isOpened) return false

@@ -13,7 +13,8 @@ function listed(start: string, names: readonly string[], limit = 3): readonly st
   return names.length === 0 ? [] : [`${start} ${joinWithLimit([...new Set(names)], limit)}.`]
 }
 
-function wordDifferences({ due, leftOut, isApplied, waiting }: ApplyPlan): readonly string[] {
+function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: ApplyPlan): readonly string[] {
+  const notReady = waiting.filter((namespace) => !unreviewed.includes(namespace))
   const namesOf = (isWanted: (policy: LeftOutPolicy) => boolean): readonly string[] =>
     leftOut.filter(isWanted).map(({ policy }) => policy)
   const differences = [
@@ -34,9 +35,13 @@ function wordDifferences({ due, leftOut, isApplied, waiting }: ApplyPlan): reado
       'Applied by an unknown owner, so each connection must work with and without it:',
       namesOf(({ isDropped }) => !isDropped),
     ),
-    ...(waiting.length === 0
+    ...(notReady.length === 0
       ? []
-      : [`Do not apply the files of ${joinWithLimit(waiting, 3)} until the review is READY.`]),
+      : [`Do not apply the files of ${joinWithLimit(notReady, 3)} until the review is READY.`]),
+    ...unreviewed.map(
+      (namespace) =>
+        `The files of ${namespace} have other changes too. Review them with -n ${namespace} before you apply them.`,
+    ),
   ]
   return isApplied && differences.length === 0 ? ['It has the policies of the files.'] : differences
 }

@@ -1,6 +1,7 @@
 /** Adds to a review what only a front end knows: the paths of its files, and how to deploy them. */
 
 import { recordOf } from '#base/json'
+import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -9,11 +10,13 @@ import { decisionsFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { deletedFile, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { subjectOf } from '#policies/needs/need'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
-import { isOnlyAddition } from '#policies/review/rollout'
+import { isOnlyAddition, keepsAllAccess } from '#policies/review/rollout'
+import { blockedOf } from '#policies/standing/blocked'
 import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
 import { filenameOption } from './apply-commands'
@@ -59,8 +62,8 @@ export function planApply(setting: ApplySetting): PlannedApply {
   }))
   const shown = all.filter(({ report }) => !review.isCluster || report.affectsStatus || report.written.length > 0)
   // A decision can also edit the other end of a connection.
-  const otherEnds = [...review.paths.keys()].filter(
-    (name) => !review.reports.some(({ namespace }) => namespace === name),
+  const otherEnds = [...new Set([...review.paths.keys(), ...awaitingRepair(review)])].filter(
+    (name) => !shown.some(({ report }) => report.namespace === name),
   )
   const steps = [
     ...otherEnds.flatMap((name) => stepOfEdit(setting, name)),
@@ -73,13 +76,15 @@ export function planApply(setting: ApplySetting): PlannedApply {
   // While any namespace has open items, the others are not offered for closing beside them.
   const offered = isReady || setting.isWide ? due : due.filter(({ report }) => report.rollout?.isClosing !== true)
   const commands = commandsOfDirectory(setting, offered) ?? commandsOfEach(setting, offered)
+  const waiting = steps.flatMap(({ report, described }) => (described === undefined ? report.namespace : []))
   return {
     deployments: new Map(all.map(({ report, described }) => [report.namespace, described.deployment])),
     plan: {
       due: offered.map(({ described }) => described.deployment),
       leftOut: shown.flatMap(({ report }) => report.leftOut),
       isApplied: !review.isCluster && steps.length > 0 && steps.every(({ described }) => described) && due.length === 0,
-      waiting: steps.flatMap(({ report, described }) => (described === undefined ? report.namespace : [])),
+      waiting,
+      unreviewed: waiting.filter((name) => !isJudged(review, name)),
       opens: offered.flatMap(({ report }) => report.rollout?.protectedWorkloads ?? []),
       ...commands,
       others: [...commands.others, ...due.flatMap((step) => (offered.includes(step) ? [] : step.report.namespace))],
@@ -87,12 +92,30 @@ export function planApply(setting: ApplySetting): PlannedApply {
   }
 }
 
+/** The namespaces whose applied policies block a connection that the files allow, as after a repair that is not applied yet. */
+const awaitingRepair = memoize(({ outcome, reports }: ClusterReview): ReadonlySet<string> => {
+  const { clusterNeeds, standingOf, today, workspace } = outcome.assessment
+  const needs = new Set(reports.flatMap(({ namespace }) => clusterNeeds.byNamespace.get(namespace) ?? []))
+  const blocking = [...needs].flatMap((need) => {
+    const blocked = blockedOf(today, need)
+    if (blocked === undefined || standingOf(need) !== 'allowed') return []
+    return blocked.denials.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? [])
+  })
+  return new Set(blocking.filter((name) => workspace.has(name) && !workspace.get(name)?.isApplied))
+})
+
+function isJudged({ outcome: { assessment, assumed } }: ClusterReview, namespace: string): boolean {
+  return assessment.judged.has(namespace) || assumed.has(namespace)
+}
+
 function editedFilesOf({ store, review }: ApplySetting, namespace: string): OpenedNamespace {
   const view = store.filesOf(namespace)
   return { ...view, files: review.workspace.get(namespace)?.files ?? view.files }
 }
 
-function onlyAdds({ outcome: { assessment, assumed, items } }: ClusterReview, namespace: string): boolean {
+function onlyAdds(review: ClusterReview, namespace: string): boolean {
+  const { assessment, assumed, items } = review.outcome
+  if (!isJudged(review, namespace)) return keepsAllAccess(viewOf(assessment, namespace))
   return (
     !assumed.has(namespace) &&
     !items.some((item) => item.namespace === namespace && item.kind === 'open' && item.parts.length > 0) &&
@@ -111,26 +134,26 @@ function stepOf(setting: ApplySetting, step: DueStep & { readonly report: Namesp
 }
 
 /**
- * Returns what is safe to apply of the edits in a namespace.
+ * Returns what is safe to apply of the edits in a namespace, including an earlier repair.
  * An edit that only adds access can be applied at once, unless the files have other changes that the cluster lacks.
  */
 function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplyStep[] {
   const { review, store, cluster, flags } = setting
   const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => !path.endsWith(decisionsFile))
-  if (paths.length === 0) return []
+  if (paths.length === 0 && !awaitingRepair(review).has(namespace)) return []
   const view = editedFilesOf(setting, namespace)
   const parsed = parseInput(namespace, store.filesOf(namespace))
   // Portolan's own directory is applied alone, so the other files do not matter to an edit there.
-  const separate = view.pieces.find(({ isOwn, entry }) => isOwn && paths.every((path) => isWithin(entry, path)))
+  const separate = view.pieces.find(
+    ({ isOwn, entry }) => isOwn && paths.length > 0 && paths.every((path) => isWithin(entry, path)),
+  )
   const earlier = unappliedPolicies(cluster, parsed, namespace).filter(
     (name) => separate === undefined || isWithin(separate.entry, parsed.manifests.get(name)?.origin.file ?? ''),
   )
-  if (earlier.length > 0 && !onlyAdds(review, namespace)) return [{ report: { namespace } }]
-  const report = {
-    namespace,
-    leftOut: [],
-    unapplied: unappliedPolicies(cluster, parseInput(namespace, view), namespace),
-  }
+  const unapplied = unappliedPolicies(cluster, parseInput(namespace, view), namespace)
+  if (paths.length === 0 && unapplied.length === 0) return []
+  if (unapplied.length > 0 && earlier.length > 0 && !onlyAdds(review, namespace)) return [{ report: { namespace } }]
+  const report = { namespace, leftOut: [], unapplied }
   return [
     {
       report,
@@ -163,7 +186,10 @@ function trialOf({ directory, flags, review }: ApplySetting, namespaces: readonl
 function commandsOfEach(setting: ApplySetting, due: readonly DueStep[]): PlanCommands {
   const byHand = due.filter(({ described }) => described.steps.length > 0)
   const distinct = new Set(byHand.map(({ described }) => described.steps.join()))
-  const listed = setting.isWide || distinct.size <= maxNamespaces ? byHand : byHand.slice(0, 1)
+  // An outage lasts until each of its repairs is applied, so a short list keeps them all.
+  const repairs = byHand.filter(({ report }) => awaitingRepair(setting.review).has(report.namespace))
+  const shortList = repairs.length > 0 ? repairs : byHand.slice(0, 1)
+  const listed = setting.isWide || distinct.size <= maxNamespaces ? byHand : shortList
   const others = byHand.filter((step) => !listed.includes(step))
   const offered = due.filter((step) => !others.includes(step))
   const closing = closingOf(offered)
