@@ -137,6 +137,12 @@ export function prefixOf(peer: PeerMatch | undefined): Prefix | undefined {
   return peer?.kind === 'addresses' ? peer.cidr : cilium?.kind === 'prefix' ? cilium.prefix : undefined
 }
 
+/** The address range of a peer. Unlike `prefixOf`, this includes a /0 that Cilium compiles to its world identity. */
+export function addressRangeOf(peer: PeerMatch): Prefix | undefined {
+  const cilium = peer.kind === 'own' ? ciliumPeerOf(peer) : undefined
+  return cilium?.kind === 'labels' ? cilium.cidr : prefixOf(peer)
+}
+
 export function distinct(parts: readonly RulePart[]): readonly RulePart[] {
   return [...new Map(parts.map((part) => [keyOfPart(part), part])).values()]
 }

@@ -23,7 +23,7 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { ClassifiedUse, Judging } from '#policies/standing/judging'
 import type { RulePart } from './item'
-import { allowingRules, keyOfPart, partsOf, peerParts, prefixOf, strangerOf } from './rule-parts'
+import { addressRangeOf, allowingRules, keyOfPart, partsOf, peerParts, prefixOf, strangerOf } from './rule-parts'
 import { selectsEveryPod } from './rule-titles'
 
 /** The peers of a rule that names nobody in particular. Released ids hash these words. */
@@ -180,7 +180,7 @@ function findCrowd(
   if (rule.peers === 'any') return { crowd: 'everyone', peers: [], peerTitle: 'everyone', isInternet: false }
   const { policyIndex } = view
   const { peers: all } = rule
-  const { crowds, privateMembers } = samplesOf(view)
+  const { crowds, privateIpv4, privateIpv6 } = samplesOf(view)
   const admits = (peer: PeerMatch, member: EndpointClass): boolean =>
     (member.kind !== 'pod' || member.ip !== undefined || prefixOf(peer) === undefined) &&
     matchPeer(policyIndex, peer, member) === 'yes'
@@ -193,7 +193,11 @@ function findCrowd(
   if (first === undefined) return undefined
   const isEveryone = first === crowds[0] && admitted.some(({ name }) => name !== 'any pod')
   const crowd = isEveryone ? 'everyone' : first.name
-  const isInternet = (crowd === 'any address' || crowd === 'any IPv6 address') && !privateMembers.some(isAdmitted)
+  // Cilium's 0.0.0.0/0 selects the world identity. That includes an IPv6 sample only in a cluster that has no IPv6.
+  const ipv6Peers = all.filter((peer) => addressRangeOf(peer)?.ip.family !== 'ipv4')
+  const admitsPrivate =
+    privateIpv4.some(isAdmitted) || privateIpv6.some((member) => ipv6Peers.some((peer) => admits(peer, member)))
+  const isInternet = (crowd === 'any address' || crowd === 'any IPv6 address') && !admitsPrivate
   const covering = coveringPeers(rule)
   const peers = all.filter(
     (peer) => covering.includes(peer) || admitted.some(({ members }) => members.some((one) => admits(peer, one))),
@@ -203,7 +207,8 @@ function findCrowd(
 
 type Samples = {
   readonly crowds: readonly { readonly name: Crowd; readonly members: readonly EndpointClass[] }[]
-  readonly privateMembers: readonly EndpointClass[]
+  readonly privateIpv4: readonly EndpointClass[]
+  readonly privateIpv6: readonly EndpointClass[]
 }
 
 /** Addresses from all over the public space of each IP family. They are only evaluated. */
@@ -227,7 +232,8 @@ const samplesOf = memoize((view: Pick<Assessed, 'evaluator' | 'unlabeledPod' | '
       { name: 'any IPv6 address', members: addressClasses(policyIndex, publicSamples.ipv6) },
       { name: 'any pod', members: addressedPodsOf(evaluator) },
     ],
-    privateMembers: addressClasses(policyIndex, [...privateAddresses, 'fd00::1']),
+    privateIpv4: addressClasses(policyIndex, privateAddresses),
+    privateIpv6: addressClasses(policyIndex, ['fd00::1']),
   }
 })
 

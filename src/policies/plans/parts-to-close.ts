@@ -3,7 +3,7 @@
 import { type Ip, parseIp } from '#base/ip'
 import { addressBitsOf, containsIp, hostPrefix, type Prefix } from '#base/prefix'
 import type { Item, RulePart } from '#policies/items/item'
-import { prefixOf } from '#policies/items/rule-parts'
+import { addressRangeOf } from '#policies/items/rule-parts'
 import { type End, isGuessed } from '#policies/needs/need'
 
 /** With `except`, the part stays, and loses only these addresses. */
@@ -13,8 +13,8 @@ export function partsToClose(item: Item): readonly ClosedPart[] {
   const addresses = item.connections.flatMap(({ source, target }) => [source, target].flatMap(addressOf))
   if (!isAboutExactPeers(item) || addresses.length === 0) return item.parts
   return item.parts.map((part) => {
-    const range = rangeOf(part)
-    const inside = range === undefined ? [] : addresses.filter((ip) => containsIp(range, ip))
+    const ranges = rangesOf(part)
+    const inside = addresses.filter((ip) => ranges.some((range) => containsIp(range, ip)))
     return inside.length === 0 ? part : { ...part, except: inside.map(hostPrefix) }
   })
 }
@@ -30,11 +30,11 @@ function addressOf({ owner, key }: End): readonly Ip[] {
   return ip === undefined ? [] : [ip]
 }
 
-/** The range of a peer that has several addresses, and that can have an `except` list. */
-function rangeOf({ policy, path }: RulePart): Prefix | undefined {
-  if (!/\.(?:from|to|fromCIDRSet|toCIDRSet)\[\d+\](?:\.\w+)*$/.test(path)) return undefined
+/** The ranges of a peer that has several addresses, and that can have an `except` list. Older Cilium versions compile it to many. */
+function rangesOf({ policy, path }: RulePart): readonly Prefix[] {
+  if (!/\.(?:from|to|fromCIDRSet|toCIDRSet)\[\d+\](?:\.\w+)*$/.test(path)) return []
   const peers = policy.rules.flatMap((rule) => (rule.peers === 'any' ? [] : rule.peers))
   return peers
-    .flatMap((peer) => (peer.path === path && prefixOf(peer)) || [])
-    .find(({ ip, length }) => length < addressBitsOf(ip.family))
+    .flatMap((peer) => (peer.path === path && addressRangeOf(peer)) || [])
+    .filter(({ ip, length }) => length < addressBitsOf(ip.family))
 }

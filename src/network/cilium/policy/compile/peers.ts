@@ -111,7 +111,7 @@ export function cidrSetPeers(
   const inside = ciliumPeerMatch(path, { kind: 'prefix', prefix: cidr, except }, title)
   if (cidr.length > 0) return [inside]
   const selector = worldSelector(cidr, settings, ciliumSupports(settings.version, 'cidrSetChecksFamily'))
-  const policyIndex = ciliumPeerMatch(path, { kind: 'labels', selector, except }, title)
+  const policyIndex = ciliumPeerMatch(path, { kind: 'labels', selector, except, ...cidrInUse(cidr, settings) }, title)
   return settings.cidrMatchesNodes && except.length > 0 ? [policyIndex, inside] : [policyIndex]
 }
 
@@ -129,7 +129,17 @@ function prefixPeers(
 ): readonly PeerMatch[] {
   if (prefix === undefined) return []
   if (prefix.length > 0) return [ciliumPeerMatch(path, { kind: 'prefix', prefix }, title)]
-  return [ciliumPeerMatch(path, { kind: 'labels', selector: worldSelector(prefix, settings, true) })]
+  return [
+    ciliumPeerMatch(path, {
+      kind: 'labels',
+      selector: worldSelector(prefix, settings, true),
+      ...cidrInUse(prefix, settings),
+    }),
+  ]
+}
+
+function cidrInUse(cidr: Prefix, { isDualStack, family = cidr.ip.family }: CiliumSettings): { readonly cidr?: Prefix } {
+  return isDualStack || family === cidr.ip.family ? { cidr } : {}
 }
 
 /** In a single-stack cluster, the /0 of the other family selects a label that no address has. */

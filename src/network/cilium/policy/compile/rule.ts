@@ -23,7 +23,13 @@ export type CiliumSubject = {
 export type CiliumPeer =
   /** The subject's requirements apply only to this kind of peer. */
   | { readonly kind: 'endpoints'; readonly selector: EndpointSelector }
-  | { readonly kind: 'labels'; readonly selector: EndpointSelector; readonly except?: readonly Prefix[] }
+  /** `cidr` is the /0 prefix of the cluster's IP family for which the selector stands. */
+  | {
+      readonly kind: 'labels'
+      readonly selector: EndpointSelector
+      readonly cidr?: Prefix
+      readonly except?: readonly Prefix[]
+    }
   /** Matches the CIDR identities inside the prefix. */
   | { readonly kind: 'prefix'; readonly prefix: Prefix; readonly except?: readonly Prefix[] }
   /** With `needsNoDnsRule`, the platform learns the addresses of the name by itself. */
