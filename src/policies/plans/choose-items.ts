@@ -134,17 +134,30 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
       `--${verb} ${id}: ${item.title} is ${item.situation.kind === 'connection-waiting' ? 'waiting' : item.kind}, ${others ? `so it takes ${others}` : 'and no decision changes that'}`,
     )
   }
+  if (earlier === undefined ? isDone(review, { verb, id }) : earlier.verb === (verb === 'allow' ? 'accept' : verb))
+    return undefined
+  throw missingItemError(review, verb, id)
+}
+
+/** True for a decision that was made before, and has no line under its id. */
+function isDone(review: Listing, { verb, id }: ChosenId): boolean {
+  if (verb !== 'allow') return verb === 'deny' && isDeniedGroup(review, id)
+  return [...review.assessment.judged].some(
+    (name) => isUnseenItemId(name, id) || id === missingDefaultDeny(name, []).id,
+  )
+}
+
+/** Returns the error for an id that has no item. It names the stored decision that has ended the item, if there is one. */
+export function missingItemError({ assessment }: Listing, verb: AnswerVerb, id: string): Error {
+  const { decisions, judged, namespaces } = assessment
+  const earlier = earlierDecision(assessment, id)
   if (earlier !== undefined) {
-    if (earlier.verb === (verb === 'allow' ? 'accept' : verb)) return undefined
-    const places = review.assessment.decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
-    throw badRequest(
+    const places = decisions.all.flatMap((one) => (one.id === earlier.id ? one.place : []))
+    return badRequest(
       `${places.join(' and ')}: --${verb} ${id} conflicts with "${earlier.verb} ${earlier.id}"; delete that line first`,
     )
   }
-  const { judged, namespaces } = review.assessment
-  const isDone = [...judged].some((name) => isUnseenItemId(name, id) || id === missingDefaultDeny(name, []).id)
-  if ((verb === 'allow' && isDone) || (verb === 'deny' && isDeniedGroup(review, id))) return undefined
-  throw badRequest(
+  return badRequest(
     judged.size < namespaces.size
       ? `--${verb} ${id}: no started namespace has this item; start its namespace with --start or -n, or to undo a decision, find its id in portolan-decisions.txt or beside its rule`
       : `--${verb} ${id}: no item has this id; run the review without decisions to list them`,

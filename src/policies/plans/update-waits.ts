@@ -10,7 +10,7 @@ import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { choiceVerbs } from '#policies/items/choices'
 import { canWait, hasId, type ListedItem } from '#policies/items/item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
-import { type Choices, reasonsOf } from './choose-items'
+import { type Choices, missingItemError, reasonsOf } from './choose-items'
 import { subjectOfNeed } from './decision-lines'
 import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
 import { findAllowedItem, findDecidedItem, type Listing, needOfId } from './find-item'
@@ -30,8 +30,7 @@ export function withAskedAllowed<Given extends Choices>(choices: Given): Given {
 /** Returns the item of an id that was given to `--ask`. It throws if that cannot wait. */
 export function askedItem(review: Listing, id: string): ListedItem {
   const item = findDecidedItem(review, id) ?? findAllowedItem(review, id)
-  if (item === undefined)
-    throw badRequest(`--ask ${id}: no item has this id; run the review without decisions to list them`)
+  if (item === undefined) throw missingItemError(review, 'ask', id)
   if (canWait(item) || item.situation.kind === 'connection-waiting') return item
   throw badRequest(
     `--ask ${id}: only the narrow rule of a connection can wait for its owner, so ${item.title} takes its listed flags`,
