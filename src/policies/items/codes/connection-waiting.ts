@@ -20,7 +20,7 @@ import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
 import { allowingRules, keyOfPart, partsOf, rulesToClose } from '../rule-parts'
 import { teamOf, teamsOf } from '../teams'
-import { wideRulesOf } from '../wide-rules'
+import { type WideRule, wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
 import { deniedItem, internetChoiceOf, isPinnedToPublicAddresses } from './connection-denied'
 
@@ -125,7 +125,9 @@ function waitingItem(
     isStoredAtOneEnd: ofTeam !== undefined,
     accepts: [],
   }
-  return isPinned ? { ...item, alternative: { ...internetChoiceOf(item), adds: 'lasting' } } : item
+  if (!isPinned) return item
+  const hasInternetRule = connections.every((one) => wideRulesMatching(view, one).some(({ isInternet }) => isInternet))
+  return { ...item, alternative: { ...internetChoiceOf(item), ...(!hasInternetRule && { adds: 'lasting' }) } }
 }
 
 function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned: boolean): readonly Risk[] {
@@ -133,11 +135,15 @@ function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned
   return isPinned ? [{ kind: 'address-can-change' }] : []
 }
 
-function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
+function wideRulesMatching(view: Assessed, need: Need): readonly WideRule[] {
   const rules = allowingRules(view, need, ownDirections(view, need)).flatMap(({ matched }) =>
     matched.map(({ rule }) => rule),
   )
-  const titles = wideRulesOf(view).flatMap(({ rule, peerTitle }) => (rules.includes(rule) && peerTitle) || [])
+  return wideRulesOf(view).filter(({ rule }) => rules.includes(rule))
+}
+
+function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
+  const titles = wideRulesMatching(view, need).flatMap(({ peerTitle }) => peerTitle || [])
   return [...new Set(titles)].map((peers) => ({ kind: 'admits-peers', peers, includesPods: false }))
 }
 
