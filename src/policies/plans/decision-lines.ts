@@ -105,7 +105,8 @@ function acceptancesOf(after: Pick<ClusterAssessment, 'verdictOf'>, item: Listed
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
     // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
-    if (item.alternative) return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
+    if (item.alternative && item.kind !== 'unseen')
+      return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
     if (item.kind !== 'unseen' || kind !== 'unknown' || item.adds === 'later') return []
     return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
   })

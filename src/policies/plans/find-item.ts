@@ -19,6 +19,7 @@ import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
+import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { type ClusterNeeds, homeOf, isGuessed, type Need, ownersOf } from '#policies/needs/need'
@@ -128,6 +129,13 @@ const furtherOffersOf = memoize(({ items }: Listing): readonly ListedItem[] =>
 const deniedNeedsOf = memoize((view: Assessed) => needsWith(view, 'denied'))
 const admittedItemsOf = memoize(admittedItems)
 
+const uncertainNeedsOf = memoize((view: Assessed) =>
+  view.needs.filter((need) => isUncertainAddress(view, need) && !isDeniedByUser(view, need)),
+)
+
+/** The choices that the calls to bare addresses had before a rule for a DNS name made their verdict unknown. */
+const uncertainOffersOf = memoize((view: Assessed) => deniedItems(view, uncertainNeedsOf(view)).flatMap(offersOf))
+
 /**
  * Lists the baseline items as if no pattern were stated.
  * One command can decide a baseline, and also state the pattern that ends its offer.
@@ -156,10 +164,12 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
     const connections = open.connections.filter((one) => idsOfNeed(one, 'open').includes(id))
     if (connections.length > 0) return { ...open, id, connections }
   }
+  if (need !== undefined && uncertainNeedsOf(assessed).includes(need)) return deniedItem(assessed, alone(need))
   const unknown = needsWith(assessed, 'unknown').find(
     (one) => one === need || idsOfNeed(one, 'unseen', assessed.verdictOf(one).change, assessed.judged).includes(id),
   )
-  return unknown && unknownItem(assessed, [unknown], assessed.verdictOf(unknown).why ?? '')
+  if (unknown === undefined) return withId(uncertainOffersOf(assessed), id)
+  return unknownItem(assessed, [unknown], assessed.verdictOf(unknown).why ?? '')
 }
 
 /** The item that a need was before it was allowed, with the rules that allow it now. */

@@ -48,6 +48,7 @@ import {
   tunnelRisks,
   unusualAdmitted,
 } from '../side-effects'
+import { isUncertainAddress } from '../uncertain-addresses'
 
 export type ConnectionDenied = { readonly kind: 'connection-denied' }
 
@@ -154,7 +155,7 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
   // A monitor whose targets are all blocked looks like a scan too.
   const canAllow =
     (!isScan || needs.every(hasOnlyFailed) || !needs.some(hasOnlyFailed)) &&
-    needs.some((need) => canBeAllowed(assessed, need)) &&
+    needs.some((need) => canBeAllowed(assessed, need) || isUncertainAddress(assessed, need)) &&
     !needs.some((need) => guaranteeAgainstRule(assessed, need))
   const isWide = widening !== undefined && !isStandard
   const units = isWide ? unitsOfRange(needs) : undefined

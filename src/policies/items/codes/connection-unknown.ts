@@ -5,13 +5,15 @@ import { joinWithLimit } from '#base/text'
 import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
 import { idOfNeed, itemId } from '#policies/decisions/ids'
-import { type Need, needTitle, portTitle, subjectOf } from '#policies/needs/need'
+import { isPrediction, type Need, needTitle, portTitle, subjectOf } from '#policies/needs/need'
 import type { LaterObstacle } from '#policies/standing/judge-deployed'
 import { choice, type Effect } from '../choices'
 import { evidenceFacts } from '../facts'
-import type { Grouped } from '../group-needs'
-import type { Item } from '../item'
+import { alone, type Grouped } from '../group-needs'
+import { type Item, withOnlyId } from '../item'
 import { canBeAllowed, needsWith } from '../listing'
+import { isUncertainAddress } from '../uncertain-addresses'
+import { deniedItem } from './connection-denied'
 
 /** `reason` comes from the policy engine's model, or from the reader of the record. */
 export type ConnectionUnknown = {
@@ -24,7 +26,21 @@ export type ConnectionUnknown = {
 /** One item for each reason why needs cannot be evaluated. */
 export function unknownItems(assessed: Assessed): readonly Item<ConnectionUnknown>[] {
   const byReason = groupBy(needsWith(assessed, 'unknown'), (need) => assessed.verdictOf(need).why ?? '')
-  return [...byReason].map(([why, needs]) => unknownItem(assessed, needs, why))
+  return [...byReason].map(([why, needs]) => {
+    const alternative = offerOfAddresses(assessed, needs)
+    return { ...unknownItem(assessed, needs, why), ...(alternative && { alternative }) }
+  })
+}
+
+/** Returns the offer to write a rule for each address that a rule for a DNS name leaves uncertain. */
+function offerOfAddresses(assessed: Assessed, needs: readonly Need[]): Item | undefined {
+  const uncertain = needs.filter((need) => !isPrediction(need) && isUncertainAddress(assessed, need))
+  const [first, ...others] = uncertain
+  if (first === undefined) return undefined
+  const item = deniedItem(assessed, { ...alone(first), needs: [first, ...others] })
+  if (others.length === 0) return item
+  const ids = uncertain.map((need) => idOfNeed(need)).sort()
+  return { ...item, ...withOnlyId(itemId('denied', '', `addresses ${ids.join()}`)) }
 }
 
 export function unknownItem(
