@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { finishReview } from '../simulation/finish-review'
 import type { Choice } from '../simulation/review-output'
 import type { Scenario } from '../simulation/scenario'
 import { defaultDenyOf, Session } from '../simulation/session'
@@ -276,4 +277,143 @@ test('a pattern that leaves out a denied address is not blamed for another rule 
   expect(await shop.decide(...choiceOf(shop, 'shop/web → 45.33.32.156:443', 'remove').args)).toBeUndefined()
   expect(shop.attempts.filter(shop.access())).toEqual([])
   expect(shop.review.summary.patterns.allowed).toHaveLength(1)
+})
+
+/** `shop/web` calls a name and two bare addresses on port 443. */
+async function withOutsideCalls(platform: Scenario['platform']) {
+  const shop = await reviewed({
+    platform,
+    hosts: [
+      ...hosts,
+      { id: 'stats', kind: 'outside', name: 'stats.example.com', addresses: ['151.101.9.75'] },
+      { id: 'shell', kind: 'outside', addresses: ['45.33.32.156'] },
+    ],
+    calls: ['stats', 'shell', 'office'].map((server) => call('shop/web', server, 443)),
+  })
+  const { id, choices } = shop.review.items.find(({ title }) => title === 'shop/web → 45.33.32.156:443')
+  return {
+    shop,
+    addressId: id,
+    allowName: choiceOf(shop, 'shop/web → stats.example.com:443', 'allow').args,
+    allowInternet: choices.find(({ effect }) => effect.kind === 'allow-internet').args,
+    working: () => [...new Set(shop.attempts.filter(shop.access()).map(({ server }) => server.id))].sort(),
+  }
+}
+
+test.each(['cilium', 'eks-auto'] as const)(
+  'on %s, an address keeps its choices after a rule for a name',
+  async (platform) => {
+    const { shop, addressId, allowName, allowInternet, working } = await withOutsideCalls(platform)
+    await shop.decide(...allowName)
+    for (const args of [['--allow', addressId], ['--ask', addressId], allowInternet])
+      await shop.undoAfter(async () => {
+        expect(await shop.decide(...args)).toBeUndefined()
+        expect(working()).toEqual(['shell', 'stats'])
+      })
+  },
+)
+
+test('the item of uncertain addresses has one choice that accepts them, and one that writes their rules', async () => {
+  const { shop, allowName, working } = await withOutsideCalls('cilium')
+  await shop.decide(...allowName)
+  const unknown = () => shop.review.items.find(({ code }) => code === 'connection-unknown')
+  const [accepting, writing] = unknown().choices
+  await shop.undoAfter(async () => {
+    await shop.decide(...accepting.args)
+    expect([unknown(), working()]).toEqual([undefined, ['stats']])
+  })
+  await shop.decide(...writing.args)
+  expect([unknown(), working()]).toEqual([undefined, ['office', 'shell', 'stats']])
+})
+
+test.each(['calico', 'cilium'] as const)('on %s, a denied address is left out of the internet', async (platform) => {
+  const { shop, addressId, allowInternet, working } = await withOutsideCalls(platform)
+  await shop.undoAfter(async () => {
+    expect(await shop.decide('--deny', addressId, '--allow', 'shop/web -> internet:443')).toBeUndefined()
+    expect(working()).toEqual(['stats'])
+  })
+  await shop.decide(...allowInternet)
+  expect(await shop.decide('--deny', addressId)).toBeUndefined()
+  expect(working()).toEqual(['stats'])
+  expect(shop.review.summary).toMatchObject({ wide: [{ peer: 'the internet' }] })
+  expect(shop.review.items.map(({ code }) => code)).not.toContain('rule-open')
+})
+
+test('--ask names the denial that it conflicts with', async () => {
+  const { shop, addressId } = await withOutsideCalls('calico')
+  await shop.decide('--deny', addressId)
+  expect(await shop.decide('--ask', addressId)).toContain(`--ask ${addressId} conflicts with "deny ${addressId}"`)
+})
+
+test('answering a wait with the internet does not repeat an existing rule for the internet', async () => {
+  const { shop, addressId, allowInternet } = await withOutsideCalls('calico')
+  await shop.decide(...allowInternet)
+  expect(await shop.decide('--ask', addressId)).toBeUndefined()
+  const before = shop.policies()
+  expect(await shop.decide(...allowInternet)).toBeUndefined()
+  expect([shop.policies(), shop.review.waiting]).toEqual([before, []])
+})
+
+/** A repair has edited `data`, which protects only its database, and the cluster does not have that edit yet. */
+async function withUnappliedRepair() {
+  const ingress = [{ from: [{ podSelector: { matchLabels: { app: 'admin' } } }] }]
+  const policies = [{ ...defaultDenyOf('data'), spec: { podSelector: { matchLabels: db.selector }, ingress } }]
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [web, { ...db, namespace: 'data' }],
+    calls: [{ ...call('shop/web', 'data/db', 5432), days: daysBetween(0, 20) }],
+    policies,
+  })
+  const [, id] = choiceOf(shop, 'shop/web → data/db:5432', 'allow').args
+  shop.writePolicies('policies', [defaultDenyOf('shop')])
+  shop.applied = shop.policies()
+  shop.pass(2)
+  const review = async (...args: string[]) =>
+    (await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, ...args)).out
+  await review('--allow', id)
+  return { shop, id, review }
+}
+
+test('a later review still prints the command that applies a repair in a partly closed namespace', async () => {
+  const { review } = await withUnappliedRepair()
+  expect(await review()).toContain('kubectl apply -n data')
+})
+
+test('a repair that is undone leaves nothing to apply or to hold back', async () => {
+  const { review, id } = await withUnappliedRepair()
+  const out = await review('--deny', id)
+  expect(out).toContain('Wrote')
+  expect(out).not.toMatch(/files of data|apply -n data/)
+})
+
+test('a repair beside a change that takes access away asks for a review of its namespace', async () => {
+  const { shop, review } = await withUnappliedRepair()
+  shop.write(
+    'policies/data/closed.yaml',
+    JSON.stringify({
+      ...defaultDenyOf('data'),
+      metadata: { namespace: 'data', name: 'no-egress' },
+      spec: { podSelector: { matchLabels: db.selector }, policyTypes: ['Egress'] },
+    }),
+  )
+  const out = await review()
+  expect(out).toMatch(/Review\s+them\s+with\s+-n\s+data/)
+  expect(out).not.toContain('kubectl apply -n data')
+})
+
+test('the --since of the hint makes a namespace READY whose flows are all old', async () => {
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [
+      { ...web, kind: 'CronJob', port: undefined },
+      { ...db, namespace: 'data' },
+    ],
+    calls: [
+      { ...call('shop/web', 'data/db', 5432), days: [4] },
+      { ...call('data/db', 'kube-system/kube-dns', 53), days: daysBetween(0, 19) },
+    ],
+    days: 20,
+  })
+  await finishReview(shop, 'items')
+  expect([shop.review.status, shop.since]).toEqual(['ready', expect.any(String)])
 })

@@ -6,7 +6,7 @@ import { byAnyRoute, packetsOf, proxyConnectionsOf, throughService } from './mes
 import { matcherOf } from './patterns'
 import { lookupsOf, nextPodOf } from './probes'
 import { type Guarantee, isNamedBy } from './review-output'
-import { inputs, refute, type Session, Violation } from './session'
+import { refute, type Session, Violation } from './session'
 import { type Connection, connectionOf, type End, existsOn, hasNameRules, podOf } from './world'
 
 const printedConnection = /\S+ → \S+:\d+(?:\/UDP)?/
@@ -54,7 +54,7 @@ export function checkClaims(session: Session): void {
 
 /** Checks the table of the Markdown report that approvers read. */
 export async function checkReport(session: Session): Promise<void> {
-  const { out } = await session.run('policy', 'review', './policies', '-A', ...inputs, '-o', 'markdown')
+  const { out } = await session.run('policy', 'review', './policies', '-A', ...session.inputs, '-o', 'markdown')
   const [table = ''] = /Blocked on purpose[^|]*(?:\|.*\n)+/.exec(out) ?? []
   for (const row of table.replaceAll(/[`\\]/g, '').split('\n')) {
     const [connection] = printedConnection.exec(row) ?? []

@@ -3,7 +3,7 @@ import { analyze } from '#query/library'
 import type { Random } from '../random/random'
 import { deniedConnections } from './check-claims'
 import { byAnyRoute, throughMesh, throughService } from './mesh'
-import { inputs, type Session, Violation } from './session'
+import { type Session, Violation } from './session'
 import { type Connection, type End, hasNameRules, podOf } from './world'
 import { objectsOf, printObjects } from './world-objects'
 
@@ -11,7 +11,16 @@ export async function compareReviews(session: Session, random: Random): Promise<
   const { status, namespaces } = session.review
   const statuses = new Map<string, string>()
   for (const { namespace } of namespaces) {
-    const { out, err } = await session.run('policy', 'review', './policies', '-n', namespace, ...inputs, '-o', 'json')
+    const { out, err } = await session.run(
+      'policy',
+      'review',
+      './policies',
+      '-n',
+      namespace,
+      ...session.inputs,
+      '-o',
+      'json',
+    )
     if (out === '') throw new Violation('namespace-refused', err)
     statuses.set(namespace, JSON.parse(out).status)
   }
@@ -22,6 +31,8 @@ export async function compareReviews(session: Session, random: Random): Promise<
   if (areReady !== (status === 'ready'))
     throw new Violation('namespace-disagrees', `-A is ${status}, and -n gives ${[...statuses].join(' ')}`)
   const [namespace, expected] = random.pickFrom([...statuses])
+  // The library has no counterpart of --since.
+  if (session.since !== undefined) return
   const [manifests, flows] = ['objects.json', 'flows.jsonl'].map((name) => [{ name, text: session.read(name) }])
   const actual = analyze({ manifests }).review({ files: session.files(), namespace, flows }).status
   if (actual !== expected)
@@ -91,6 +102,15 @@ function namesOf({ workload, namespace, name, address }: End): string[] {
 async function isViolatedInSystem(session: Session): Promise<boolean> {
   const { guarantees } = session.review.summary.patterns
   if (!guarantees.some(({ status, pattern }) => status === 'violated' && pattern.includes('kube-system/'))) return false
-  const { out } = await session.run('policy', 'review', './policies', '-n', 'kube-system', ...inputs, '-o', 'json')
+  const { out } = await session.run(
+    'policy',
+    'review',
+    './policies',
+    '-n',
+    'kube-system',
+    ...session.inputs,
+    '-o',
+    'json',
+  )
   return out !== '' && JSON.parse(out).status !== 'ready'
 }

@@ -21,9 +21,21 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
     else if (args.length > 0) {
       const refusal = await makeDecisions(session, decisionsOf(session.review, args), { args })
       if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
-    } else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)
+    } else if (followSinceHint(session)) await session.refresh()
+    else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)
     checkClaims(session)
   }
+}
+
+/** Takes the earliest `--since` that the review suggests for a silent namespace. Returns whether that is a new value. */
+function followSinceHint(session: Session): boolean {
+  const [since] = session.review.namespaces
+    .flatMap(({ findings }) => findings)
+    .flatMap(({ hint = '' }) => /--since (\d\S+Z)/.exec(hint)?.[1] ?? [])
+    .sort()
+  if (since === undefined || since === session.since) return false
+  session.since = since
+  return true
 }
 
 /** Deletes the lines of the guarantees that do not hold, or that stand in the way of an item. Returns whether there were any. */

@@ -5,7 +5,7 @@ import { deniedConnections, forbiddenBy, isGivenUp, recordedConnections } from '
 import type { Allows } from './evaluator'
 import { byAnyRoute } from './mesh'
 import type { Change } from './scenario'
-import { defaultDenyOf, inputs, refute, type Session, Violation } from './session'
+import { defaultDenyOf, refute, type Session, Violation } from './session'
 import { clusterDns, type End, existsOn, type World } from './world'
 import { manifestsOf, namespaceOf, printObjects } from './world-objects'
 
@@ -25,7 +25,7 @@ export async function openPullRequest(session: Session, change: Change, random: 
     './head',
     '--base',
     './base',
-    ...inputs,
+    ...session.inputs,
     '-o',
     'json',
   )

@@ -44,7 +44,10 @@ export type Guarantee = { readonly pattern: string; readonly status: string; rea
 
 export type Review = {
   readonly status: string
-  readonly namespaces: readonly { readonly namespace: string; readonly findings: readonly { code: string }[] }[]
+  readonly namespaces: readonly {
+    readonly namespace: string
+    readonly findings: readonly { code: string; hint?: string }[]
+  }[]
   /** The items of the started namespaces, each once. */
   readonly items: readonly Item[]
   readonly questions: readonly Question[]

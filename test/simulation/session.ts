@@ -44,6 +44,8 @@ export class Session {
   denied: readonly ReviewConnection[] = []
   /** Each tests for connections that the user has given up, which READY therefore does not promise. */
   readonly givenUp: ((connection: Connection) => boolean)[] = []
+  /** The value of `--since`, once the user has followed a hint to pass it. */
+  since: string | undefined
 
   private readonly parsed = new Map<string, Policy[]>()
 
@@ -53,6 +55,11 @@ export class Session {
     mkdirSync(this.path('policies'), { recursive: true })
     this.writePolicies('policies', world.policies)
     this.pass(world.days)
+  }
+
+  /** The flags that give a review its record and its objects. */
+  get inputs(): string[] {
+    return this.since === undefined ? inputs : [...inputs, '--since', this.since]
   }
 
   path(file: string): string {
@@ -145,7 +152,7 @@ export class Session {
       '-A',
       '--start',
       'all',
-      ...inputs,
+      ...this.inputs,
       '-o',
       'json',
       ...args,
