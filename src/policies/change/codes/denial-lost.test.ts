@@ -12,7 +12,8 @@ test('a change that hides a decisions file above DIR fails, unless it deletes th
     write(`${side}/app/policies.yaml`, read('closed/policies.yaml'))
     write(`${side}/portolan-decisions.txt`, read('closed/portolan-decisions.txt'))
   }
-  write('new/app/portolan-decisions.txt', '# None yet.\n')
+  // A plain directory reads no decisions above it.
+  write('new/app/kustomization.yaml', 'resources: [policies.yaml]\n')
   const command = `./new/app --base ./old/app ${inputs}`
   expect(await review(command)).toMatchObject({ code: 1, items: [{ code: 'denial-lost', choices: [] }] })
   write('new/portolan-decisions.txt', '# None any more.\n')
