@@ -28,7 +28,7 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
       namesOf(({ isPruned }) => isPruned),
     ),
     ...listed(
-      'No longer in the files, and nothing prunes it, so delete it from the cluster:',
+      'No longer in the files, and nothing prunes it. Unless it is in an excluded path or another directory, delete it from the cluster:',
       namesOf(({ isDropped, isPruned }) => isDropped && !isPruned),
     ),
     ...listed(
