@@ -14,7 +14,7 @@ import {
   namesService,
   searchableTextOf,
 } from './group-pieces'
-import type { FailedSource } from './list-unrendered'
+import type { FailedSource, RenderFailure } from './list-unrendered'
 import type { Piece } from './trace-policies'
 
 const settings = 'under values in .portolan.yaml'
@@ -34,7 +34,6 @@ type Rendered = {
   readonly failed: readonly FailedSource[]
 }
 
-type RenderFailure = Piece['failures'][number]
 type Values = NonNullable<Piece['values']>
 
 /**

@@ -18,7 +18,7 @@ import type { DeploymentSelection } from './choose-deployments'
 import { type GroupedRepository, holds, type NamespaceScope, place, searchableTextOf } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
-type RenderFailure = Piece['failures'][number]
+export type RenderFailure = Piece['failures'][number]
 
 export type FailedSource = { readonly piece: Piece; readonly failure: RenderFailure }
 
