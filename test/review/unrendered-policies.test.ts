@@ -128,3 +128,43 @@ spec: {path: ${path}, prune: true, sourceRef: {kind: GitRepository, name: flux-s
   write('base/clusters/shop.yaml', flux('./shop'))
   expect(await review('--base', './base')).toMatchObject({ code: 3, codes: ['source-unread'] })
 })
+
+test('a chart that nothing installs is named, and only its change is unknown', async () => {
+  const { print } = await repositoryWith({
+    'platform/Chart.yaml': chart,
+    'platform/templates/lock.yaml': policyIn('{{ include "platform.namespace" . }}'),
+  })
+  removeTools()
+  expect(await print()).toMatchObject({ code: 0, out: expect.stringMatching(/not read[^:]*:\s+platform/) })
+  expect((await print('--base', './base')).code).toBe(3)
+})
+
+const inputs = ['-A', '--from', './cluster.yaml', '--flows', './flows.jsonl']
+const policyOfApi = 'policies/shop/shop.api-deployment.networkpolicy.yaml'
+
+test('a source that fails on both sides does not excuse a deletion in a plain directory', async () => {
+  const { run, path, copyPolicies } = await repositoryWith({
+    'extra/kustomization.yaml': 'namespace: shop\nresources: [lock.yaml, absent.yaml]\n',
+    'extra/lock.yaml': policyIn('shop'),
+  })
+  copyPolicies('base')
+  rmSync(path(policyOfApi))
+  expect((await run('policy', 'review', './policies/shop', '--base', './base/shop', ...inputs)).code).toBe(1)
+})
+
+test('a directory of Applications stands for the paths that they deploy', async () => {
+  const { run, path, copyPolicies } = await repositoryWith({
+    'clusters/prod/shop.yaml': `apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: shop, namespace: argocd}
+spec:
+  source: {repoURL: 'https://git.example.com/cluster.git', path: shop}
+  destination: {server: 'https://kubernetes.default.svc', namespace: shop}
+`,
+  })
+  const review = (...words: string[]) => run('policy', 'review', './policies/clusters/prod', ...inputs, ...words)
+  expect(await review()).toMatchObject({ code: 0, out: expect.stringMatching(/^READY/) })
+  copyPolicies('base')
+  rmSync(path(policyOfApi))
+  expect((await review('--base', './base/clusters/prod')).code).toBe(1)
+})

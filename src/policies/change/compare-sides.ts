@@ -69,14 +69,15 @@ const keyOfWait = ({ id, since }: Difference['changedWaits'][number]): string =>
  * It has an item of its own.
  */
 function unrenderedPolicies(base: ChangeSide, head: ChangeSide): ReadonlyMap<string, Policy> {
+  const failedBefore = new Set(base.unread.map(({ failure }) => failure?.key))
   const isUnrendered = ([name, { meta }]: readonly [string, Policy]): boolean =>
     head.unread.some((source) => source.name === name) ||
     head.unread.some(
       ({ namespace, failure, hasPolicyFile }) =>
         failure !== undefined &&
         [namespace, ''].includes(meta.namespace) &&
-        // The policies of a plain directory have no keys.
-        (base.sourceKeys.get(name)?.includes(failure.key) ?? hasPolicyFile),
+        // The policies of a plain directory have no keys. Only a new failure can hide them.
+        (base.sourceKeys.get(name)?.includes(failure.key) ?? (hasPolicyFile && !failedBefore.has(failure.key))),
     )
   return new Map([...policiesByName(base.policies)].filter(isUnrendered))
 }

@@ -27,7 +27,7 @@ export type EntryPoint = {
   readonly isOmitted: boolean
   readonly isSample: boolean
   readonly isPlain: boolean
-  /** Whether it uses a file of the directory. */
+  /** Whether it uses a file of the directory, or a file of the directory defines its deployer. */
   readonly isRelated: boolean
 }
 
@@ -110,7 +110,10 @@ function splitByCluster(
     isDeclared: !isSample && targets.length > 0 && cluster !== undefined,
     isOmitted: false,
     isPlain: pieces.every((piece) => piece.by === undefined && !isRendered(piece)),
-    isRelated: pieces.some(({ slots }) => slots.some(isInDirectory)),
+    isRelated: pieces.some(
+      ({ slots, definedIn }) =>
+        slots.some(isInDirectory) || (definedIn !== undefined && isWithin(directory, definedIn)),
+    ),
   }))
 }
 

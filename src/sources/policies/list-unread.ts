@@ -16,7 +16,7 @@ import type { Piece } from './trace-policies'
 export function listUnread(
   repository: GroupedRepository,
   pieces: readonly Piece[],
-  { failed, templates }: UnrenderedSources,
+  { failed, unreleased, templates }: UnrenderedSources,
   scope: NamespaceScope,
 ): readonly UnreadSource[] {
   const ofPieces = [...pieces, ...failed.map(({ piece }) => piece)].flatMap((piece) => [
@@ -24,7 +24,11 @@ export function listUnread(
     ...unknownValues(repository, piece),
     ...piece.objects.flatMap((object) => templateOf(object, scope) ?? []),
   ])
-  const all = [...ofPieces, ...templates.map(({ source }) => source)]
+  const all = [
+    ...unreleased.map(({ piece, failure }) => sourceOfFailure(repository, piece, failure)),
+    ...ofPieces,
+    ...templates.map(({ source }) => source),
+  ]
   return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
 }
 

@@ -26,6 +26,8 @@ export type UnrenderedSources = {
   readonly failed: readonly FailedSource[]
   /** The failed sources whose policies are for other namespaces. */
   readonly failedElsewhere: readonly FailedSource[]
+  /** The failed charts that nothing is known to install. They are named, and only a change to one is unknown. */
+  readonly unreleased: readonly FailedSource[]
   readonly templates: readonly PolicyTemplate[]
 }
 
@@ -46,19 +48,26 @@ export function listUnrendered(
   )
   const concernsNamespace = (source: FailedSource): boolean =>
     holds(repository, source.piece, scope) ||
-    policyTextsOf(repository, source).some(
-      ({ text, slot }) =>
-        hasClusterWidePolicy(text) ||
-        (slot?.namespace === undefined && namespacesWrittenIn(text).some((name) => mayBe(name, scope))),
-    )
+    (!isUnreleasedChart(source) &&
+      policyTextsOf(repository, source).some(
+        ({ text, slot }) =>
+          hasClusterWidePolicy(text) ||
+          (slot?.namespace === undefined && namespacesWrittenIn(text).some((name) => mayBe(name, scope))),
+      ))
+  const others = failed.filter((source) => !concernsNamespace(source))
   return {
     failed: failed.filter(concernsNamespace),
-    failedElsewhere: failed.filter((source) => !concernsNamespace(source)),
+    failedElsewhere: others.filter((source) => !isUnreleasedChart(source)),
+    unreleased: others.filter(isUnreleasedChart),
     templates: [
       ...pieces.flatMap((piece) => policiesWithVariables(repository, piece, scope)),
       ...templateFilesOf(repository, scope),
     ],
   }
+}
+
+function isUnreleasedChart({ piece }: FailedSource): boolean {
+  return piece.values !== undefined && piece.installed === undefined
 }
 
 /** True if the failed source is in the repository. A remote chart is not. */
