@@ -30,6 +30,11 @@ spec: {chart: {spec: {chart: cache, sourceRef: {kind: HelmRepository, name: char
 `,
 })
 
+const withVariable = (namespace: string): Files => ({
+  ...remoteRelease('cache'),
+  'extra.yaml': policy.replace('shop', namespace).replace('{}', `{matchLabels: {app: "\${APP}"}}`),
+})
+
 function evaluateWith(files: Files) {
   const { write, evaluate } = statedCluster(shop)
   write('policies/other.yaml', deployment('shop/other'))
@@ -43,6 +48,7 @@ test.each<[string, Files]>([
   ['a kustomization with a policy', brokenKustomization(policy)],
   ['a kustomization with an absent resource', { 'app/kustomization.yaml': 'resources: [absent.yaml]\n' }],
   ['a kustomization that is not valid YAML', { 'app/kustomization.yaml': 'resources: [\n' }],
+  ['a policy with a variable', withVariable('shop')],
 ])('%s makes the result unknown', async (_, files) => {
   expect(await evaluateWith(files)).toBe(3)
 })
@@ -52,6 +58,7 @@ test.each<[string, Files]>([
   ['a kustomization without a policy', brokenKustomization(workload)],
   ['an example', brokenChart('examples/app', policy)],
   ['a remote chart', remoteRelease('shop')],
+  ['a policy of another namespace with a variable', withVariable('cache')],
 ])('%s leaves the result definite', async (_, files) => {
   expect(await evaluateWith(files)).toBe(0)
 })

@@ -5,6 +5,8 @@ import { getOrAdd } from '#base/get-or-add'
 import { isRecord } from '#base/json'
 import { kindTable } from '#objects/manifests/kind-table'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { Gap } from '#objects/model/gap'
+import { isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { sourceFinding } from '../findings'
 import { digestOf } from '../render-cache'
 import type { Unit } from './find-units'
@@ -70,6 +72,21 @@ export function withoutTemplates(unit: Unit): Unit {
     ...unit,
     text: { ...unit.text, value, findings: [...unit.text.findings, ...notes] },
     templates: [...(unit.templates ?? []), ...unread],
+    templateGaps: [...(unit.templateGaps ?? []), ...[...templates].filter(isNetworkPolicy).map(gapOfPolicy)],
+  }
+}
+
+/** A policy with a variable can change any result in its namespace, or anywhere if the variable is in the namespace. */
+function gapOfPolicy(policy: RawObject): Gap {
+  const namespace = namespaceOf(policy) ?? ''
+  return {
+    reason: 'unsupported',
+    isTemplate: true,
+    kind: policy.kind,
+    ...(/^[a-z\d-]+$/.test(namespace) && { namespace }),
+    origin: policy.origin,
+    message: `${keyOfObject(policy)} has a variable without a value`,
+    hint: 'substitute the variables, and pass the result instead',
   }
 }
 
