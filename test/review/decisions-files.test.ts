@@ -1,4 +1,4 @@
-import { cpSync, mkdirSync } from 'node:fs'
+import { cpSync, mkdirSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 
@@ -93,6 +93,28 @@ describe('the decisions of a base that two overlays share', () => {
     const { review } = withOverlays(line, `${directory}/portolan-decisions.txt`)
     const { titles, err } = await review(`./new/overlays/prod -n kiln ${inputs}`)
     expect([err, titles.includes(`denied ${printer}`)]).toEqual(['', isListed])
+  })
+
+  test('an exception of one overlay goes to a new file, and leaves the guarantee of the other', async () => {
+    const guarantee = 'deny kiln/glaze -> 172.22.5.0/24'
+    const { review, read, path } = withOverlays(guarantee, 'portolan-decisions.txt')
+    for (const overlay of ['prod', 'staging']) rmSync(path(`new/overlays/${overlay}/portolan-decisions.txt`))
+    const before = await review(`./new/overlays/prod -n kiln ${inputs}`)
+    await review(`./new/overlays/staging -n kiln ${inputs}`, '--allow', printer)
+    expect(read('new/overlays/staging/portolan-decisions.txt')).toContain('allow kiln/glaze -> 172.22.5.9')
+    expect(read('new/portolan-decisions.txt')).toBe(`${guarantee}\n`)
+    expect(await review(`./new/overlays/prod -n kiln ${inputs}`)).toEqual(before)
+  })
+
+  test('what a shared file has retired stays retired when an overlay gets its own file', async () => {
+    const line = `retire 980ed889 2099-01-01T00:00:00Z ${printer}`
+    const { review, read, path } = withOverlays(line, 'portolan-decisions.txt')
+    rmSync(path('new/overlays/prod/portolan-decisions.txt'))
+    for (const decision of [[], ['--deny', 'kiln/glaze -> 192.0.2.1'], []]) {
+      const { titles, err } = await review(`./new/overlays/prod -n kiln ${inputs}`, ...decision)
+      expect([err, titles.includes(`denied ${printer}`)]).toEqual(['', false])
+    }
+    expect(read('new/overlays/prod/portolan-decisions.txt')).toContain(line)
   })
 
   test('a misnamed file gets a warning', async () => {

@@ -1,12 +1,13 @@
 /** Finds the decisions files of a review: all that count, and the one in which a namespace stores new decisions. */
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { badArgument } from '#base/failure'
+import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { isOnlyShared } from '#policies/assessment/locate-decisions'
-import type { NamespaceInput } from '#policies/assessment/workspace'
+import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
 import { decisionsFile, isDecisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
+import { addDecisionLines, parseDecisions } from '#policies/decisions/decisions-text'
 import { basename, dirname, join, relative, resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isDirectory } from '../optional-files'
@@ -20,13 +21,24 @@ import { isFile, type Piece } from './trace-policies'
 type File = NamespaceInput['decisions']
 
 export type DecisionsFinder = {
-  /** The nearest file that exists, or else the first of `places`. The search goes up to `limit`, and then to `fallbacks`. */
-  readonly nearest: (places: readonly string[], limit: string, fallbacks?: readonly string[]) => File
+  /** The file that gets new decisions: the nearest one that exists and is not shared, or else a new one. */
+  readonly nearest: (search: DecisionsSearch) => File
   readonly all: (foreignDirectories: readonly string[]) => NonNullable<NamespaceInput['allDecisions']>
   readonly atRoot: () => File
+  /** True for a file that does not exist yet, although it can have a text. */
+  readonly isDraft: (file: File) => boolean
   readonly misnamed: readonly string[]
   /** The files in and above the directories that these pieces read, such as the base of an overlay. */
   readonly inheritedBy: (pieces: readonly Piece[], foreignDirectories: readonly string[]) => InheritedFiles
+}
+
+/** The search starts with `places`, goes up to `limit`, and ends with `fallbacks`. */
+type DecisionsSearch = {
+  readonly places: readonly string[]
+  readonly limit: string
+  readonly fallbacks?: readonly string[]
+  /** True if another cluster reads the decisions of a directory. */
+  readonly isShared?: (directory: string) => boolean
 }
 
 type InheritedFiles = { readonly files: readonly File[]; readonly misnamed: readonly string[] }
@@ -52,6 +64,7 @@ export async function openDecisions(
   const rootPath = join(directory, decisionsFile)
   const isHome = (path: string): boolean =>
     isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), below.length))
+  const drafts = new Map<string, File>()
   const listings = new Map<string, readonly string[]>()
   const listIn = (folder: string): readonly string[] =>
     getOrAdd(listings, folder, () =>
@@ -64,14 +77,19 @@ export async function openDecisions(
         .filter((path) => !foreignDirectories.some((one) => isWithin(one, dirname(path))))
       return { files: paths.filter(isDecisionsFile).map(read), misnamed: paths.filter(isMisnamedDecisionsFile) }
     },
-    atRoot: () => read(rootPath),
+    atRoot: () => drafts.get(rootPath) ?? read(rootPath),
+    isDraft: ({ path }) => drafts.has(path),
     misnamed: ignored.filter((path) => isMisnamedDecisionsFile(path) && isRead(path)),
-    nearest(places, limit, fallbacks = []) {
+    nearest({ places, limit, fallbacks = [], isShared = () => false }) {
       const above = parentsOf(resolve(places[0] ?? ''))
         .filter((one) => isWithin(limit, one))
         .map((one) => join(root, relative(root, one)))
       const candidates = [...places, ...above, directory, ...fallbacks].map((one) => join(one, decisionsFile))
-      return read(candidates.find(isHome) ?? candidates[0] ?? '')
+      const own = candidates.filter((path) => !isShared(dirname(path)))
+      const nearest = candidates.find(isHome)
+      const home = read(own.find(isHome) ?? own[0] ?? nearest ?? candidates[0] ?? '')
+      if (home.text !== undefined || nearest === undefined) return home
+      return getOrAdd(drafts, home.path, () => draftFrom(read(nearest), home.path))
     },
     all: (foreignDirectories) =>
       getOrAdd(lists, foreignDirectories.join('\n'), () =>
@@ -83,9 +101,25 @@ export async function openDecisions(
   }
 }
 
+/**
+ * Returns the first text of a cluster's own file.
+ * A shared file applies in full until then, so the new one starts with the lines that it would not inherit.
+ */
+function draftFrom(shared: File, path: string): File {
+  // A mistake must be reported with the path of the file that has it.
+  const isValid = undefinedOnError(() => parseDecisionsOf(shared)) !== undefined
+  const rows = isValid ? (shared.text ?? '').split(/\r\n?|\n/) : []
+  const lines = rows.filter((row) => {
+    const { decisions, directions } = parseDecisions(row, shared.path)
+    return directions.size > 0 || decisions.some(({ verb }) => verb !== 'deny')
+  })
+  return { path, text: lines.length === 0 ? undefined : addDecisionLines(undefined, lines) }
+}
+
 /** The absolute paths of the directories that a piece reads, and of their parents. */
-const directoriesOf = memoize(({ slots }: Piece): readonly string[] => {
+const directoriesOf = memoize(({ slots, definedIn }: Piece): readonly string[] => {
   const own = new Set(slots.flatMap(({ directory, files }) => [directory, ...files.map((file) => dirname(file))]))
+  if (definedIn !== undefined) own.add(dirname(definedIn))
   return [...new Set([...own].flatMap((one) => [resolve(one), ...parentsOf(resolve(one))]))]
 })
 

@@ -1,6 +1,7 @@
 /** Finds the entry points that are alternatives, of which a cluster has only one. */
 
 import { memoize } from '#base/memoize'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import { markOfPiece } from './applied-marks'
 import { type EntryPoint, type GroupedRepository, isUnplaced, type NamespaceScope } from './group-pieces'
@@ -40,9 +41,14 @@ const marksOf = memoize(({ pieces }: EntryPoint) => new Set(pieces.flatMap((piec
 const exclusiveKind =
   /NetworkPolicy$|^(?:Deployment|StatefulSet|DaemonSet|Rollout|CronJob|Job|Kustomization|HelmRelease|Application)$/
 
-const keysOf = memoize(({ pieces }: EntryPoint) => {
-  const objects = pieces.flatMap((piece) => piece.objects)
-  return new Set(objects.filter((one) => exclusiveKind.test(one.kind) && !isUnplaced(one)).map(keyOfObject))
+/** The workloads, policies and deployers of an entry point. A cluster has only one version of each. */
+export function exclusiveObjectsOf({ pieces }: EntryPoint): readonly RawObject[] {
+  return pieces.flatMap(({ objects }) => objects.filter(({ kind }) => exclusiveKind.test(kind)))
+}
+
+export const keysOf = memoize((entry: EntryPoint): ReadonlySet<string> => {
+  const placed = exclusiveObjectsOf(entry).filter((one) => !isUnplaced(one))
+  return new Set(placed.map(keyOfObject))
 })
 
 const overlapsOf = memoize((entry: EntryPoint) =>

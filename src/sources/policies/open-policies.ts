@@ -128,7 +128,7 @@ export async function openPolicies(
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
     async write(edited) {
       const edits = await checkEdits(opened, edited, filesOf)
-      const read = textsOf([...views.values()])
+      const read = textsOf([...views.values()], opened.decisions)
       if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
       await opened.rejectChanges(read)
       if (edits.size === 0) return
@@ -192,14 +192,15 @@ function readView(
 ): OpenedNamespace {
   const { given, repository, plain } = opened
   const { parse } = opened.options
-  const { obstacle } = found
+  const { obstacle, isShared } = found
   const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
   const withRoot = (decisions: NamespaceInput['decisions']): Pick<NamespaceInput, 'decisions' | 'rootDecisions'> => ({
     decisions,
-    rootDecisions: found.foreignDirectories.length === 0 ? opened.decisions.atRoot() : undefined,
+    rootDecisions:
+      found.foreignDirectories.length === 0 && !isShared(repository.directory) ? opened.decisions.atRoot() : undefined,
   })
   if ('rendering' in found) {
-    const stored = withRoot(opened.decisions.nearest(found.places, repository.root))
+    const stored = withRoot(opened.decisions.nearest({ places: found.places, limit: repository.root, isShared }))
     const { files, homes } = found.rendering
     const holding = repository.entryPoints
       .filter(({ isRelated, isSample }) => isRelated && !isSample)
@@ -223,7 +224,9 @@ function readView(
   const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse } }
   const { home, fallbacks } = placesOfDecisions(scope.namespace, input)
   const inDirectory = (folder: string): string => join(given, folder)
-  const stored = withRoot(opened.decisions.nearest([inDirectory(home)], given, fallbacks.map(inDirectory)))
+  const stored = withRoot(
+    opened.decisions.nearest({ places: [inDirectory(home)], limit: given, fallbacks: fallbacks.map(inDirectory) }),
+  )
   return {
     ...input,
     ...stored,
@@ -263,11 +266,11 @@ async function checkEdits(
 }
 
 /** The text that the review has read of each file, by its absolute path. */
-function textsOf(views: readonly OpenedNamespace[]): ReadonlyMap<string, string> {
+function textsOf(views: readonly OpenedNamespace[], { isDraft }: DecisionsFinder): ReadonlyMap<string, string> {
   const texts = new Map<string, string>()
   for (const [files, [{ pathOf }]] of groupBy(views, (view) => view.files))
     for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
   for (const decisions of views.flatMap((view) => [view.decisions, view.rootDecisions ?? view.decisions]))
-    if (decisions.text !== undefined) texts.set(resolve(decisions.path), decisions.text)
+    if (decisions.text !== undefined && !isDraft(decisions)) texts.set(resolve(decisions.path), decisions.text)
   return texts
 }

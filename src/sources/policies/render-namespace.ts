@@ -26,6 +26,7 @@ import { objectsIn } from './compare-with-cluster'
 import { deployedBy, validCluster } from './deployed-objects'
 import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
+import { otherClustersOf, readsBelow } from './find-clusters'
 import { commonKeys } from './find-rivals'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
@@ -43,6 +44,13 @@ type RenderedNamespace = {
   readonly pieces: readonly Piece[]
 }
 
+type OtherClusters = {
+  /** The directories whose decisions do not apply to this cluster. */
+  readonly foreignDirectories: readonly string[]
+  /** True if another cluster reads the decisions of a directory. */
+  readonly isShared: (directory: string) => boolean
+}
+
 type LocatedPolicy = RenderedPolicy & { readonly slot?: Slot | undefined; readonly piece: Piece }
 type SharerOf = (path: string) => string | undefined
 
@@ -50,12 +58,16 @@ type SharerOf = (path: string) => string | undefined
 export function renderNamespace(
   repository: GroupedRepository,
   scope: NamespaceScope,
-): (RenderedNamespace | PlainDirectory) &
-  Omit<ChoiceDoubts, 'doubts'> & { readonly foreignDirectories: readonly string[] } {
+): (RenderedNamespace | PlainDirectory) & Omit<ChoiceDoubts, 'doubts'> & OtherClusters {
   const choice = chooseDeployments(repository, scope)
   const { taken, beside, possible } = choice
   const { doubts, ...ofChoice } = doubtChoice(repository, choice, scope)
-  const limits = { ...ofChoice, foreignDirectories: foreignDirectoriesOf(choice) }
+  const others = otherClustersOf(repository, choice)
+  const limits = {
+    ...ofChoice,
+    foreignDirectories: foreignDirectoriesOf(choice),
+    isShared: (directory: string) => others.some((entry) => readsBelow(entry, directory)),
+  }
   const isHolding = (piece: Piece): boolean => holds(repository, piece, scope)
   const pieces = taken.flatMap((entry) => entry.pieces)
   const holding = pieces.filter(isHolding)
