@@ -6,6 +6,7 @@ import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs
 import { getPriority, setPriority, tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
 import { buildProgram, installPackages, installSystemTools, root, runShown, say } from './setup.mjs'
+import { printTimes } from './test-times.mjs'
 
 const own = new Set([
   '--fast',
@@ -68,6 +69,8 @@ const flags = new Set(given.filter((arg) => own.has(arg)))
 const filters = given.filter((arg) => !own.has(arg))
 const folder = mkdtempSync(join(tmpdir(), 'portolan-test-'))
 process.on('exit', () => rmSync(folder, { recursive: true, force: true }))
+/** A caller that names this file collects the times of several suites in it. */
+process.env.PORTOLAN_TEST_TIMES ??= join(folder, 'times.jsonl')
 
 /** Test files with skipped tests, by the reason in the suite's title. */
 const skippedFiles = new Map()
@@ -80,6 +83,7 @@ const results = await Promise.all(
   chosenRuns().map((run) => (run.isBackground ? runInBackground(run) : runProjects(run))),
 )
 const counts = results.reduce(addCounts, { passed: 0, failed: 0, skipped: 0 })
+if (flags.has('--system')) say(printTimes(process.env.PORTOLAN_TEST_TIMES))
 for (const [reason, files] of skippedFiles) say(`\nSkipped (${reason}):\n  ${[...files].sort().join('\n  ')}`)
 for (const failure of firstFailures) say(`\nFailed: ${failure}`)
 process.exitCode = verdict(counts)
@@ -202,6 +206,7 @@ function vitestCommand({ projects, filters, v8Flags = [] }) {
   const report = join(mkdtempSync(join(folder, 'run-')), 'report.json')
   const output = [
     flags.has('--fast') ? '--reporter=dot' : '--reporter=default',
+    '--reporter=./scripts/test-times.mjs',
     '--reporter=json',
     `--outputFile.json=${report}`,
   ]
