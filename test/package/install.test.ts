@@ -105,6 +105,11 @@ test('the runbooks keep their exports under outputs/', () => {
     expect(resolveExport(`portolan/outputs/${name}`)).toBe(resolveExport(`portolan/runbooks/${name}`))
 })
 
+test('the installed package has the schema of the review', () => {
+  const schema = createRequire(join(project, 'package.json'))('portolan/schemas/review.schema.json')
+  expect(schema).toEqual(readJson('schemas/review.schema.json'))
+})
+
 test('the installed package has the skill, and serves MCP', async () => {
   expect(existsSync(join(project, 'node_modules/portolan/skills/portolan/SKILL.md'))).toBe(true)
   const { call } = await connect(join(project, 'node_modules/.bin/portolan'), ['--from', resolve('samples/shop')])

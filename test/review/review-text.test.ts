@@ -159,6 +159,18 @@ describe('the pull request', () => {
     expect(text).not.toContain('Verified')
   })
 
+  test('has new rules in JSON if its only new rule is wide, and verifies nothing', async () => {
+    await print(...closing)
+    cpSync(path('shop'), path('base'), { recursive: true })
+    writeFileSync(
+      path('shop/wide.yaml'),
+      policy('wide', 'podSelector: {matchLabels: {app: db}}\ningress: [{}]', 'shop'),
+    )
+    const { out } = await review('--base', path('base'), '-o', 'json')
+    expect(JSON.parse(out).summary.hasNewRules).toBe(true)
+    expect(await summary('base')).not.toContain('Verified')
+  })
+
   test('keeps a reason as text in Markdown', async () => {
     await print(...closing, '--reason', '<img src=x> [a](b) `c` | *d*')
     const { out } = await review('--base', path('empty'), '-o', 'md')

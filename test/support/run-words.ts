@@ -11,10 +11,15 @@ export const quietIo: Io = {
   isTerminal: false,
 }
 
-/** `own` overrides parts of the command's environment, such as its input or terminal. */
-export function runWords(
+/** `own` overrides parts of the command's environment, such as its input or terminal. The JSON of a review must match its schema. */
+export async function runWords(
   words: readonly string[],
   own: Partial<Omit<Io, 'out' | 'err'>> = {},
 ): Promise<CapturedOutput> {
-  return captureOutput({ ...quietIo, ...own }, (io) => runPortolan(words, { ...io, ...own }))
+  const output = await captureOutput({ ...quietIo, ...own }, (io) => runPortolan(words, { ...io, ...own }))
+  if (words[0] === 'policy' && words[1] === 'review' && output.out.startsWith('{')) {
+    const { rejectInvalidReview } = await import('./review-schema')
+    rejectInvalidReview(JSON.parse(output.out))
+  }
+  return output
 }

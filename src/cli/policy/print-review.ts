@@ -17,6 +17,7 @@ import type { Block } from '#policies/words/layout'
 import type { Commands } from '#policies/words/next-step'
 import { writeMarkdown } from '#policies/words/write-markdown'
 import { writeTerminal } from '#policies/words/write-terminal'
+import type { ChangeOutput, ClusterOutput, NamespaceOutput } from '#query/review/printed-result'
 import { resultOfChange, resultOfReview } from '#query/review/review-result'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
@@ -61,7 +62,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
   const changes = files === undefined ? [] : listChangedFiles(decided, files.store)
   const pathsIn = (namespace: string): readonly string[] =>
     distinctPaths(changes.filter((change) => !review.isCluster || change.namespace === namespace))
-  const result = isDataFormat(output) && {
+  const result: NamespaceOutput | ClusterOutput | false = isDataFormat(output) && {
     ...resultOfReview(review, ({ namespace }) => {
       const deployment = planned?.deployments.get(namespace)
       return deployment === undefined ? {} : { written: pathsIn(namespace), deployment }
@@ -111,7 +112,7 @@ export function printChange(
   layout: Omit<ChangeLayout, 'isWide'> & { readonly output: string },
 ): ExitCode {
   const { output, written } = layout
-  const result = isDataFormat(output) && { ...resultOfChange(change), written }
+  const result: ChangeOutput | false = isDataFormat(output) && { ...resultOfChange(change), written }
   return printReport(io, { result, findings, status: statuses[change.status] }, output, () =>
     writerOf(io, output)(layOutChange(change, { ...layout, isWide: output === 'wide' })),
   )

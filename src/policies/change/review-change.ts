@@ -125,6 +125,7 @@ export const noChange: ChangeReview = {
     answered: [],
     unmatched: [],
     hasNewRules: false,
+    hasOrdinaryRules: false,
   },
 }
 

@@ -56,8 +56,10 @@ export type ChangeSummary = {
   readonly suspicious: readonly RecordedConnection[]
   /** The new rules that are not wide, and that no recorded or declared connection matches. `isPartlyUsed` marks a range or a wildcard with some. */
   readonly unmatched: readonly { readonly title: string; readonly place: RulePlace; readonly isPartlyUsed?: true }[]
-  /** Some new rule is neither wide, nor a baseline, nor for a suspicious connection. */
+  /** The change adds a peer or a port to the allow rules. */
   readonly hasNewRules: boolean
+  /** Some new rule is neither wide, nor a baseline, nor for a suspicious connection. */
+  readonly hasOrdinaryRules: boolean
 }
 
 type WaitAnswer = 'allowed' | 'blocked' | 'unwanted' | 'unknown'
@@ -117,6 +119,7 @@ export function summarizeChange(change: Change): ChangeSummary {
     suspicious: [...new Set(examined.flatMap(({ suspicious }) => suspicious))].map((need) => describeRecorded(need)),
     unmatched: examined.flatMap(({ unmatched }) => unmatched),
     hasNewRules: examined.some(({ hasNewRules }) => hasNewRules),
+    hasOrdinaryRules: examined.some(({ hasOrdinaryRules }) => hasOrdinaryRules),
   }
 }
 
@@ -166,7 +169,7 @@ const grantsByPolicy = memoize((index: PolicyIndex) => {
   }
 })
 
-type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'hasNewRules'> & {
+type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'hasNewRules' | 'hasOrdinaryRules'> & {
   readonly suspicious: readonly Need[]
 }
 
@@ -186,7 +189,7 @@ function examineRules(
     view,
     (rule) => grantsOfWide(rule).some(isNew) || gainsSubject(before, view, rule.policy),
   )
-  if (added.length === 0) return { wide, unmatched: [], suspicious: [], hasNewRules: false }
+  if (added.length === 0) return { wide, unmatched: [], suspicious: [], hasNewRules: false, hasOrdinaryRules: false }
   const explained = new Set(
     wideRulesOf(view)
       .flatMap(grantsOfWide)
@@ -228,7 +231,8 @@ function examineRules(
       ...(same.some((grant) => usedPorts.has(textOf(view, grant))) && { isPartlyUsed: true }),
     })),
     suspicious,
-    hasNewRules: added.some((grant) => !listed.has(textOf(view, grant)) && !isOfBaseline(view, grant)),
+    hasNewRules: true,
+    hasOrdinaryRules: added.some((grant) => !listed.has(textOf(view, grant)) && !isOfBaseline(view, grant)),
   }
 }
 

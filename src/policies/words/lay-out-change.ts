@@ -39,7 +39,7 @@ export type ChangeLayout = {
 export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonly Block[] {
   // Without a record, every new rule is listed as opened access, and none is verified.
   const change = given.isUnrecorded
-    ? { ...given, summary: { ...given.summary, unmatched: [], hasNewRules: false } }
+    ? { ...given, summary: { ...given.summary, unmatched: [], hasOrdinaryRules: false } }
     : given
   const { status, exposure, items, findings, isUnrecorded = false } = change
   const access = foldAccess(change.access)
@@ -188,7 +188,7 @@ function layOutSummary(
     ...field('Accepted', wordAccepted(summary.accepted, all)),
     ...field(
       'Verified',
-      summary.hasNewRules && summary.unmatched.length === 0 && !access.some(({ isUnexplained }) => isUnexplained)
+      summary.hasOrdinaryRules && summary.unmatched.length === 0 && !access.some(({ isUnexplained }) => isUnexplained)
         ? [wordVerified(summary)]
         : [],
     ),

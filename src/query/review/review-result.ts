@@ -64,7 +64,8 @@ export type ClusterResult = Overview & {
   readonly namespaces: readonly (Omit<NamespaceResult, 'status'> & Pick<Review, 'status'>)[]
 }
 
-export type ChangeResult = Omit<ChangeReview, 'items'> & {
+export type ChangeResult = Omit<ChangeReview, 'items' | 'summary'> & {
+  readonly summary: Omit<ChangeReview['summary'], 'hasOrdinaryRules'>
   readonly items: readonly (ItemResult & Pick<ChangeItem, 'namespace' | 'isAcceptable'>)[]
 }
 
@@ -110,7 +111,8 @@ export function resultOfChange(change: ChangeReview): ChangeResult {
     namespace: item.namespace,
     isAcceptable: item.isAcceptable,
   }))
-  return { ...change, items }
+  const { hasOrdinaryRules: _, ...summary } = change.summary
+  return { ...change, items, summary }
 }
 
 function resultOfItem(item: AnyItem): ItemResult {
