@@ -107,7 +107,7 @@ test('the runbooks keep their exports under outputs/', () => {
 
 test('the installed package has the schema of the review', () => {
   const schema = createRequire(join(project, 'package.json'))('portolan/schemas/review.schema.json')
-  expect(schema).toEqual(readJson('schemas/review.schema.json'))
+  expect(schema).toEqual(JSON.parse(readFileSync('schemas/review.schema.json', 'utf8')))
 })
 
 test('the installed package has the skill, and serves MCP', async () => {
