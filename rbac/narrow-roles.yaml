@@ -17,7 +17,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, istio, amazon-vpc-cni]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, kube-proxy-config, dns-default, rke2-coredns-rke2-coredns, istio, amazon-vpc-cni, antrea-config]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -39,7 +39,7 @@ rules:
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
   - {apiGroups: [gateway.networking.k8s.io], resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, istio, amazon-vpc-cni]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [cilium-config, istio, amazon-vpc-cni, antrea-config]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -62,7 +62,7 @@ rules:
   - {apiGroups: [apps], resources: [deployments, replicasets, daemonsets, statefulsets], verbs: [list]}
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [cilium.io], resources: [ciliumnetworkpolicies, ciliumclusterwidenetworkpolicies, ciliumcidrgroups, ciliumidentities, ciliumendpoints, ciliumnodes, ciliumendpointslices, ciliumegressgatewaypolicies, ciliumlocalredirectpolicies], verbs: [list]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, istio, amazon-vpc-cni, dns-default, rke2-coredns-rke2-coredns]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, istio, amazon-vpc-cni, antrea-config, dns-default, rke2-coredns-rke2-coredns]}
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

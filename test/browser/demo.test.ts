@@ -67,7 +67,9 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   await link(page, 'Traffic').click()
   await link(page, 'Access').click()
   await textOf(page.getByRole('list', { name: 'Servers' }).locator('b')).toBe('search/index')
-  await textOf(page.getByRole('region', { name: 'Guarantees' })).toMatch(/Never marketing\/blog.*Holds/s)
+  await textOf(page.getByRole('region', { name: 'Guarantees' })).toMatch(
+    /Never marketing\/blog.*holds for direct connections/s,
+  )
   await button(page, 'Now').click()
   await textOf(page.getByRole('list', { name: 'Servers' })).toMatch(/internet.*billing\/ledger/s)
   const internet = textOf(page.getByRole('list', { name: 'Servers' }).getByRole('button', { name: /^internet/ }))

@@ -104,7 +104,7 @@ rules:
   # These kinds are for the checks of the network's own health.
   - apiGroups: [""]
     resources: [configmaps]
-    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config, amazon-vpc-cni, istio]
+    resourceNames: [kube-proxy-config, rke2-coredns-rke2-coredns, dns-default, kube-flannel-cfg, canal-config, rke2-canal-config, amazon-vpc-cni, antrea-config, istio]
     verbs: [list, watch]
   - {apiGroups: [""], resources: [events], verbs: [list, watch]}
   - apiGroups: [admissionregistration.k8s.io]

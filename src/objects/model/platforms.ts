@@ -354,7 +354,10 @@ export const agentlessNodeLabels: readonly (readonly [key: string, value: string
 /** kubeadm's names come first in these lists, because most distributions use them. */
 export const dnsLocations = distributions.flatMap(({ dns }) => dns ?? []).reverse()
 export const proxyConfigLocations = distributions.flatMap(({ proxyConfig }) => proxyConfig ?? []).reverse()
-export const policyConfigLocations = distributions.flatMap(({ managedPolicy }) => managedPolicy ?? [])
+export const policyConfigLocations = [
+  ...distributions.flatMap(({ managedPolicy }) => managedPolicy ?? []),
+  { configMap: 'kube-system/antrea-config' },
+]
 
 /** Every ConfigMap that the table names. Those of a plugin can be in any namespace. */
 export const platformConfigMaps: readonly { readonly name: string; readonly namespace?: string }[] = [

@@ -1,5 +1,7 @@
 /** The table of components that enforce policies: their settings, and where they depart from the Kubernetes API. */
+
 import type { NetworkComponent } from './platforms'
+import { policyKindsIn } from './policy-kinds'
 
 /** Each value is the evidence for the deviation. */
 export type PolicyDeviations = {
@@ -32,23 +34,29 @@ export type AgentRules = {
 /** What happens to the connections of a new pod until the agent has programmed its policies. */
 export type NewPodTraffic = 'allowed' | 'dropped' | 'rejected'
 
+/** What an agent needs in order to enforce some of its kinds. */
+export type KindCondition = { readonly kinds: readonly string[] } & (
+  | { readonly needs: 'cilium-setting'; readonly key: string; readonly isOnByDefault: boolean }
+  /** A gate of Antrea's controller that is off by default. */
+  | { readonly needs: 'antrea-gate'; readonly gate: string }
+  | { readonly needs: 'version-from' | 'version-before'; readonly version: readonly [major: number, minor: number] }
+  /** Images before 1.0 had flags in the place of these variants. */
+  | { readonly needs: 'image-variant'; readonly suffix: string }
+  | { readonly needs: 'priority'; readonly max: number }
+)
+
 export type PolicyAgentRow = {
   readonly title: string
   readonly agent: NetworkComponent
   /** The kinds that some release of the agent enforces, in addition to NetworkPolicy. */
   readonly kinds?: readonly string[]
-  /** A kind that Cilium enforces only if its ConfigMap sets `key`. */
-  readonly optInKind?: { readonly kind: string; readonly key: string }
+  readonly conditions?: readonly KindCondition[]
   /** The agent does not enforce if this flag is false. */
   readonly flag?: { readonly name: string; readonly byDefault: 'true' | 'false' }
   /** The agent does not enforce if its ConfigMap has this value. */
   readonly offSetting?: { readonly configMap: string; readonly key: string; readonly value: string }
   /** The agent does not enforce if its image tag is a date (`vYYYYMMDD`) before this one. */
   readonly since?: string
-  /** The agent ignores `kind` if its ConfigMap sets `key` to false. */
-  readonly optOutKind?: { readonly kind: string; readonly key: string }
-  /** Kinds that the agent no longer enforces from this version on. */
-  readonly removedKinds?: { readonly kinds: readonly string[]; readonly version: readonly [number, number, number] }
   /** The agent rejects a denied connection, where the others drop it. */
   readonly rejects?: true
   readonly newPod?: NewPodTraffic
@@ -71,17 +79,41 @@ export const policyAgents: readonly PolicyAgentRow[] = [
   {
     title: 'Cilium',
     agent: 'cilium',
-    kinds: ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy'],
-    optInKind: { kind: 'ClusterNetworkPolicy', key: 'enable-k8s-cluster-network-policy' },
-    optOutKind: { kind: 'NetworkPolicy', key: 'enable-k8s-networkpolicy' },
+    kinds: ['CiliumNetworkPolicy', 'CiliumClusterwideNetworkPolicy', 'ClusterNetworkPolicy'],
+    conditions: [
+      { kinds: ['NetworkPolicy'], needs: 'cilium-setting', key: 'enable-k8s-networkpolicy', isOnByDefault: true },
+      {
+        kinds: ['CiliumNetworkPolicy'],
+        needs: 'cilium-setting',
+        key: 'enable-cilium-network-policy',
+        isOnByDefault: true,
+      },
+      {
+        kinds: ['CiliumClusterwideNetworkPolicy'],
+        needs: 'cilium-setting',
+        key: 'enable-cilium-clusterwide-network-policy',
+        isOnByDefault: true,
+      },
+      {
+        kinds: ['ClusterNetworkPolicy'],
+        needs: 'cilium-setting',
+        key: 'enable-k8s-cluster-network-policy',
+        isOnByDefault: false,
+      },
+    ],
     offSetting: { configMap: 'cilium-config', key: 'enable-policy', value: 'never' },
   },
   {
     title: 'Calico',
     agent: 'calico',
-    kinds: tierKinds,
-    // projectcalico/calico pull request 10745
-    removedKinds: { kinds: adminKinds, version: [3, 32, 0] },
+    kinds: [...tierKinds, ...policyKindsIn('calicoPolicies')],
+    conditions: [
+      { kinds: ['AdminNetworkPolicy'], needs: 'version-from', version: [3, 29] },
+      { kinds: ['BaselineAdminNetworkPolicy'], needs: 'version-from', version: [3, 30] },
+      // projectcalico/calico pull request 10745
+      { kinds: adminKinds, needs: 'version-before', version: [3, 32] },
+      { kinds: ['ClusterNetworkPolicy'], needs: 'version-from', version: [3, 32] },
+    ],
     newPod: 'dropped',
     deviations: {
       filtersBeforeSnat: 'recorded with Calico 3.32.1',
@@ -93,9 +125,30 @@ export const policyAgents: readonly PolicyAgentRow[] = [
       policy: /\b(?<kind>\w*Policy) (?:(?<namespace>[\w-]+)\/)?(?:knp\.default\.)?(?<name>[\w.-]+) (?:in|e)gress/g,
     },
   },
-  { title: 'Antrea', agent: 'antrea', kinds: tierKinds },
-  { title: 'OVN-Kubernetes', agent: 'ovn', kinds: adminKinds },
-  { title: 'kube-network-policies', agent: 'kube-network-policies', kinds: tierKinds },
+  {
+    title: 'Antrea',
+    agent: 'antrea',
+    kinds: tierKinds,
+    conditions: [
+      { kinds: adminKinds, needs: 'antrea-gate', gate: 'AdminNetworkPolicy' },
+      { kinds: ['ClusterNetworkPolicy'], needs: 'antrea-gate', gate: 'ClusterNetworkPolicy' },
+    ],
+  },
+  {
+    title: 'OVN-Kubernetes',
+    agent: 'ovn',
+    kinds: adminKinds,
+    conditions: [{ kinds: ['AdminNetworkPolicy'], needs: 'priority', max: 99 }],
+  },
+  {
+    title: 'kube-network-policies',
+    agent: 'kube-network-policies',
+    kinds: tierKinds,
+    conditions: [
+      { kinds: adminKinds, needs: 'image-variant', suffix: '-npa-v1alpha1' },
+      { kinds: ['ClusterNetworkPolicy'], needs: 'image-variant', suffix: '-npa-v1alpha2' },
+    ],
+  },
   { title: 'kindnet', agent: 'kindnet', since: '20240719' },
   {
     title: 'kube-router',

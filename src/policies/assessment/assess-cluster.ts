@@ -3,7 +3,9 @@
 import { printRef } from '#base/finding'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
+import type { Context } from '#diagnosis/context/context'
 import { createContext, withPolicyEngineOf } from '#diagnosis/context/context'
+import { withoutIgnoredGuardrails } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
@@ -117,7 +119,11 @@ function compile(
       })
   const merged = createContext({ cluster: withoutTrials(cluster) }, evidence.context.options)
   const isShownByFlows = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
-  const context = { ...(isShownByFlows ? withCilium(merged) : merged), hasObjects: evidence.context.hasObjects }
+  const context = {
+    ...(isShownByFlows ? withCilium(merged) : merged),
+    cluster: withoutIgnoredGuardrails(merged),
+    hasObjects: evidence.context.hasObjects,
+  }
   const { base: policies, findings } = preparedPoliciesOf(context)
   for (const [namespace, input] of workspace) {
     const own = findings.filter(({ object }) => object && parsed.get(namespace)?.manifests.has(printRef(object)))
@@ -128,7 +134,7 @@ function compile(
   const hasWrittenRule = findWrittenRules(workspace, policies)
   const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence, hasWrittenRule)
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
-  const policiesOf = (state: Cluster): PolicyIndex => preparedPoliciesOf({ ...context, cluster: state }).base
+  const policiesOf = (state: Cluster): PolicyIndex => reviewedPoliciesOf({ ...context, cluster: state })
   const rollout = {
     alternatives: alternatives.map(withoutTrials).map(policiesOf),
     before: before && policiesOf(before),
@@ -139,7 +145,7 @@ function compile(
   const today =
     isApplied && trials.length === 0
       ? ledger
-      : (earlier?.today ?? createLedger(sources, clusterNeeds, preparedPoliciesOf(applied).base))
+      : (earlier?.today ?? createLedger(sources, clusterNeeds, reviewedPoliciesOf(applied)))
   const lasting = withoutTrials(applied.cluster)
   return {
     ...evidence,
@@ -161,4 +167,9 @@ function compile(
           ? today
           : createLedger(sources, clusterNeeds, policiesOf(lasting))),
   }
+}
+
+function reviewedPoliciesOf(context: Context): PolicyIndex {
+  const cluster = withoutIgnoredGuardrails(context)
+  return preparedPoliciesOf(cluster === context.cluster ? context : { ...context, cluster }).base
 }

@@ -2,17 +2,23 @@
 
 import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
+import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
+import { enforcementOf } from '#diagnosis/context/platform/policy-enforcement'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
+import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import type { Need } from '#policies/needs/need'
 import { directions, hopOf } from '#policies/standing/judge-need'
+import type { Judging } from '#policies/standing/judging'
 import { belongsToTrial } from '#policies/trial/list-trials'
 import type { ClusterAssessment } from './assess-cluster'
+import type { AppliedPolicies } from './enforced-policies'
+import { effectiveToday, enforcementOfClaim } from './enforced-policies'
 import { type Assessed, unlabeledPodOf, viewOfPolicy } from './namespace-view'
 
 export function isDeniedToday({ today }: Pick<ClusterAssessment, 'today'>, need: Need): boolean {
@@ -20,8 +26,10 @@ export function isDeniedToday({ today }: Pick<ClusterAssessment, 'today'>, need:
   return today.usesOf(need).every(({ pair }) => evaluateEndpointPair(today.evaluator, pair)?.kind === 'denied')
 }
 
+type AppliedView = Pick<Assessed, 'unlabeledPod'> & { readonly today: Judging }
+
 /** The directions in which the applied policies, without their trials, isolate a new pod of the namespace. */
-export function closedToday({ today, unlabeledPod }: Pick<Assessed, 'unlabeledPod' | 'today'>): readonly Direction[] {
+export function closedToday({ today, unlabeledPod }: AppliedView): readonly Direction[] {
   const { of } = today.classify(unlabeledPod)
   return directions.filter((direction) =>
     policiesSelecting(today.policyIndex, direction, of).policies.some(
@@ -30,14 +38,42 @@ export function closedToday({ today, unlabeledPod }: Pick<Assessed, 'unlabeledPo
   )
 }
 
-/** The directions of `closedToday` that no applied rule, such as that of a trial, opens to everyone on every port. */
-export function enforcedToday(assessed: Pick<Assessed, 'unlabeledPod' | 'today'>): readonly Direction[] {
-  const { policyIndex, classify } = assessed.today
-  const subject = classify(assessed.unlabeledPod).of
-  const ends = { subject, peer: unlabeledPodOf(assessed.today, 'any namespace').of, locality: 'apart' } as const
-  return closedToday(assessed).filter((direction) => {
-    const { TCP } = portTableOf(policyIndex, direction, ends).protocols
-    return [1, 65_535].some((port) => decisionAt(TCP, port) !== 'allowed')
+/**
+ * The directions of `closedToday` that no applied rule, such as that of a trial, opens to everyone on every port.
+ * A policy that the cluster ignores closes nothing.
+ */
+export function enforcedToday(assessed: AppliedPolicies & AppliedView): readonly Direction[] {
+  const [today, { unlabeledPod }] = [effectiveToday(assessed), assessed]
+  const { policyIndex, classify } = today
+  const ends = {
+    subject: classify(unlabeledPod).of,
+    peer: unlabeledPodOf(today, 'any namespace').of,
+    locality: 'apart',
+  } as const
+  const isOpenAt = (direction: Direction, port: number): boolean => {
+    const decision = decisionAt(portTableOf(policyIndex, direction, ends).protocols.TCP, port)
+    if (decision !== 'unknown') return decision === 'allowed'
+    // A denial of some addresses does not close what a rule opens to everyone.
+    const rules = rulesAtPort(selectRules(policyIndex, direction, ends), { protocol: 'TCP', port })
+    return rules.some(({ rule, isCertain }) => isCertain && rule.action === 'allow')
+  }
+  return closedToday({ today, unlabeledPod }).filter(
+    (direction) => ![1, 65_535].every((port) => isOpenAt(direction, port)),
+  )
+}
+
+/** Whether the cluster enforces the default deny of a namespace: the applied one, or else that of the files. */
+export function enforcementOfNamespace(assessed: Assessed): PolicyEnforcement {
+  const { unlabeledPod, policyIndex, today } = assessed
+  const closed = closedToday(assessed)
+  if (closed.length > 0)
+    return enforcementOfClaim(
+      assessed,
+      (policies) => closedToday({ today: policies, unlabeledPod }).length === closed.length,
+    )
+  const written = directions.flatMap((direction) => policiesSelecting(policyIndex, direction, unlabeledPod.of).policies)
+  return enforcementOf(today.policyIndex.cluster, {
+    kind: written.find(({ isolates }) => isolates)?.source.object.kind ?? 'NetworkPolicy',
   })
 }
 

@@ -18,12 +18,14 @@ import { homeOf, isGuessed, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { blockedOf } from '#policies/standing/blocked'
 import { checkedVerdictOf } from './checked-verdict'
+import type { ClaimState } from './claim-state'
+import { stateOfDenial } from './claim-state'
 import { claimsOf } from './state-claims'
 
 /** A connection `passes` if any of its pods or addresses does. It is `untested` if neither the record nor the objects have its ends. */
 export type DenialResult = Result | 'untested'
 
-export type CheckedDenial = {
+export type CheckedDenial = ClaimState & {
   readonly id: string
   readonly title: string
   readonly reason: string | null
@@ -41,12 +43,14 @@ export function checkDenials(assessment: ClusterAssessment, decisions: readonly 
   const denials = decisions.filter((decision) => decision.verb === 'deny' && !isAboutOffer(decision))
   return [...new Map(denials.map((denial) => [denial.id, denial])).values()].map((denial) => {
     const { id, reason = null } = denial
-    const trying = countUse(failuresOf(assessment, needsByDecision(assessment).get(id) ?? []))
+    const needs = needsByDecision(assessment).get(id) ?? []
+    const trying = countUse(failuresOf(assessment, needs))
     return {
       id,
       title: titleOfDecision(denial),
       reason,
       result: resultOfDecision(assessment, denial),
+      ...stateOfDenial(assessment, denial, needs),
       ...(trying && { stillTrying: { attempts: trying.count, lastAttempt: printInstant(trying.lastSeen) } }),
     }
   })

@@ -1,6 +1,6 @@
 /** What a review says about the stored patterns, and the patterns that repeat its decisions in another cluster. */
 
-import { showsAppliedPolicies } from '#policies/assessment/judge-guarantees'
+import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { exceptionsTo } from '#policies/decisions/stated-patterns'
 import { type OpenedPairs, openedPairs } from '#policies/items/group-access'
 import { patternsInScope } from '#policies/items/pattern-items'
@@ -9,13 +9,15 @@ import { namesOwner } from '#policies/patterns/pattern-scope'
 import { namesOfMembers, printGroup } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
+import type { ClaimState } from './claim-state'
+import { stateOfGuarantee } from './claim-state'
 import type { Outcome } from './close-namespaces'
 
-export type GuaranteeSummary = {
+export type GuaranteeSummary = ClaimState & {
   readonly pattern: string
   readonly reason: string | null
   readonly status: 'holds' | 'violated' | 'unknown'
-  /** Whether the applied policies were tested too. */
+  /** Whether the cluster has policies that it does not ignore, which were tested too. */
   readonly isTestedInCluster: boolean
   /** The narrower patterns that are allowed. */
   readonly exceptions: readonly string[]
@@ -56,7 +58,8 @@ export function summarizePatterns(
         pattern: guarantee.text,
         reason: guarantee.reason ?? null,
         status: statusOf(guarantee.id),
-        isTestedInCluster: showsAppliedPolicies(assessment),
+        ...stateOfGuarantee(assessment, guarantee),
+        isTestedInCluster: effectiveToday(assessment).policyIndex.policies.length > 0,
         hostNetwork: hostNetworkWorkloads(assessment.inventory, guarantee.pattern),
         exceptions: exceptionsTo(assessment, guarantee).map(({ text }) => text),
         newExceptions: exceptionsTo(assessment, guarantee).flatMap(({ id, text }) =>

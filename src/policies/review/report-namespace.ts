@@ -4,10 +4,11 @@ import type { Finding } from '#base/finding'
 import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
+import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
 import type { Period } from '#flows/directory'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { gapMayHideKinds } from '#objects/model/gap'
-import { enforcedToday } from '#policies/assessment/denied-today'
+import { enforcedToday, enforcementOfNamespace } from '#policies/assessment/denied-today'
 import { type Assessed, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import {
   decisionsAtKey,
@@ -55,6 +56,8 @@ export type NamespaceReport = {
   readonly directions: readonly Direction[]
   /** The directions in which the cluster enforces a default deny now. A namespace on trial has none. */
   readonly enforced: readonly Direction[]
+  /** Whether the network plugin enforces that default deny. If this is unknown, `enforced` assumes that it does. */
+  readonly enforcement: PolicyEnforcement
   /** The policies of the files that the cluster lacks. It is null if the input does not show the applied ones. */
   readonly unapplied: readonly string[] | null
   /** Set if `--fail-on unapplied` has changed the status, or would have. */
@@ -128,11 +131,18 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const isUnread = unrendered.length > 0 && !hasOwnPolicies(namespace, files)
   const ofFiles = isUnread && !items.some(({ section }) => section === 'blocked') ? 'unknown' : ofItems
   const unapplied = unappliedOf(namespace, files, setting)
-  const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && !input.isApplied && unapplied?.length !== 0
+  const enforcement = enforcementOfNamespace(view)
+  const isIgnored = setting.isStarted && enforcement.answer === 'no'
+  const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && (isIgnored || unapplied?.length !== 0)
   const { decided, obsolete } = countNeeds(view.needs.map(view.standingOf))
   const isViolated = items.some(isViolatedBesideFiles)
   return {
-    status: isViolated ? 'not-ready' : failsAsUnapplied ? statusIfUnapplied(ofFiles, unapplied) : ofFiles,
+    status:
+      isViolated || (failsAsUnapplied && isIgnored)
+        ? 'not-ready'
+        : failsAsUnapplied
+          ? statusIfUnapplied(ofFiles, unapplied)
+          : ofFiles,
     namespace,
     isStarted: setting.isStarted,
     affectsStatus:
@@ -146,6 +156,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     unread: unread.map(({ name }) => name),
     directions: outcome.closed.get(namespace) ?? [],
     enforced: enforcedToday(view),
+    enforcement,
     unapplied,
     failsAsUnapplied,
     leftOut: view.leftOut.flatMap(({ namespace: own, ...policy }) =>

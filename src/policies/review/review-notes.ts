@@ -1,14 +1,13 @@
 /** The findings of a review: what it could not read, and what the user should know beside the items. */
 
 import { type Finding, printRef } from '#base/finding'
-import { memoize } from '#base/memoize'
 import { joinWithLimit, pluralize } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { gapFinding } from '#diagnosis/context/coverage/coverage'
 import { gapMayHidePods } from '#diagnosis/context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { isMeshGap } from '#diagnosis/context/mesh'
-import { warnIfDraftUnenforced } from '#diagnosis/context/platform/enforcement'
+import { enforcementWarnings } from '#diagnosis/context/platform/enforcement'
 import { skippedPolicyFindings } from '#diagnosis/context/platform/skipped-policies'
 import type { Period } from '#flows/directory'
 import { printDay } from '#flows/instant'
@@ -99,15 +98,13 @@ export function reviewNotes(
     ...(outcome.isUnrecorded ? [] : unrecordedEventNotes(assessed)),
     ...pluginNotes(assessed),
     ...missingNamesNote(assessed),
-    ...unenforcedOf(assessed.context),
+    ...enforcementWarnings(assessed.context),
     ...[...shortness(assessed, length), ...assessed.doubts].map((message) =>
       reviewFinding('review.weak-evidence', { message }),
     ),
     ...(assumed === undefined ? [] : [assumedFinding(assumed)]),
   ]
 }
-
-const unenforcedOf = memoize((context: Context) => warnIfDraftUnenforced(context))
 
 function stillBlocked(
   { settled }: Outcome,

@@ -1,6 +1,7 @@
 /** A review as one serializable value: its status, the report of each namespace, and what the files gain and cost. */
 
 import { takenBaselines } from '#policies/assessment/baselines'
+import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
 import type { Decision } from '#policies/decisions/decisions'
@@ -61,6 +62,7 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
   const views = closing.map(({ namespace }) => viewOf(assessment, namespace))
   const decisions = [...new Map(views.map(({ input }) => [input.decisions.path, input.decisions])).values()]
   const files = measureExposure(assessment, scope)
+  const effective = effectiveToday(assessment)
   return {
     status: statusOfCluster(reports, isCluster),
     isCluster,
@@ -69,7 +71,10 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
     questions: listQuestions(outcome, shownReportsOf({ reports, isCluster })),
     waiting: listWaiting(assessment),
     ...(assessment.owner !== undefined && { sheet: describeTeam(assessment, assessment.owner) }),
-    exposure: { applied: today.policyIndex === assessment.policyIndex ? files : measureExposure(today, scope), files },
+    exposure: {
+      applied: effective.policyIndex === assessment.policyIndex ? files : measureExposure(effective, scope),
+      files,
+    },
     summary: {
       stopping: findStoppingTraffic(
         assessment,

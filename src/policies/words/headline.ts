@@ -16,6 +16,34 @@ export function wordHeadline(
   items: readonly AnyItem[],
   unit: CountedUnit = 'items',
 ): readonly string[] {
+  return [...wordUnenforced(review), ...wordStatus(review, items, unit)]
+}
+
+/** Says how to turn enforcement on, if the cluster ignores a default deny. A warning gives the reason. */
+export function wordUnenforced({ reports }: Pick<Review, 'reports'>): readonly string[] {
+  const started = reports.filter(({ isStarted }) => isStarted)
+  const counting = started.length > 0 ? started : reports
+  const ignored = counting.flatMap(({ namespace, enforcement }) =>
+    enforcement.answer === 'no' ? { namespace, fix: enforcement.fix } : [],
+  )
+  if (ignored[0] === undefined) return []
+  const names = ignored.map(({ namespace }) => namespace)
+  const scope = ignored.length === counting.length ? '' : ` of ${joinWithLimit(names, 3)}`
+  return [`Nothing enforces the policies${scope}: ${ignored[0].fix}.`]
+}
+
+/** Whether a namespace has an applied default deny that is only assumed to be enforced. */
+function isAssumedEnforced({ enforced, enforcement }: NamespaceReport): boolean {
+  return enforced.length > 0 && enforcement.answer !== 'yes'
+}
+
+function wordClosed(reports: readonly NamespaceReport[], isPending: boolean): string {
+  if (!reports.some(isAssumedEnforced))
+    return `closed, and ${isPending ? 'these files can be applied' : 'nothing is left to decide'}.`
+  return `closed if the network plugin enforces the policies. ${isPending ? 'These files can be applied' : 'Nothing is left to decide'}.`
+}
+
+function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit): readonly string[] {
   const { status, isCluster, reports, summary } = review
   const [only] = isCluster ? [] : reports
   const outage =
@@ -90,6 +118,8 @@ function wordQuestions(questions: number, suspicious: number): string {
 function reasonOfStatus({ status, reports }: Review, items: readonly AnyItem[]): string {
   if (reports.length === 0) return 'The input has no namespace.'
   if (status === 'unknown') return `Nothing is left to decide, but ${wordMissingEvidence(reports)}.`
+  if (reports.some(({ failsAsUnapplied, unapplied }) => failsAsUnapplied && unapplied?.length === 0))
+    return 'The policies are applied, and have no effect.'
   const isUnapplied = reports.some(({ failsAsUnapplied, unapplied }) => failsAsUnapplied && unapplied !== null)
   return isUnapplied || !items.some(({ kind }) => kind === 'unused')
     ? 'The cluster lacks policies of the files.'
@@ -113,9 +143,7 @@ function wordReadyNamespace(report: NamespaceReport, hasFiles: boolean): string 
   const scope = report.directions.length === 1 ? `The ${report.directions[0]} of ${report.namespace}` : report.namespace
   if (report.enforced.length === 0)
     return `${scope} can be closed. ${isOnTrial(report) ? 'It is on trial' : 'It is not enforced yet'}.`
-  return hasFiles && report.unapplied?.length !== 0
-    ? `${scope} is closed, and these files can be applied.`
-    : `${scope} is closed, and nothing is left to decide.`
+  return `${scope} is ${wordClosed([report], hasFiles && report.unapplied?.length !== 0)}`
 }
 
 export function isOnTrial({ namespace, trials }: NamespaceReport): boolean {
@@ -140,11 +168,9 @@ function wordReadyCluster({ reports }: Review): string {
   const onTrial = started.filter(isOnTrial).length
   if (enforced === started.length) {
     const isPending = started.some(({ unapplied }) => unapplied?.length !== 0)
-    const closed = `${enforced} of ${counted(reports.length, 'namespace')} ${enforced === 1 ? 'is' : 'are'} closed`
-    return `${closed}, and ${isPending ? 'these files can be applied' : 'nothing is left to decide'}.`
+    return `${enforced} of ${counted(reports.length, 'namespace')} ${enforced === 1 ? 'is' : 'are'} ${wordClosed(started, isPending)}`
   }
-  const state =
-    enforced === 0 ? 'None is enforced yet' : `${enforced} of them ${enforced === 1 ? 'is' : 'are'} enforced`
+  const state = enforced === 0 ? 'None is enforced yet' : `${enforced} of them ${wordEnforced(started, enforced)}`
   const trials = onTrial === 0 ? '' : `, and ${onTrial} ${onTrial === 1 ? 'is' : 'are'} on trial`
   return `${counted(started.length, 'namespace')} can be closed. ${state}${trials}.`
 }
@@ -153,5 +179,10 @@ function wordProgress(reports: readonly NamespaceReport[]): string {
   const enforced = reports.filter((report) => report.enforced.length > 0).length
   const trials = new Set(reports.flatMap((report) => report.trials.map(({ id }) => id))).size
   const running = trials === 0 ? '' : `, and ${counted(trials, 'trial is', 'trials are')} running`
-  return `${enforced} of ${counted(reports.length, 'namespace')} ${enforced === 1 ? 'is' : 'are'} enforced${running}.`
+  return `${enforced} of ${counted(reports.length, 'namespace')} ${wordEnforced(reports, enforced)}${running}.`
+}
+
+function wordEnforced(reports: readonly NamespaceReport[], count: number): string {
+  if (reports.some(isAssumedEnforced)) return `${count === 1 ? 'has' : 'have'} a default deny`
+  return `${count === 1 ? 'is' : 'are'} enforced`
 }

@@ -6,6 +6,7 @@ import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isUnmatchedNote } from '#policies/review/unmatched-notes'
 import { layOutDenials } from './denial-words'
+import { wordUnenforced } from './headline'
 import type { AnyItem } from './item-words'
 import { layOutItems } from './lay-out-items'
 import { layOutExposure, layOutFindings, listedItems, type ReviewLayout } from './lay-out-review'
@@ -31,6 +32,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   const trials = new Map(reports.flatMap((report) => report.trials).map((trial) => [trial.id, trial]))
   return [
     verdictBlock(status, [
+      ...wordUnenforced(review),
       'No traffic was checked.',
       ...(status === 'unknown' && problems.length > 0 ? ['Some policies were not read. Without them:'] : []),
       ...problems,
@@ -73,7 +75,9 @@ function wordProblems(items: readonly AnyItem[]): readonly string[] {
 }
 
 function wordUnviolated(guarantees: Review['summary']['patterns']['guarantees']): readonly string[] {
-  const holding = guarantees.filter(({ status }) => status === 'holds').length
+  const holding = guarantees.filter(
+    ({ status, enforcement }) => status === 'holds' && enforcement?.answer !== 'no',
+  ).length
   const unknown = guarantees.filter(({ status }) => status === 'unknown').length
   return [
     unknown > 0 && `${counted(unknown, 'guarantee')} cannot be tested.`,

@@ -168,13 +168,18 @@ export function wordOpenNamespace({ namespaces, isFamily }: NamespaceOpen): Word
 
 const guaranteeStates = { violated: 'is violated', unknown: 'cannot be tested' } as const
 
-function wordGuaranteeState({ status, isTestedInCluster, exceptions }: GuaranteeSummary, isAssumed: boolean): string {
-  const holding = isAssumed
-    ? 'holds for direct connections once the default deny is written'
-    : isTestedInCluster
-      ? 'holds for direct connections'
-      : 'holds for direct connections in the files'
-  const state = status === 'holds' ? holding : guaranteeStates[status]
+function wordHolding({ state, enforcement }: GuaranteeSummary, isAssumed: boolean): string {
+  if (isAssumed) return 'holds for direct connections once the default deny is written'
+  if (state === 'enforced') return 'holds for direct connections'
+  if (enforcement === undefined) return 'holds for direct connections in the files'
+  return enforcement.answer === 'no'
+    ? 'is not enforced, because the cluster ignores its policies'
+    : 'holds for direct connections if the network plugin enforces the policies'
+}
+
+function wordGuaranteeState(guarantee: GuaranteeSummary, isAssumed: boolean): string {
+  const { status, exceptions } = guarantee
+  const state = status === 'holds' ? wordHolding(guarantee, isAssumed) : guaranteeStates[status]
   return `${state}${exceptions.length === 0 ? '' : `, with ${counted(exceptions.length, 'exception')}`}`
 }
 

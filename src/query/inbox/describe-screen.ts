@@ -45,7 +45,7 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'hasFiles' | 'is
   readonly changedFiles: number
 }
 
-type Guarantee = Pick<GuaranteeSummary, 'pattern' | 'reason'> & {
+type Guarantee = Pick<GuaranteeSummary, 'pattern' | 'reason' | 'state'> & {
   /** `will-hold` depends on a default deny that the files do not have yet, or on policies that were not tested in the cluster. */
   readonly status: GuaranteeSummary['status'] | 'will-hold'
   readonly text: string
@@ -90,12 +90,15 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
       ...layOutTrialWarning(summary.patterns, plan?.watch ?? []),
       ...layOutTrials([...trials.values()]),
     ],
-    guarantees: wordGuarantees(review).map(({ guarantee: { pattern, status, reason, isTestedInCluster }, text }) => ({
-      pattern,
-      status: status === 'holds' && (!isTestedInCluster || lacksDefaultDeny(review)) ? 'will-hold' : status,
-      reason,
-      text: `It ${text}.`,
-    })),
+    guarantees: wordGuarantees(review).map(
+      ({ guarantee: { pattern, status, state, reason, isTestedInCluster }, text }) => ({
+        pattern,
+        status: status === 'holds' && (!isTestedInCluster || lacksDefaultDeny(review)) ? 'will-hold' : status,
+        state,
+        reason,
+        text: `It ${text}.`,
+      }),
+    ),
     replay: replayBlocked(assessment),
     workloads: presentOwnersOf(assessment.inventory)
       .map(({ key }) => key)

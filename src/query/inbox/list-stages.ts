@@ -1,6 +1,7 @@
 /** Where each namespace stands on its way to default deny, and what it gains. */
 
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { teamOf } from '#policies/items/teams'
 import { measureNamespaces, type NamespaceExposure } from '#policies/review/exposure'
@@ -30,7 +31,8 @@ const nothing: NamespaceExposure = { callers: 0, internetClients: 0 }
 
 export function listStages({ reports, outcome: { assessment } }: ClusterReview): readonly NamespaceRow[] {
   const files = measureNamespaces(assessment)
-  const applied = assessment.today.policyIndex === assessment.policyIndex ? files : measureNamespaces(assessment.today)
+  const effective = effectiveToday(assessment)
+  const applied = effective.policyIndex === assessment.policyIndex ? files : measureNamespaces(effective)
   const waiting = waitingItems(assessment)
   return reports.map((report) => {
     const { namespace: name, enforced } = report
@@ -53,12 +55,15 @@ function stageOf(report: NamespaceReport, isClosing: boolean): Pick<NamespaceRow
   const open = items.filter(isBlocking).length + sharedItems.length
   const pending = open > 0 ? 'needs answers' : 'the evidence is incomplete'
   if (enforced.length > 0) {
-    const scope = enforced.length === 1 ? `Enforced for ${enforced[0]} only` : 'Enforced'
+    const state = report.enforcement.answer === 'yes' ? 'Enforced' : 'Applied'
+    const scope = enforced.length === 1 ? `${state} for ${enforced[0]} only` : state
     const rest = status !== 'ready' ? `, ${pending}` : unapplied?.length ? ', with changes to apply' : ''
     return { stage: 'enforce', state: scope + rest }
   }
   if (isOnTrial(report)) return { stage: 'watch', state: status === 'ready' ? 'On trial' : `On trial, ${pending}` }
   if (!isClosing) return { stage: 'open', state: 'Stays open' }
+  if (status === 'ready' && report.enforcement.answer === 'no')
+    return { stage: 'watch', state: 'Ready, but nothing enforces it' }
   if (status === 'ready') return { stage: 'watch', state: 'Ready to apply' }
   if (period === null) return { stage: 'record', state: 'No flows are recorded' }
   return { stage: 'decide', state: open > 0 ? 'Needs answers' : 'The evidence is incomplete' }

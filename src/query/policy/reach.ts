@@ -6,6 +6,7 @@ import { gapFinding } from '#diagnosis/context/coverage/coverage'
 import { gapMayHidePods } from '#diagnosis/context/coverage/object-gaps'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { isMeshGap } from '#diagnosis/context/mesh'
+import { contextWithEnforcedPolicies, pluginIgnoresPolicies } from '#diagnosis/context/platform/enforcement'
 import { policyFindings, preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Report } from '#diagnosis/context/report'
@@ -49,7 +50,9 @@ export type ReachResult = {
 const maxPaths = 100_000
 
 export function queryReach(context: Context, pattern: Pattern, hops = 1): Report<ReachResult> {
-  const { policyIndex } = preparedPoliciesOf(context)
+  const { policyIndex } = preparedPoliciesOf(
+    pluginIgnoresPolicies(context) ? contextWithEnforcedPolicies(context) : context,
+  )
   const collector = createFlowCollector(directoryOfCluster(context.cluster))
   const inventory = buildLastingInventory(collector, 'networkpolicy', clusterOptionsOf(context).ciliumLabels)
   const population = populationOf({ policyIndex, inventory: { ...inventory, mesh: meshOf(context.cluster) } })

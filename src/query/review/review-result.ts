@@ -42,7 +42,16 @@ export type ChoiceResult = ReviewChoice & { readonly text: string; readonly warn
 
 export type NamespaceResult = Pick<
   NamespaceReport,
-  'status' | 'namespace' | 'directions' | 'enforced' | 'trials' | 'covered' | 'needs' | 'findings' | 'written'
+  | 'status'
+  | 'namespace'
+  | 'directions'
+  | 'enforced'
+  | 'enforcement'
+  | 'trials'
+  | 'covered'
+  | 'needs'
+  | 'findings'
+  | 'written'
 > & {
   /** Both are null without flows. */
   readonly period: { readonly from: string | null; readonly until: string | null }
@@ -94,6 +103,7 @@ export function resultOfNamespace(report: NamespaceReport): NamespaceResult {
     namespace,
     directions,
     enforced,
+    enforcement: report.enforcement,
     trials,
     period: { from: period && printInstant(period.from), until: period && printInstant(period.until) },
     ...(covered && { covered }),

@@ -3,8 +3,10 @@ import type { ReactNode } from 'react'
 import type { Screen } from './use-review'
 
 const states = {
-  holds: { word: 'Holds', tone: 'good' },
-  'will-hold': { word: 'Will hold', tone: 'info' },
+  written: { word: 'Written', tone: 'info' },
+  applied: { word: 'Applied', tone: 'warn' },
+  enforced: { word: 'Enforced', tone: 'good' },
+  refuted: { word: 'Refuted', tone: 'bad' },
   violated: { word: 'Violated', tone: 'bad' },
   unknown: { word: 'Unknown', tone: 'warn' },
 } as const
@@ -12,7 +14,7 @@ const states = {
 export function GuaranteeList({ guarantees }: Pick<Screen, 'guarantees'>): ReactNode {
   return (
     <ul className="stack tight">
-      {guarantees.map(({ pattern, status, text, reason }) => (
+      {guarantees.map(({ pattern, status, state, text, reason }) => (
         <li key={pattern} className="row guarantee">
           <span className="spacer">
             <b>Never {pattern}</b>
@@ -20,9 +22,13 @@ export function GuaranteeList({ guarantees }: Pick<Screen, 'guarantees'>): React
               {text} {reason !== null && `Reason: ${reason}`}
             </small>
           </span>
-          <span className={`badge ${states[status].tone}`}>{states[status].word}</span>
+          <Badge state={state !== 'refuted' && (status === 'violated' || status === 'unknown') ? status : state} />
         </li>
       ))}
     </ul>
   )
+}
+
+function Badge({ state }: { readonly state: keyof typeof states }): ReactNode {
+  return <span className={`badge ${states[state].tone}`}>{states[state].word}</span>
 }

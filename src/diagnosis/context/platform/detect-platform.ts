@@ -19,18 +19,19 @@ import {
   canRunDaemonSets,
   ciliumSettings,
   flagValueOf,
-  isOlderThan,
   listsAllAgents,
   type NetworkAgent,
   realNodesOf,
 } from './agents'
+import { supportOf } from './kind-support'
 
 export type Enforcement =
   | {
       readonly kind: 'enforced'
       readonly by: readonly string[]
       readonly agents: readonly PolicyAgentRow[]
-      readonly policyKinds?: readonly string[]
+      /** Set if the input shows that no other agent runs. */
+      readonly isComplete?: boolean
     }
   | { readonly kind: 'none'; readonly reason: string; readonly fix: string }
   /** `condition` is a setting that enforcement needs and that the input does not show. */
@@ -39,7 +40,6 @@ export type Enforcement =
 export type Platform = {
   readonly distribution: DistributionRow | undefined
   readonly plugins: readonly PluginRow[]
-  /** `policyKinds` is set only if the input shows every agent. */
   readonly enforcement: Enforcement
   /** The arguments of a server node, if the distribution publishes them. */
   readonly serverArgs: readonly string[] | undefined
@@ -71,7 +71,9 @@ export function describePlatform(cluster: Cluster): string | undefined {
   const plugin =
     joinWithLimit(found.map(({ title }) => title)) || (isWhole ? other : 'a plugin that the input does not show')
   const policy =
-    enforcement.kind === 'enforced' && enforcement.policyKinds?.includes('NetworkPolicy') !== false
+    enforcement.kind === 'enforced' &&
+    (!enforcement.isComplete ||
+      enforcement.agents.some((row) => supportOf(cluster, row, { kind: 'NetworkPolicy' }).answer !== 'no'))
       ? `NetworkPolicy is enforced by ${joinWithLimit(enforcement.by)}`
       : `NetworkPolicy ${enforcement.kind === 'unknown' ? 'is assumed to be enforced' : 'is not enforced'}`
   return `${distribution?.title ?? 'Kubernetes'} with ${plugin}. ${policy}`
@@ -136,10 +138,7 @@ function findEnforcement(cluster: Cluster, platform: Omit<Platform, 'enforcement
     const embedded = policyAgents.filter(
       ({ agent }) => builtIn.length > 0 && agent === distribution?.builtInPolicy?.agent,
     )
-    const agents = [...active, ...embedded]
-    const absent = absentKindsOf(cluster, distribution)
-    const policyKinds = agents.flatMap((row) => kindsOf(cluster, row)).filter((kind) => !absent.includes(kind))
-    return { kind: 'enforced', by, agents, ...(isCertain && { policyKinds }) }
+    return { kind: 'enforced', by, agents: [...active, ...embedded], isComplete: isCertain }
   }
   const managed = managedEnforcement(cluster, distribution)
   if (managed !== undefined) return managed
@@ -176,21 +175,6 @@ function managedEnforcement(cluster: Cluster, distribution: DistributionRow | un
   // Only some ConfigMaps are exported, so another one proves nothing about this one.
   if (config === undefined) return { kind: 'unknown', condition: `${title} enforces policies only if ${setting}` }
   return { kind: 'none', reason: `${title} enforces policies only if ${setting}`, fix: 'add that setting' }
-}
-
-function kindsOf(cluster: Cluster, row: PolicyAgentRow): readonly string[] {
-  const { kinds = [], optInKind, optOutKind, removedKinds } = row
-  const settings = ciliumSettings(cluster)
-  const isOptedIn = optInKind !== undefined && (settings === undefined || settings[optInKind.key] === 'true')
-  const isNewer = (agent: NetworkAgent): boolean =>
-    removedKinds !== undefined &&
-    /:v?\d+\.\d+\.\d+(?:@|$)/.test(agent.image) &&
-    !isOlderThan(agent, ...removedKinds.version)
-  const ignored = [
-    ...(optOutKind !== undefined && settings?.[optOutKind.key] === 'false' ? [optOutKind.kind] : []),
-    ...(agentsOf(cluster, row.agent).every(isNewer) ? (removedKinds?.kinds ?? []) : []),
-  ]
-  return ['NetworkPolicy', ...kinds, ...(isOptedIn ? [optInKind.kind] : [])].filter((kind) => !ignored.includes(kind))
 }
 
 function whyOff(

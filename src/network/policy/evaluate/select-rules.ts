@@ -1,4 +1,5 @@
 /** Selects the policies that apply to a subject in one direction, and their rules that match a peer. */
+
 import { getOrAdd } from '#base/get-or-add'
 import type {
   CompiledPolicy,
@@ -9,6 +10,7 @@ import type {
 } from '#network/policy/rules/policy-rule'
 import { candidatePolicies, candidateRules } from './candidates'
 import type { EndpointClass, Locality } from './endpoint'
+import { mayContainPods } from './pod-address-space'
 import type { IndexedRule, PolicyIndex, SubjectPolicies } from './policy-index'
 import type { DirectionRules, Lookups, MatchedRule } from './semantics'
 
@@ -144,12 +146,19 @@ const noMatch = 1
 
 export function matchPeer(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
   const number = policyIndex.peerIds.get(peer)
-  if (number === undefined) return policyIndex.semantics.matchPeer(peer, of)
+  if (number === undefined) return matchInCluster(policyIndex, peer, of)
   policyIndex.memory.peerMatches[of.id] ??= new Uint8Array(policyIndex.peerCount)
   const row = policyIndex.memory.peerMatches[of.id]
   const known = answers[row?.[number] ?? 0]
   if (known !== undefined) return known
-  const match = policyIndex.semantics.matchPeer(peer, of)
+  const match = matchInCluster(policyIndex, peer, of)
   if (row !== undefined) row[number] = answers.indexOf(match)
   return match
+}
+
+/** An engine lets a pod without an IP have any address. The cluster shows which ones it cannot get. */
+function matchInCluster({ semantics, cluster }: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
+  const match = semantics.matchPeer(peer, of)
+  if (match !== 'maybe' || peer.kind !== 'addresses' || of.kind !== 'pod' || of.ip !== undefined) return match
+  return mayContainPods(cluster, peer.cidr) ? match : 'no'
 }
