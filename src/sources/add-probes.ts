@@ -22,12 +22,14 @@ export async function addProbes(
     { describeProbes },
     { planControls, maxControls },
     { tryControl },
+    { judgeDenial },
   ] = await Promise.all([
     import('./pods/run-probes'),
     import('#diagnosis/probes/probes'),
     import('#diagnosis/probes/describe-probes'),
     import('#diagnosis/probes/plan-controls'),
     import('./pods/try-control'),
+    import('#diagnosis/probes/judge-denial'),
   ])
   const results = await withSession(say, live, async (session) => {
     const start = Date.now()
@@ -40,5 +42,7 @@ export async function addProbes(
     return { ...tried, controls, after }
   })
   const observations = [...(context.observations ?? []), ...probeObservations(context, plans, results)]
-  return { context: { ...context, observations }, results, summary: describeProbes(plans, results) }
+  const denial = judgeDenial({ context, plans, results })
+  const summary = { ...describeProbes(plans, results), ...(denial && { denial }) }
+  return { context: { ...context, observations }, results, summary }
 }

@@ -158,7 +158,7 @@ test.each<[string, Case]>([
   ['a pasted path is not sent', { to: 'POST http://shop.example.com/reset/abc?token=1 returned 500' }],
   ['a proxy behind the end of TLS gets plain HTTP', { to: 'https://shop.example.com/' }],
   ['pods that a policy denies make no control', { ...inside, objects: [admit('web', 'client')] }],
-  ['a denied client needs no control', { ...inside, objects: [admit('web', 'neighbor')] }],
+  ['a denied client gets an allowed one as its control', { ...inside, objects: [admit('web', 'neighbor')] }],
   ['controls stay in the namespaces of the path', { ...outside, usesAllNamespaces: false }],
 ])('%s', (_, given) => {
   const { sent, notTried } = probe(given)

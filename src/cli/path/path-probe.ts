@@ -34,7 +34,7 @@ type ProbeResult = ProbeSummary & {
   readonly httpStatus?: number
   readonly error?: string
   readonly certificate?: Certificate
-  /** Null if the prediction is unknown, or differs between backends. */
+  /** Null if the prediction is unknown, differs between backends, or is a denial that the attempts do not prove. */
   readonly matchesPrediction: boolean | null
 }
 
@@ -88,7 +88,11 @@ export async function probePath(
   )
   const own = { request: sent, isUsed: http !== undefined, backends: [], total: 0 }
   const [first = own, ...others] = planned.ingress ? [own, ...planned.destinations] : planned.destinations
-  const destinations = [{ ...first, clients: [client] }, ...others.map((one) => ({ ...one, clients: [] }))]
+  const isDenied = !planned.ingress && planned.destinations[0]?.clients[0]?.isDenied === true
+  const destinations = [
+    { ...first, clients: [{ ...client, isDenied }] },
+    ...others.map((one) => ({ ...one, clients: [] })),
+  ]
   const { context, results, summary } = await addProbes(sayTo(io), flags, withLogs, {
     ...planned,
     entrance: undefined,
@@ -105,7 +109,10 @@ export async function probePath(
     report.walk.request.verdict.kind !== 'allowed' &&
     report.walk.request.targets.length > 0
   const isUnresolved = error?.problem === 'lookup'
-  const matchesPrediction = report.status === 'unknown' || isMixed ? null : isConnected === (report.status === 'ok')
+  const { denial } = summary
+  const isUnproven = denial?.result === 'unproven'
+  const matchesPrediction =
+    report.status === 'unknown' || isMixed || isUnproven ? null : isConnected === (report.status === 'ok')
   const predicted = (report.walk.reply ?? report.walk.request).verdict.kind
   const judged =
     http && isConnected && attempt.protocol !== 'tcp'
@@ -131,7 +138,8 @@ export async function probePath(
         ? ', as predicted'
         : `, but the prediction below is "${predicted}"`
   const lines = [
-    `${observed}${comparison}`,
+    `${observed}${isUnproven ? ', but the denial is unproven' : comparison}`,
+    ...(isUnproven || denial?.result === 'blocked' ? [denial.evidence] : []),
     ...(judged ? [`${host} ${judged.clause}`] : []),
     ...(certificate ? [describeCertificate(certificate)] : []),
     ...summary.sent.map((text) => `Sent: ${text}.`),

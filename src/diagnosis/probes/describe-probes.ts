@@ -6,6 +6,7 @@ import { printRequest } from '#network/routes/http-request'
 import { keyOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import type { Attempt, ProbeRequest, Transport } from '#objects/reports/attempt'
+import type { ProbedDenial } from './judge-denial'
 import type { ControlRow, ProbePlans, ProbeResults, Variation } from './probe-plan'
 import { isWrite } from './probe-requests'
 
@@ -28,6 +29,8 @@ export type ProbeSummary = {
   readonly attempts: readonly AttemptRow[]
   readonly sent: readonly string[]
   readonly notTried: readonly string[]
+  /** Set if the network policies deny a client. */
+  readonly denial?: ProbedDenial
 }
 
 const machine = 'this machine'

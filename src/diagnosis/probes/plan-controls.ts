@@ -96,6 +96,7 @@ function ofClient(
   attempt: ClientAttempt | undefined,
   servers: readonly PodPlan[],
 ): readonly Varied[] {
+  if (attempt !== undefined && client.isDenied) return ofDenial(scope, client, attempt, backends)
   if (attempt === undefined || client.isPredicted) return []
   if ([attempt.error, scope.plans.symptom?.error].some((error) => error?.problem === 'lookup'))
     return ofLookup(scope, client, attempt, service)
@@ -116,6 +117,22 @@ function ofClient(
       : []),
     ...remaining.flatMap((server) => vary(scope, 'the pod’s address', targetOf(server), [client.pod])),
   ]
+}
+
+/** A denied attempt also fails if the server or the link to its node is down. An allowed client beside it tells these apart. */
+function ofDenial(
+  scope: Scope,
+  client: ClientPlan,
+  attempt: ClientAttempt,
+  backends: readonly PodPlan[],
+): readonly Varied[] {
+  if (attempt.isConnected || attempt.error === undefined || attempt.error.problem === 'lookup') return []
+  const outside = { host: attempt.address ?? client.host, port: client.request.port }
+  const targets: readonly Target[] = backends.length === 0 ? [outside] : backends.map(targetOf)
+  return targets.flatMap((target) => {
+    const others = scope.pods.filter((pod) => !pod.hostNetwork && pod !== client.pod && pod !== target.server)
+    return vary(scope, 'an allowed client', target, nearestFirst(others, client.pod.nodeName))
+  })
 }
 
 function ofEntrance(scope: Scope, { pod: client, node, request, published }: EntrancePlan): readonly Varied[] {

@@ -3,7 +3,10 @@
 import { groupBy } from '#base/group-by'
 import { canonicalIp } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
+import { contextWithMesh } from '#diagnosis/context/mesh'
+import { evaluateConnection } from '#diagnosis/context/policies'
 import type { Backend, Resolution } from '#diagnosis/dependencies/dependency'
+import { servingBackends } from '#diagnosis/dependencies/stages/policy'
 import { schemeFixOf } from '#network/routes/backend-protocol'
 import { keyOf } from '#objects/model/meta'
 import { hasSidecar } from '#objects/model/pod'
@@ -139,7 +142,22 @@ function planClient(
   // The clients of a headless Service connect to the port of the pods.
   const calledPort = dependency.port ?? (service && isHeadless(service) ? ready[0]?.port : undefined) ?? port
   if (calledPort === 0 && canonicalIp(host) !== undefined) return undefined
-  return { pod, host, isPredicted, request: { ...sent, port: calledPort } }
+  const isDenied = isDeniedByPolicy(context, resolution, port)
+  return { pod, host, isPredicted, ...(isDenied && { isDenied }), request: { ...sent, port: calledPort } }
+}
+
+/** A rule of a mesh or for HTTP lets the connection open, so it does not count. */
+function isDeniedByPolicy(context: Context, { results = [] }: Resolution, port: number): boolean {
+  const backends = servingBackends(results).filter(
+    (one) => one.protocol === 'TCP' && (one.servicePort?.port ?? port) === port,
+  )
+  const isDenied = ({ access }: Backend): boolean => {
+    if (access?.kind !== 'denied' || access.mesh || access.connection === undefined) return false
+    return (
+      evaluateConnection(contextWithMesh(context), { ...access.connection, http: undefined }).answer.allowed === false
+    )
+  }
+  return backends.length > 0 && backends.every(isDenied)
 }
 
 /** A name in a setting or a log is tried only if it belongs to the cluster. An assumed address never is. */

@@ -63,6 +63,7 @@ function viewOf(run: ProbeRun, trial: ClientTrial) {
 
 /** A fault of the backends accounts for any failure after the lookup. */
 function failingHopOf({ context, results, client, service, attempt, known }: View): FailingHop | undefined {
+  if (client.isDenied) return undefined
   const address = (service && attempt.address) ?? client.host
   const called = attempt.error && !attempt.isConnected ? printEndpoint(address, client.request.port) : undefined
   const hop = judgeControls(context, { client: client.pod, called, rows: controlsOf(results, client) })
@@ -116,6 +117,8 @@ function connectionObservations(view: View, hop: FailingHop | undefined): readon
     return [fail(hop.stage, { ...hop, explains: [...explains, ...logged] })]
   }
   if (isConnected) return responseObservations(view)
+  // Some plugins reject a denied connection, which is not a second fault.
+  if (view.client.isDenied && !worded?.isPredicted && error?.problem !== 'lookup') return []
   if (!worded || (known !== undefined && error.problem !== 'lookup')) return []
   const { title, cause, clause, fix = 'try the same from another pod' } = worded
   const failure = { title, cause, explains: undefined, isCause: worded.isPredicted || worded.isCause }

@@ -52,6 +52,8 @@ export type ClientPlan = {
   readonly request: ProbeRequest
   /** The objects already show why it fails, so it needs no control. */
   readonly isPredicted?: boolean
+  /** Network policies deny it every backend, so its attempt tests whether they are enforced. */
+  readonly isDenied?: boolean
 }
 
 /** One port of one destination. */
@@ -103,6 +105,7 @@ export type Variation =
   | 'the pod’s address'
   | 'another client'
   | 'a second client'
+  | 'an allowed client'
   | 'the server’s node'
   | 'another node'
   | 'the reverse direction'

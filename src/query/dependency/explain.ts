@@ -10,9 +10,11 @@ import type { Report, Status } from '#diagnosis/context/report'
 import { requireNode } from '#diagnosis/context/targets/require-node'
 import type { QuestionRequest } from '#diagnosis/dependencies/parse-destination'
 import type { ProbeSummary } from '#diagnosis/probes/describe-probes'
+import type { ProbedDenial } from '#diagnosis/probes/judge-denial'
 import type { ExplainResult } from '#diagnosis/service/explain'
 import type { FindingWithRelated } from '#diagnosis/service/group-by-cause'
 import type { Answer } from '#diagnosis/verdict/answer'
+import { withProbedDenial } from '#diagnosis/verdict/probed-denial'
 import type { Question } from '#diagnosis/verdict/question'
 import { routeKinds } from '#diagnosis/verdict/route-verdict'
 import type { Stage } from '#diagnosis/verdict/stages'
@@ -67,6 +69,8 @@ export type ExplainOptions = NonNullable<Focus['options']> & {
   readonly isBrief?: boolean
   /** The user asked for real connections, so the configuration alone cannot make the answer OK. */
   readonly isProbed?: boolean | undefined
+  /** What those connections prove about a denial. */
+  readonly denial?: ProbedDenial | undefined
 }
 
 export const statusOfAnswer = ({ status }: Pick<Answer, 'status'>): Status => (status === 'warning' ? 'ok' : status)
@@ -109,7 +113,10 @@ export function answersOf(
   const questions = questionsOf(context, request, symptoms)
   const answers = questions.slice(0, maxAnswers).map((question, index) => {
     const probed = probes[index]
-    const report = queryExplain(probed?.context ?? context, question, { ...(probed && { isProbed: true }), ...options })
+    const report = queryExplain(probed?.context ?? context, question, {
+      ...(probed && { isProbed: true, denial: probed.summary.denial }),
+      ...options,
+    })
     const read = { ...(context.logs && { logs: context.logs.coverage }), ...(probed && { probe: probed.summary }) }
     return { question, report: { ...report, result: { ...report.result, ...read } } }
   })
@@ -119,7 +126,7 @@ export function answersOf(
 export function queryExplain(
   context: Context,
   question: Question,
-  { isBrief = false, isProbed, ...given }: ExplainOptions = {},
+  { isBrief = false, isProbed, denial, ...given }: ExplainOptions = {},
 ): ExplainReport {
   requireNode(context.cluster, given.node)
   requireConnection(question)
@@ -131,10 +138,11 @@ export function queryExplain(
   }
   const { answer, groups } = answerQuestion(context, question, options)
   const isTried = context.observations?.some(({ source, outcome }) => source === 'probe' && outcome !== 'not-tried')
-  const verdict: Answer =
+  const predicted: Answer =
     isProbed && !isTried && statusOfAnswer(answer) === 'ok'
       ? { ...answer, status: 'unknown', headline: `${answer.title}: no connection could be tried` }
       : withAllowRule(context, question, withUntriedEntrance(context, question, answer))
+  const verdict = isProbed ? withProbedDenial(question, predicted, denial) : predicted
   const { url, asked } = question
   const [cause] = verdict.causes.filter(({ status }) => status !== 'ok')
   const sentence = `${verdict.headline}${cause ? `. ${sentenceOf(cause.finding)}` : ''}.`

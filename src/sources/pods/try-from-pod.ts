@@ -17,8 +17,9 @@ import { streamOver } from './tunnel'
 /**
  * The host and the port are arguments, never part of a script. A script reports its progress on stderr, and then copies
  * between the connection and its stdin and stdout. It waits for its children, because PID 1 of a container may not.
+ * BusyBox's nc waits until the server closes, so it hands the connection to a program that exits at once.
  */
-const shellScript = `n= s=; say() { echo "portolan $*" >&2; }
+export const shellScript = `n= s=; say() { echo "portolan $*" >&2; }
 command -v bash >/dev/null || command -v nc >/dev/null || exit
 command -v cat >/dev/null || exit
 p=\${http_proxy:-$HTTP_PROXY}; say http "\${p##*@}"
@@ -37,7 +38,8 @@ if command -v bash >/dev/null; then
     [ "$2" = tcp ] && exit
     cat <&3 & r=$!; { cat >&3; kill $r; } <&0 2>/dev/null & wait $r; echo portolan closed >&2; wait' "$0" "$1" "$2"
 fi
-nc -w 3 "$0" "$1" </dev/null >/dev/null || exit
+case $(nc --help 2>&1) in *BusyBox*'-e PROG'*) hangup='-e cat /dev/null' ;; *) hangup= ;; esac
+nc -w 3 "$0" "$1" $hangup </dev/null >/dev/null || exit
 say connected
 [ "$2" = tcp ] || nc -w 15 "$0" "$1"`
 
