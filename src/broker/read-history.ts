@@ -23,7 +23,20 @@ export async function readHistory(broker: Broker, namespaces?: readonly string[]
       ...(lastOutage && { lastOutage }),
     }))
   const outages = (await readOutages(broker)).filter(({ node }) => nodes?.includes(node) ?? true)
-  return { ...history, until: broker.clock.now(), outages, workloads: history.workloads.filter(isVisible), agents }
+  const { policyWatch } = broker.store
+  const breaches = (await policyWatch.breaches()).filter((breach) =>
+    breach.namespaces.some((namespace) => isVisible({ namespace })),
+  )
+  const trialEnds = (await policyWatch.trialEnds()).filter(isVisible)
+  return {
+    ...history,
+    until: broker.clock.now(),
+    outages,
+    workloads: history.workloads.filter(isVisible),
+    agents,
+    ...(breaches.length > 0 && { breaches }),
+    ...(trialEnds.length > 0 && { trialEnds }),
+  }
 }
 
 /** An outage starts where the agent's record ends, so it keeps that time when the agent is forgotten or returns. */

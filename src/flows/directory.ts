@@ -1,8 +1,10 @@
 /** The identity directory: known pods, Services, nodes and workloads, indexed for looking up flow peers. */
+
 import { groupBy } from '#base/group-by'
 import type { LabelSelector } from '#objects/model/selector'
 import { canonicalAddress } from './address'
 import type { AgentCoverage } from './agent-coverage'
+import type { Breach, TrialEnd } from './breach'
 import { chooseIpOwner } from './choose-ip-owner'
 import type { Instant } from './instant'
 import type { IpOwner, Labels, PodIpOwner, ServiceIpOwner, TerminationReason, Workload } from './ip-owner'
@@ -113,6 +115,9 @@ export type History = {
   readonly agents?: readonly AgentCoverage[]
   /** Includes the agents that have been silent for so long that `agents` lacks them. Absent for brokers up to 0.7.0. */
   readonly outages?: readonly OpenOutage[]
+  /** These two are absent if the broker has none, and for brokers up to 0.10.0. */
+  readonly breaches?: readonly Breach[]
+  readonly trialEnds?: readonly TrialEnd[]
 }
 
 export type Directory = {

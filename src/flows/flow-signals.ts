@@ -52,6 +52,7 @@ export const signalTable = {
     merge: 'max',
     meaning: 'The longest time for which the client had a zero window, as the server saw it',
   },
+  openedAt: { unit: 'instant', merge: 'max', meaning: 'The last report of a handshake, in Unix microseconds' },
 } as const satisfies Record<string, SignalDefinition>
 
 export type SignalName = keyof typeof signalTable

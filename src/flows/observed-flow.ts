@@ -41,6 +41,7 @@ export type ObservedFlow = Pick<
   | 'decision'
   | 'outcome'
   | 'detail'
+  | 'signals'
   | 'inferredPeer'
 > & {
   readonly pod: ObservedPod

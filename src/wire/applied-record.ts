@@ -1,5 +1,7 @@
 /** The broker's review of the applied policies, and the Events that the controller writes from it. */
+
 import Type, { type Static } from 'typebox'
+import type { Breach } from '#flows/breach'
 import { enumSchema, nullableText } from './schema-parts'
 
 const direction = enumSchema(['ingress', 'egress'], 'Egress is decided at the client, and ingress at the server')
@@ -18,6 +20,8 @@ const Connection = Type.Object({
   protocol: Type.String(),
 })
 
+const PolicyRef = Type.Object({ kind: Type.String(), namespace: Type.Optional(Type.String()), name: Type.String() })
+
 const BlockedConnection = Type.Object({
   ...Connection.properties,
   services: Type.Array(Type.Object({ ...End.properties, port: Type.Integer() }), {
@@ -31,12 +35,33 @@ const BlockedConnection = Type.Object({
   denials: Type.Array(
     Type.Object({
       direction,
-      policies: Type.Array(
-        Type.Object({ kind: Type.String(), namespace: Type.Optional(Type.String()), name: Type.String() }),
-      ),
+      policies: Type.Array(PolicyRef),
     }),
   ),
   command: Type.String({ description: 'Writes its rules into the policy directory DIR' }),
+})
+
+export const BreachRecord = Type.Unsafe<Breach>(
+  Type.Object({
+    id: Type.String({ description: 'The id of its acceptance in the decisions file' }),
+    title: Type.String(),
+    namespaces: Type.Array(Type.String()),
+    client: Type.String({ description: 'A pod as NAMESPACE/NAME, or an address' }),
+    nodes: Type.Array(Type.String(), { description: 'The nodes that should have stopped it' }),
+    from: Type.Number({ description: 'Unix microseconds' }),
+    until: Type.Number({ description: 'Unix microseconds' }),
+    connections: Type.Number(),
+    bytes: Type.Number(),
+    isUpperBound: Type.Boolean({ description: 'The start and the counts can include earlier traffic' }),
+  }),
+)
+
+const ForbiddenAccess = Type.Object({
+  id: Type.String({ description: 'The id of the guarantee or the denial' }),
+  decision: Type.String({ description: 'The pattern of the guarantee, or the denied connection' }),
+  namespaces: Type.Array(Type.String(), { description: 'The namespaces whose default deny carries the decision' }),
+  example: Type.String({ description: 'A connection that the policies admit' }),
+  policies: Type.Array(PolicyRef, { description: 'The policies that admit it. Empty if no policy isolates its ends' }),
 })
 
 const AppliedTrial = Type.Object({
@@ -51,7 +76,20 @@ const AppliedTrial = Type.Object({
 const AppliedNamespace = Type.Object({
   name: Type.String(),
   enforced: Type.Array(direction, { description: 'The directions with a default deny that nothing bypasses' }),
+  enforcement: Type.Optional(
+    Type.Object({
+      answer: enumSchema(['yes', 'no', 'unknown'], 'Whether the network plugin enforces its default deny'),
+      reason: Type.String(),
+      fix: Type.Optional(Type.String()),
+    }),
+  ),
   isOnTrial: Type.Boolean(),
+  isUnexpectedlyOpen: Type.Optional(
+    Type.Boolean({ description: 'It has no default deny, although --start all has closed the cluster' }),
+  ),
+  hasInvalidDecisions: Type.Optional(
+    Type.Boolean({ description: 'Its copy of the decisions is ignored. A note says why' }),
+  ),
   recordedSince: Type.Optional(nullableText('Null without flows. Absent until the broker has looked it up')),
 })
 
@@ -60,6 +98,11 @@ export const AppliedReview = Type.Object({
   namespaces: Type.Array(AppliedNamespace),
   blocked: Type.Array(BlockedConnection, { description: 'Usual and declared connections come first' }),
   notEnforced: Type.Array(Connection, { description: 'The policies deny these, but they keep succeeding' }),
+  blockedOnPurpose: Type.Optional(Type.Array(Connection, { description: 'A denial or a guarantee forbids these' })),
+  breaches: Type.Optional(
+    Type.Array(BreachRecord, { description: 'The denied connections that got through, unless they are accepted' }),
+  ),
+  forbiddenAccess: Type.Optional(Type.Array(ForbiddenAccess)),
   trials: Type.Array(AppliedTrial),
   notes: Type.Array(Type.Object({ text: Type.String(), namespace: nullableText('Null if it concerns all') }), {
     description: 'Why the review may be incomplete',
@@ -99,5 +142,6 @@ export type AppliedReview = Static<typeof AppliedReview>
 export type AppliedConnection = Static<typeof Connection>
 export type AppliedTrial = Static<typeof AppliedTrial>
 export type BlockedConnection = Static<typeof BlockedConnection>
+export type ForbiddenAccess = Static<typeof ForbiddenAccess>
 export type WantedEvent = Static<typeof WantedEvent>
 export type EventWriterState = Static<typeof EventWriterState>

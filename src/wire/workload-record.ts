@@ -1,7 +1,9 @@
 /** The /api/v1 types of workloads: their selectors, and what the long memory knows about them. */
+
 import Type, { type Static } from 'typebox'
 import { selectorOperators } from '#objects/model/selector'
 import { AgentRecord } from './agent-report'
+import { BreachRecord } from './applied-record'
 import { WorkloadRecord } from './flow-record'
 import { enumSchema, nullableText } from './schema-parts'
 
@@ -39,6 +41,12 @@ export const MemoryRecord = Type.Object({
       {
         since: time,
         until: Type.Optional(time),
+        breaches: Type.Optional(Type.Array(BreachRecord)),
+        trialEnds: Type.Optional(
+          Type.Array(Type.Object({ namespace: Type.String(), time }), {
+            description: 'When the last trial of each namespace ended',
+          }),
+        ),
         outages: Type.Optional(
           Type.Array(Type.Object({ node: Type.String(), from: time, hasNode: Type.Optional(Type.Boolean()) }), {
             description: 'The agents that have stopped reporting',

@@ -127,6 +127,20 @@ describeLab('the traffic alerts', () => {
   test.each([
     ['PortolanUnexpectedConnectionBlocked', 'blocked_unexpected', '1x30 stale', connection],
     ['PortolanPolicyNotEnforced', 'not_enforced', '1x30 stale', connection],
+    [
+      'PortolanForbiddenAccess',
+      'forbidden_access',
+      '1x30 stale',
+      { id: 'a', decision: 'dev/* -> shop/*', policy: 'NetworkPolicy shop/hotfix' },
+    ],
+    [
+      'PortolanForbiddenConnection',
+      'forbidden_connection',
+      '1x30 stale',
+      { id: 'a', connection: 'dev/tool → shop/db:5432', node: 'a' },
+    ],
+    ['PortolanNamespaceNotClosed', 'namespace_open', '1x30 stale', { object_namespace: 'shop' }],
+    ['PortolanDecisionsInvalid', 'decisions_invalid', '1x30 stale', { object_namespace: 'shop' }],
     ['PortolanTrialForgotten', 'trial_forgotten', '1x30 stale', { object_namespace: 'shop', trial: 'shop' }],
     ['PortolanReviewFailing', 'review_up', '0x30 1x30', {}],
   ])('%s follows its series', (alert, name, values, labels) => {

@@ -106,6 +106,7 @@ describePostgres('backup commands, PostgreSQL', (opened) => {
       '17-memory',
       '18-coverage',
       '19-namespaces',
+      '20-policy-watch',
     ])
     const { rows } = await opened().engine.query({
       text: `select tablename from pg_tables where schemaname = 'public' and tablename !~ '^(kysely|flows_)'`,

@@ -76,7 +76,7 @@ async function open(kind: Kind): Promise<OpenStore> {
 async function empty(engine: Engine): Promise<void> {
   await engine.query({
     text: `truncate flows, pods, pod_addresses, node_addresses, services, service_addresses, node_ports, ingest_batches, edge_batches, traffic_series, traffic_buckets, activity_start,
-      owner_changes, flow_receipts, traffic_days, traffic_sums, connection_sums, agents, held_flows, workloads, remembered_flows, workload_runs, workload_starts, node_gaps, namespaces,
+      owner_changes, flow_receipts, traffic_days, traffic_sums, connection_sums, agents, held_flows, workloads, remembered_flows, workload_runs, workload_starts, node_gaps, namespaces, trial_ends, breaches,
       edges, label_sets, audit_objects, audit_queue, audit_sets, audit_counters, audit_offenders, audit_verdicts restart identity cascade`,
   })
   await engine.query({ text: 'delete from edge_ends where end_id > 3' })

@@ -85,7 +85,7 @@ test('a database of 0.6.0 keeps its runs, has no recorded start, and its lost ev
     `insert into workload_runs values ('shop', 'Pod', 'web', '{[2026-07-20Z, 2026-07-21Z]}', '{}')`,
   ])
     await engine.query({ text })
-  expect(await migrate(engine)).toEqual(['18-coverage', '19-namespaces'])
+  expect(await migrate(engine)).toEqual(['18-coverage', '19-namespaces', '20-policy-watch'])
   const [web] = (await createStore(engine, [], undefined).memory.history())?.workloads ?? []
   expect(web).toMatchObject({
     captured: [{ from: at('2026-07-20T00:00:00') }],

@@ -45,6 +45,32 @@ groups:
         annotations:
           summary: "A policy blocks a new connection from {{ $labels.source_namespace }}/{{ $labels.source }} to {{ $labels.destination_namespace }}/{{ $labels.destination }} on {{ $labels.port }}"
           description: "It can be a new feature or an intruder. portolan policy review -A --broker shows it as {{ $labels.id }}."
+      - alert: PortolanForbiddenAccess
+        expr: max by (id, decision, policy) (max_over_time(portolan_traffic_forbidden_access[3m]))
+        labels: { severity: critical }
+        annotations:
+          summary: "The applied policies admit the forbidden {{ $labels.decision }}{{ with $labels.policy }}, through {{ . }}{{ end }}"
+          description: "Delete that rule, or restore the default deny. portolan policy review DIR -A --broker shows a connection that it admits."
+      - alert: PortolanForbiddenConnection
+        expr: max by (id, connection, node) (max_over_time(portolan_traffic_forbidden_connection[3m]))
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.connection }} got through{{ with $labels.node }} on {{ . }}{{ end }}, although the policies deny it"
+          description: "Check the network plugin on that node. portolan policy review DIR -A --broker shows the pod, the time and the bytes."
+      - alert: PortolanNamespaceNotClosed
+        expr: max by (object_namespace) (max_over_time(portolan_traffic_namespace_open[3m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Namespace {{ $labels.object_namespace }} has no default deny, although all namespaces were closed"
+          description: "Close or accept it with portolan policy review DIR -A --broker, and apply the files."
+      - alert: PortolanDecisionsInvalid
+        expr: max by (object_namespace) (max_over_time(portolan_traffic_decisions_invalid[3m]))
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The annotation portolan.dev/decisions in {{ $labels.object_namespace }} is ignored, so its guarantees are not watched"
+          description: "portolan policy review DIR -A --broker says why."
       - alert: PortolanPolicyNotEnforced
         expr: |
           max by (id, source_namespace, source, destination_namespace, destination, port) (max_over_time(portolan_traffic_not_enforced[3m]))

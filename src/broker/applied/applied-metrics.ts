@@ -1,6 +1,9 @@
 /** Exports the review of the applied policies for the chart's alerts. The series of connections are bounded. */
+
 import { Gauge, type Registry } from 'prom-client'
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
 import { takeInTurns } from '#query/applied/take-in-turns'
 import type { AppliedConnection, AppliedReview, BlockedConnection } from '#wire/applied-record'
 import type { AppliedFollower } from './follow-applied'
@@ -9,6 +12,7 @@ const connectionLabels = ['id', 'source_namespace', 'source', 'destination_names
 const maxOfClient = 10
 const maxOfCluster = 200
 const newMs = 3_600_000
+const dayMs = 86_400_000
 
 /** Returns the function that updates the series before a scrape. */
 export function addAppliedMetrics(registry: Registry, applied: AppliedFollower): () => Promise<void> {
@@ -23,10 +27,27 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
       connectionLabels,
     ),
     notEnforced: gauge('not_enforced', '1 for each denied connection that keeps succeeding.', connectionLabels),
-    enforced: gauge('namespace_enforced', '1 if a namespace has a default deny. Absent during its trial.', [
-      'object_namespace',
-      'direction',
+    forbiddenAccess: gauge('forbidden_access', '1 for each denial or guarantee that the applied policies break.', [
+      'id',
+      'decision',
+      'policy',
     ]),
+    breach: gauge(
+      'forbidden_connection',
+      '1 for each denied connection that got through in the last day, unless it is accepted.',
+      ['id', 'connection', 'node'],
+    ),
+    open: gauge('namespace_open', '1 for each namespace that is open and not accepted, after --start all.', [
+      'object_namespace',
+    ]),
+    invalid: gauge('decisions_invalid', '1 for each namespace whose copy of the decisions is ignored.', [
+      'object_namespace',
+    ]),
+    enforced: gauge(
+      'namespace_enforced',
+      '1 if a namespace has a default deny that the network plugin does not ignore. Absent during its trial.',
+      ['object_namespace', 'direction'],
+    ),
     forgotten: gauge('trial_forgotten', '1 for each trial that is overdue, has no date or is too wide.', [
       'object_namespace',
       'trial',
@@ -61,10 +82,24 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
       gauges.forgotten.labels(namespace ?? '', id).set(1)
   }
 
+  function fillViolations({ time, forbiddenAccess = [], breaches = [], namespaces }: AppliedReview): void {
+    for (const { id, decision, policies } of forbiddenAccess.slice(0, maxOfCluster))
+      gauges.forbiddenAccess.labels(id, decision, joinWithLimit(policies.map(printRef), 3)).set(1)
+    const recent = breaches.filter(({ until }) => Date.parse(time) - until / 1000 < dayMs)
+    for (const { id, title, nodes } of recent.slice(0, maxOfCluster))
+      for (const node of nodes.length === 0 ? [''] : nodes) gauges.breach.labels(id, title, node).set(1)
+    for (const { name, isUnexpectedlyOpen, isOnTrial, hasInvalidDecisions } of namespaces) {
+      if (isUnexpectedlyOpen && !isOnTrial) gauges.open.labels(name).set(1)
+      if (hasInvalidDecisions) gauges.invalid.labels(name).set(1)
+    }
+  }
+
   return async () => {
     const result = await applied.peek()
     for (const one of Object.values(gauges)) one.reset()
-    if (result !== undefined) fill(result.review)
+    if (result === undefined) return
+    fill(result.review)
+    fillViolations(result.review)
   }
 }
 

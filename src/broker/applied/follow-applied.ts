@@ -2,7 +2,9 @@
 
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
-import { countPolicies } from '#objects/model/policy-kinds'
+import type { Cluster } from '#objects/model/cluster'
+import { countPolicies, decisionsAnnotation, policyMapsOf } from '#objects/model/policy-kinds'
+import { trialPoliciesOf } from '#policies/trial/list-trials'
 import type { ObjectFeed, ObjectSnapshot } from '#sources/object-feed'
 import type { AppliedReview, WantedEvent } from '#wire/applied-record'
 import { type AnalysisLimits, startAnalysis } from '../analysis/start-analysis'
@@ -12,6 +14,7 @@ import { maxPauseMicros, paceReviews } from './pace-reviews'
 import { trackFailureRuns } from './track-failure-runs'
 import { type Round, type Suspects, trackSuspects, withinBudget } from './track-suspects'
 import { watchNewFailures } from './watch-new-failures'
+import { watchPolicies } from './watch-policies'
 
 export type AppliedResult = { readonly review: AppliedReview; readonly events: WantedEvent[] }
 
@@ -25,6 +28,8 @@ export type AppliedFollower = {
 
 /** The controller, Prometheus and every open page poll, and one search for new failures serves them all. */
 const searchPauseMicros = 3 * microsPerSecond
+/** A guarantee covers every possible pod, so without a change of the policies only a changed label can break it. */
+const accessPauseMicros = 600 * microsPerSecond
 const patienceMs = 3000
 const recordStartsBudgetMs = 250
 
@@ -35,11 +40,13 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
   const updateSuspects = trackSuspects(store.suspects)
   const updateRuns = trackFailureRuns(store.traffic)
   const newFailures = watchNewFailures(store.suspects)
+  const updateWatch = watchPolicies(store.policyWatch)
   const pace = paceReviews()
   const recordStarts = new Map<string, string | null>()
   let latest: Promise<AppliedResult> | undefined
   let previous: { readonly result: AppliedResult; readonly time: Instant } | undefined
   let reviewed: { readonly snapshot: ObjectSnapshot; readonly policyVersion: number | undefined } | undefined
+  let accessTestedAt = 0
   let nextSearchAt = 0
   let isBusy = false
 
@@ -52,8 +59,16 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
     const policyVersion = objects.policyVersion?.()
     await objects.prepare?.({ mustBeCurrent: true })
     const snapshot = objects.read()
+    const hasSamePolicies =
+      policyVersion === undefined
+        ? snapshot.cluster === reviewed?.snapshot.cluster
+        : policyVersion === reviewed?.policyVersion
     reviewed = { snapshot, policyVersion }
     const now = clock.now()
+    const watched = await updateWatch(snapshot.cluster, now, hasSamePolicies)
+    const knownAccess =
+      hasSamePolicies && now - accessTestedAt < accessPauseMicros ? previous?.result.review.forbiddenAccess : undefined
+    if (knownAccess === undefined) accessTestedAt = now
     const namespaces = [...new Set([...snapshot.cluster.pods.values()].map(({ meta }) => meta.namespace))]
     const round: Round = {
       now,
@@ -62,22 +77,32 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
       screen: (flows) => run(snapshot, 'screenFlows', flows),
     }
     const suspects: Suspects =
-      countPolicies(snapshot.cluster) > 0 ? await updateSuspects(round) : { flows: [], history: [], notes: [] }
-    const { events, ...state } = await run(
+      countPolicies(snapshot.cluster) > 0
+        ? await updateSuspects(round)
+        : { flows: [], history: [], podFlows: [], notes: [] }
+    const warning = objects.warning()
+    // The flows are newer than the objects, so a policy that has changed in between can have allowed them.
+    const isOutdated = warning !== undefined || objects.policyVersion?.() !== policyVersion
+    const { events, newBreaches, ...state } = await run(
       snapshot,
       'appliedReview',
       suspects.flows,
       now,
       await updateRuns(round, suspects),
+      { ...watched, podFlows: suspects.podFlows, isOutdated, knownAccess },
     )
-    const warning = objects.warning()
+    await store.policyWatch.putBreaches(newBreaches)
     return {
       events,
       review: {
         ...state,
         time: printInstant(now),
         namespaces: await withRecordStarts(state.namespaces),
-        notes: [...(warning === undefined ? [] : [{ text: warning, namespace: null }]), ...suspects.notes],
+        notes: [
+          ...(warning === undefined ? [] : [{ text: warning, namespace: null }]),
+          ...state.notes,
+          ...suspects.notes,
+        ],
       },
     }
   }
@@ -118,6 +143,8 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
     const { snapshot, policyVersion } = reviewed
     const hasSamePolicies = objects.policyVersion?.() === policyVersion
     if (hasSamePolicies && countPolicies(snapshot.cluster) === 0) return false
+    // A changed policy can break a decision or end a trial, without any traffic.
+    if (!hasSamePolicies && isWatched(snapshot.cluster)) return true
     const screen: Round['screen'] = (flows) => run(snapshot, 'screenFlows', flows)
     // The next review meets the same error, and reports it.
     return newFailures.hasDenied(clock.now(), hasSamePolicies ? screen : undefined).catch(() => true)
@@ -145,6 +172,13 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
   }
 
   return { read, peek, close: analysis.close }
+}
+
+function isWatched(cluster: Cluster): boolean {
+  const hasDecisions = policyMapsOf(cluster).some((map) =>
+    [...map.values()].some(({ meta }) => decisionsAnnotation in meta.annotations),
+  )
+  return hasDecisions || trialPoliciesOf(cluster).size > 0
 }
 
 function describeLimit(exceeded: keyof AnalysisLimits, limit: string): string {

@@ -29,6 +29,8 @@ export type Suspects = {
   readonly flows: readonly WithFailedPods<StoredFlow>[]
   /** The record of every connection that has failed recently, whatever the policies say. */
   readonly history: readonly StoredFlow[]
+  /** The single flows of the denied connections that have succeeded recently. */
+  readonly podFlows: readonly StoredFlow[]
   readonly notes: AppliedReview['notes']
 }
 
@@ -39,6 +41,7 @@ type Suspect = {
   /** The keys of its connections that succeed although they are denied. */
   passing: string[]
   history?: RecorderHistory
+  podFlows?: readonly StoredFlow[]
   readAt: Instant
   dueAt: Instant
 }
@@ -48,7 +51,11 @@ const minute = 60 * microsPerSecond
 const firstLookBack = 32 * 24 * 60 * minute
 /** The reports of an agent and the watch of the policies can be this late. */
 const lookBack = 15 * minute
-const sampleInterval = 5 * minute
+/** The namespaces with a denied client are searched for its successes more often, because a failing node shows there first. */
+const sampleIntervals = { usual: 5 * minute, urgent: minute }
+/** In a cluster of up to this many namespaces, all of them are. */
+const maxUrgentNamespaces = 20
+const podFlowsLookBack = 26 * 60 * minute
 /** The embedded database runs one statement at a time, so these reads compete with ingest. */
 const budgetMs = { histories: 1000, samples: 250 }
 
@@ -56,6 +63,7 @@ export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Su
   const suspects = new Map<string, Suspect>()
   let sampledAt = new Map<string, Instant>()
   let lastRound: Instant | undefined
+  let lastDenied: readonly Suspect[] = []
 
   function suspectOf({ namespace, name, isBarePod }: Recorder): Suspect {
     return getOrAdd(suspects, `${namespace} ${name} ${isBarePod}`, () => ({
@@ -84,7 +92,10 @@ export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Su
   /** The namespaces take turns. */
   async function sampleSuccesses({ now, namespaces, screen }: Round): Promise<void> {
     sampledAt = new Map(namespaces.map((name) => [name, sampledAt.get(name) ?? 0]))
-    const due = [...sampledAt].filter(([, time]) => now - time >= sampleInterval).sort(([, a], [, b]) => a - b)
+    const urgent = namespaces.length <= maxUrgentNamespaces ? namespaces : namespacesOfLatestFailures(lastDenied)
+    const due = [...sampledAt]
+      .filter(([name, time]) => now - time >= sampleIntervals[urgent.includes(name) ? 'urgent' : 'usual'])
+      .sort(([, a], [, b]) => a - b)
     for (const [namespace] of withinBudget(due, budgetMs.samples)) {
       const successes = await reads.successes(namespace, now - lookBack)
       const isDenied = await screen(successes.map(({ flow }) => flow))
@@ -109,6 +120,10 @@ export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Su
     for (const suspect of urgent) suspect.dueAt = 0
     for (const suspect of withinBudget([...urgent, ...due], budgetMs.histories)) {
       suspect.history = await reads.history(suspect.recorder, suspect.passing, now)
+      suspect.podFlows =
+        suspect.passing.length === 0
+          ? []
+          : await reads.podFlows(suspect.recorder, suspect.passing, now - podFlowsLookBack)
       suspect.readAt = now
       suspect.dueAt = now + (suspect.passing.length > 0 ? minute : lookBack)
     }
@@ -134,13 +149,20 @@ export function trackSuspects(reads: SuspectReads): (round: Round) => Promise<Su
     await sampleSuccesses(round)
     await readHistories(round)
     const denied = await keepDenied(round)
+    lastDenied = denied
     const unread = [...suspects.values()].filter(({ history }) => history === undefined)
     return {
       flows: denied.flatMap(flowsOf),
       history: [...suspects.values()].flatMap(flowsOf),
+      podFlows: denied.flatMap(({ podFlows = [] }) => podFlows),
       notes: notesOf(denied, unread.length),
     }
   }
+}
+
+function namespacesOfLatestFailures(denied: readonly Suspect[]): readonly string[] {
+  const latestFirst = denied.toSorted((a, b) => b.lastFailure - a.lastFailure)
+  return [...new Set(latestFirst.map(({ recorder }) => recorder.namespace))].slice(0, maxUrgentNamespaces)
 }
 
 function recorderOf({ pod: { namespace, name, workload } }: StoredFlow): Recorder {

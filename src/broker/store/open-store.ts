@@ -23,6 +23,7 @@ import { ingest } from './ingest/ingest'
 import { runWithJobLock } from './job-lock'
 import { makeLiveEvents } from './live-events'
 import { createMemoryStore } from './memory/create-memory-store'
+import { createPolicyWatchStore } from './memory/policy-watch-store'
 import { sampleRuns } from './memory/workload-runs'
 import { applyOwnerChanges } from './owners/apply-owner-changes'
 import { runLateResolution } from './owners/late-resolve'
@@ -191,6 +192,7 @@ export function createStore(opened: Engine, notices: readonly string[], database
     },
     memory: { ...memory, putWorkloads: ifRoom(memory.putWorkloads) },
     suspects: createSuspectReads(engine),
+    policyWatch: createPolicyWatchStore(engine),
     nodeRequests: nodeRequestStore(engine),
     passes: passesOf(engine, activityListeners),
     listen: events.listen,

@@ -14,6 +14,7 @@ import type { AuditJobResult, AuditJobSettings, AuditStore } from './audit/audit
 import type { Volume } from './engines/volume'
 import type { JobResult } from './job-lock'
 import type { MemoryStore } from './memory/memory-store'
+import type { PolicyWatchStore } from './memory/policy-watch-store'
 import type { StorageUse } from './read-storage'
 import type { SuspectReads } from './reads/suspect-store'
 import type { TrafficReads } from './reads/traffic-store'
@@ -69,6 +70,7 @@ export type Store = {
   readonly olderEdges: (query: EdgeQuery) => Promise<number>
   readonly traffic: TrafficReads
   readonly suspects: SuspectReads
+  readonly policyWatch: PolicyWatchStore
   readonly audit: AuditStore
   readonly agents: AgentStore
   readonly memory: MemoryStore

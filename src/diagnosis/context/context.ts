@@ -99,7 +99,7 @@ export function withPolicyEngineOf(
   context: Context,
   { environment: { policyEngine, ciliumVersion } }: Context,
 ): Context {
-  if (context.environment.policyEngine.source !== 'default') return context
+  if (context.environment.policyEngine.source !== 'default' || policyEngine.source === 'default') return context
   return { ...context, environment: { ...context.environment, policyEngine, ciliumVersion } }
 }
 

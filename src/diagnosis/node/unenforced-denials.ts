@@ -1,14 +1,20 @@
-/** Finds recorded connections that succeeded although the current policies deny them. */
+/** The findings of `check` for the connections that succeed now, although the policies deny them. */
 
 import { printEndpoint } from '#base/ip'
 import type { Context } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { closureOfPairs } from '#diagnosis/policy/closure-of-pairs'
 import { explainFlow } from '#diagnosis/policy/explain-flow'
+import type { Passage } from '#diagnosis/policy/find-passages'
+import { findPassages } from '#diagnosis/policy/find-passages'
 import { indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { parseInstant, printInstant } from '#flows/instant'
+import { localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { createFlowEvaluator, evaluateFlow } from '#network/policy/audit/evaluate-flow'
+import { podTrafficOf } from '#flows/pod-traffic'
+import type { FlowEvaluator } from '#network/policy/audit/evaluate-flow'
+import { createFlowEvaluator, endpointPairsOfFlow, evaluateFlow } from '#network/policy/audit/evaluate-flow'
 import type { ExplainFinding } from '#objects/model/explanation'
 import type { Service } from '#objects/model/service'
 import { diagnosisFinding } from '../findings'
@@ -16,23 +22,23 @@ import { servicesOfFailure } from './failure-service'
 
 const maxFindings = 20
 
-/** A creation time has whole seconds, and a network plugin needs a moment to apply a new policy. */
-const programmingMicros = 2_000_000
-
-/** Whether the success is older than a policy of either end, or than a later failure of the same call. */
-function predatesDenial({ cluster, nodes }: Context, flow: ObservedFlow): boolean {
-  const { pod, peer, peerAddress, peerPort, lastSeen } = flow
-  const isLater = (time = '', margin = 0): boolean => (parseInstant(time) ?? 0) + margin > lastSeen
-  return (
-    [...cluster.networkPolicies.values()].some(
-      ({ meta }) =>
-        [pod.namespace, peer?.namespace].includes(meta.namespace) && isLater(meta.creationTimestamp, programmingMicros),
-    ) ||
-    (nodes?.failures ?? []).some(
-      (one) =>
-        one.source === pod.address && one.destination === peerAddress && one.port === peerPort && isLater(one.lastSeen),
-    )
+/** `check` reports the present, so a pod whose call has failed since is left to the review. */
+function presentPassageOf({ nodes }: Context, evaluator: FlowEvaluator, flow: ObservedFlow): Passage | undefined {
+  const { pod, peerAddress, peerPort, lastSeen } = flow
+  const hasFailedSince = nodes?.failures?.some(
+    (one) =>
+      one.source === pod.address &&
+      one.destination === peerAddress &&
+      one.port === peerPort &&
+      (parseInstant(one.lastSeen) ?? 0) > lastSeen,
   )
+  if (hasFailedSince) return undefined
+  const { ends, policyIndex } = evaluator
+  const traffic = podTrafficOf(flow, localEndpointOf(ends, flow), peerEndpointOf(ends, flow))
+  return findPassages([traffic], {
+    ...closureOfPairs(policyIndex, endpointPairsOfFlow(evaluator, flow)),
+    now: lastSeen,
+  })[0]
 }
 
 type Unenforced = { readonly finding: ExplainFinding; readonly services: readonly Service[] }
@@ -54,7 +60,12 @@ export function unenforcedDenials(context: Context, flows: readonly ObservedFlow
         : `${peer.namespace}/${peer.workload?.name ?? peer.name} port ${peerPort}`
     const key = `${client.namespace}/${client.name} ${target}`
     if (findings.has(key) || findings.size === maxFindings || evaluateFlow(evaluator, flow).kind !== 'denied') continue
-    if (predatesDenial(context, flow)) continue
+    const passage = presentPassageOf(context, evaluator, flow)
+    if (passage === undefined) continue
+    const conclusion =
+      passage.kind === 'already-open'
+        ? 'on a connection that may be older than the policy'
+        : 'so the policy is not enforced'
     const { verdict, reasons } = explainFlow({ context, directory, manifests: [] }, flow)
     if (verdict !== 'denied') continue
     const finding = diagnosisFinding('flow.prediction-differs', {
@@ -73,7 +84,7 @@ export function unenforcedDenials(context: Context, flows: readonly ObservedFlow
         ...finding,
         severity: 'warning',
         evidence: [`Predicted: denied: ${reasons[0]?.text}`, `Observed: answered, last at ${lastSeen}`],
-        observation: `${client.namespace}/${client.name} to ${target}: answered, last at ${lastSeen}, so the policy is not enforced`,
+        observation: `${client.namespace}/${client.name} to ${target}: answered, last at ${lastSeen}, ${conclusion}`,
         causeId: 'unenforced policy',
       },
       services,

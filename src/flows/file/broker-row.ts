@@ -72,6 +72,7 @@ function readRecord(row: JsonRow, reading: RowReporter): ObservedFlow | undefine
       ...(Array.isArray(row.days) && { days: row.days.filter((day) => typeof day === 'string') }),
       ...(typeof row.bytes === 'number' && row.bytes >= 0 && { bytes: row.bytes }),
       ...dailyBytesIn(row),
+      ...lastHandshakeIn(objectField(row, 'signals')),
       ...detailIn(row, reading),
       ...remotePeerIn(objectField(peer, 'remotePod')),
     },
@@ -237,4 +238,9 @@ function outcomeOf(row: JsonRow | undefined): PeerResolutionOutcome | null {
       name: stringField(nearest, 'name') ?? '',
     },
   }
+}
+
+/** Of the signals, a review needs only the one that tells a new connection from one that has stayed open. */
+function lastHandshakeIn(signals: ReturnType<typeof objectField>): Pick<ObservedFlow, 'signals'> | undefined {
+  return typeof signals?.openedAt === 'number' ? { signals: { openedAt: signals.openedAt } } : undefined
 }

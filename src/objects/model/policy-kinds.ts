@@ -111,3 +111,6 @@ export function policyMapsOf(cluster: PolicyMaps): readonly PolicyMap[] {
 export function countPolicies(cluster: PolicyMaps): number {
   return policyMapsOf(cluster).reduce((count, { size }) => count + size, 0)
 }
+
+/** The annotation of a default deny that has a copy of the decisions about its namespace. */
+export const decisionsAnnotation = 'portolan.dev/decisions'

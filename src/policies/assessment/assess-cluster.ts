@@ -169,7 +169,7 @@ function compile(
   }
 }
 
-function reviewedPoliciesOf(context: Context): PolicyIndex {
+export function reviewedPoliciesOf(context: Context): PolicyIndex {
   const cluster = withoutIgnoredGuardrails(context)
   return preparedPoliciesOf(cluster === context.cluster ? context : { ...context, cluster }).base
 }

@@ -115,6 +115,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
   const { added, unlisted } = undeployedWorkloads(known, scope, futureWaypointsOf(mesh))
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
+    context,
   )
   const { collector } = record
   const { ends } = collector

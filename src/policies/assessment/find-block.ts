@@ -12,14 +12,15 @@ import { classOf } from '#network/policy/evaluate/classify'
 import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
 import { isOnHost } from '#network/policy/evaluate/endpoint-facts'
 import { decisionsOf, denialsOf } from '#policies/decisions/decided-needs'
-import { type Decisions, noDecisions } from '#policies/decisions/decisions'
+import type { Decisions } from '#policies/decisions/decisions'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { needSourcesOf } from '#policies/needs/build-needs'
 import { addDeclaredNeeds } from '#policies/needs/declared-needs'
-import { addNeed, apiServerEnd, type End, type Need, needTitle } from '#policies/needs/need'
+import { addNeed, apiServerEnd, type End, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { endOf, type NeedSources } from '#policies/needs/recorded-needs'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import { collectEvidence, type Evidence } from './collect-evidence'
+import { copiedDecisionsAt, copiesOf } from './copied-decisions'
 import { decisionsOfFiles } from './workspace'
 
 export type IntendedBlock = {
@@ -40,7 +41,9 @@ export type BlockFinder = {
 
 /** The finder for the objects alone. */
 export function blockFinderOf(context: Context): BlockFinder | undefined {
-  return context.options.decisionFiles === undefined ? undefined : known(context).finder
+  return context.options.decisionFiles === undefined && copiesOf(context.cluster).size === 0
+    ? undefined
+    : known(context).finder
 }
 
 const known = memoize((context: Context) => ({
@@ -54,12 +57,18 @@ const parseFiles = memoize(decisionsOfFiles)
 /** Returns the finder for connections that are blocked on purpose, if the input has a denial or a guarantee. */
 export function createBlockFinder(context: Context, collect: () => Evidence): BlockFinder | undefined {
   const { decisionFiles } = context.options
-  const decisions: Decisions = decisionFiles === undefined ? noDecisions : parseFiles(decisionFiles)
-  if (![...decisions.all, ...decisions.patterns].some(({ verb }) => verb === 'deny')) return undefined
+  // The repository outranks the cluster's copies.
+  const ofFiles = decisionFiles?.length ? [parseFiles(decisionFiles)] : undefined
+  const sets = ofFiles ?? [...copiesOf(context.cluster).values()].map(({ decisions }) => decisions)
+  if (!sets.some(({ all, patterns }) => [...all, ...patterns].some(({ verb }) => verb === 'deny'))) return undefined
   const evidence = collect()
   const sources = needSourcesOf(context, evidence)
-  const deciding = { ...evidence, decisions, policyIndex: sources.evaluator.policyIndex }
-  const ofNeed: BlockFinder['ofNeed'] = (need) => {
+  const ofNeed: BlockFinder['ofNeed'] = (need) =>
+    (ofFiles ?? copiedDecisionsAt(context.cluster, namespacesOf(need)))
+      .map((decisions) => blockIn(decisions, need))
+      .find(Boolean)
+  const blockIn = (decisions: Decisions, need: Need): IntendedBlock | undefined => {
+    const deciding = { ...evidence, decisions, policyIndex: sources.evaluator.policyIndex }
     const connection = needTitle(need)
     const named = denialsOf(deciding, need).flatMap(({ id }) => decisions.byId.get(id) ?? [])
     const denial = [...named, ...decisionsOf(deciding, need)].find(({ verb }) => verb === 'deny')

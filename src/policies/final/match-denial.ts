@@ -52,6 +52,15 @@ export function evaluateUnrecorded(
   connection: DecidedConnection,
   mesh?: Mesh,
 ): readonly Result[] {
+  return evaluateUnrecordedPairs(evaluator, connection, mesh).map(({ result }) => result)
+}
+
+/** The same results, each with its pair on the wire. */
+export function evaluateUnrecordedPairs(
+  evaluator: FlowEvaluator,
+  connection: DecidedConnection,
+  mesh?: Mesh,
+): readonly { readonly pair: EndpointPair; readonly result: Result }[] {
   const { policyIndex, index } = evaluator
   const { protocol, port, addresses } = connection
   if (!hasPortNumbers(protocol)) return []
@@ -63,10 +72,11 @@ export function evaluateUnrecorded(
     endsOf(connection.target, true).flatMap((target) =>
       routesBetween(protocol === 'TCP' ? mesh : undefined, source, target)
         .filter((route) => carriesPort(route, port))
-        .map(({ waypoint, wirePort = port, decision }): Result => {
-          const result = waypoint ? 'unknown' : resultOf(evaluator, { source, target, protocol, port: wirePort })
-          if (result !== 'passes' || decision === 'allowed') return result
-          return decision === 'denied' ? 'fails' : 'unknown'
+        .map(({ waypoint, wirePort = port, decision }) => {
+          const pair = { source, target, protocol, port: wirePort }
+          const result = waypoint ? 'unknown' : resultOf(evaluator, pair)
+          if (result !== 'passes' || decision === 'allowed') return { pair, result }
+          return { pair, result: decision === 'denied' ? 'fails' : 'unknown' } as const
         }),
     ),
   )

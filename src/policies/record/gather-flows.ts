@@ -15,6 +15,7 @@ import {
   peerEndpointOf,
 } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
+import type { PodTraffic } from '#flows/pod-traffic'
 import {
   endpointsOfCalledService,
   flowToBackend,
@@ -54,6 +55,8 @@ export type ObservedConnection = Traffic & {
   owners?: Set<string>
   /** The summaries of the long memory for which this connection stands. */
   merged?: MergedConnections[]
+  /** Its latest flows, if the applied policies may deny it. Otherwise null, or undefined before they were evaluated. */
+  podTraffic?: PodTraffic[] | null
 }
 
 /** The default of net.ipv4.ip_local_port_range, from which Linux chooses the port of a listener that asks for any. */
@@ -88,6 +91,10 @@ export type FlowCollector = {
   readonly contradictions: ContradictedPeerLabels
   /** Set if the flows whose peer IP a later pod has are held back, until `settleRecycledIps` decides about them. */
   readonly recycledFlows?: RecycledFlow[] | undefined
+  /** Gets each flow with its own ends, and the connection to which it was added. */
+  readonly onFlow?:
+    | ((observed: ObservedConnection, flow: ObservedFlow, ends: Pick<ObservedConnection, 'own' | 'peer'>) => void)
+    | undefined
 }
 
 /** `note` names the IP and its later owners. */
@@ -243,6 +250,7 @@ function addConnection(
   connection: ConnectionIdentity,
 ): ObservedConnection {
   const observed = mergeConnection(collector, flow, connection)
+  collector.onFlow?.(observed, flow, connection)
   if (flow.detail?.backend && observed.isEgress) observed.backend ??= flow.detail.backend
   if (flow.detail?.merged) observed.merged = [...(observed.merged ?? []), flow.detail.merged]
   if (!observed.isAllowed && (flow.detail?.failure ?? 'denied') === 'denied') observed.mayBeDenied = true

@@ -1,6 +1,8 @@
 /** Adds up flows without losing any: each one becomes a connection, or is set aside with the reason. */
+
 import { parseIp } from '#base/ip'
 import { parsePrefixOrIp } from '#base/prefix'
+import type { Context } from '#diagnosis/context/context'
 import { unverifiedNamespace } from '#flows/capture-gaps'
 import type { Directory } from '#flows/directory'
 import { isLinkLocal } from '#flows/identify-peer'
@@ -8,6 +10,7 @@ import { connectedPort, type EndpointPool, localEndpointOf, peerEndpointOf } fro
 import { leftoverOf, withFormerClient } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow } from './gather-flows'
+import { keepDeniedTraffic } from './keep-denied-traffic'
 import { addTraffic, type Traffic, trafficOf } from './traffic'
 
 /** `flow` is the first of the flows between these ends. */
@@ -20,9 +23,11 @@ export type TrafficRecord = {
   readonly setAside: Map<string, SetAside>
 }
 
-export function createTrafficRecord(directory: Directory): TrafficRecord {
+/** With `applied`, it also keeps the single flows that those policies deny. */
+export function createTrafficRecord(directory: Directory, applied?: Context): TrafficRecord {
   const collector = createFlowCollector(directory)
-  return { collector, ownNode: { ...collector, connections: [] }, setAside: new Map() }
+  const onFlow = applied && keepDeniedTraffic(applied, collector.ends)
+  return { collector: { ...collector, onFlow }, ownNode: { ...collector, connections: [] }, setAside: new Map() }
 }
 
 export function addToRecord({ collector, ownNode, setAside }: TrafficRecord, recorded: ObservedFlow): void {

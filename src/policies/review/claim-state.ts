@@ -1,18 +1,19 @@
 /** How far a guarantee or a denial is true of the running cluster. */
 
 import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
+import type { Breach } from '#flows/breach'
 import type { EndpointPair } from '#network/policy/audit/denials'
-import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
-import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { enforcementOfClaim } from '#policies/assessment/enforced-policies'
+import { openBreachesOf } from '#policies/assessment/find-breaches'
 import { judgeGuarantee, showsAppliedPolicies } from '#policies/assessment/judge-guarantees'
-import { ownersByTitle } from '#policies/decisions/decided-needs'
-import type { DecidedConnection, Decision } from '#policies/decisions/decisions'
+import type { Decision } from '#policies/decisions/decisions'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
-import { evaluateUnrecorded } from '#policies/final/match-denial'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
+import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
+import { resultOf } from '#policies/final/replay-record'
 import { violatedItem } from '#policies/items/codes/guarantee-violated'
 import type { Need } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
@@ -42,11 +43,24 @@ function stateOfClaim(assessment: ClusterAssessment, effectUnder: (policies: Jud
 }
 
 export function stateOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): ClaimState {
+  if (breachesOfGuarantee(assessment, guarantee).length > 0) return { state: 'refuted' }
   return stateOfClaim(assessment, ({ policyIndex }) => {
     const verdict = judgeGuarantee(assessment, guarantee, [['applied', policyIndex]])
     if (verdict.kind !== 'violated') return verdict.kind === 'holds' ? 'denied' : 'unknown'
     return violatedItem(guarantee, verdict, assessment).situation.appliedRules.length > 0 ? 'admitted' : 'open'
   })
+}
+
+export function breachesOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): readonly Breach[] {
+  return openBreachesOf(assessment).flatMap(({ need, breach }) =>
+    need && isForbiddenBy(assessment, guarantee, need) ? breach : [],
+  )
+}
+
+export function isForbiddenBy(assessment: ClusterAssessment, guarantee: StatedPattern, need: Need): boolean {
+  const { decisions, inventory, policyIndex } = assessment
+  const patterns = decisions.patterns.filter(({ verb, id }) => verb !== 'deny' || id === guarantee.id)
+  return guaranteeAgainst({ inventory, policyIndex, decisions: { ...decisions, patterns } }, need) !== undefined
 }
 
 /** `needs` are the connections that the denial names. Without any, its ends are looked up in the objects. */
@@ -55,17 +69,15 @@ export function stateOfDenial(
   { subject }: Decision,
   needs: readonly Need[],
 ): ClaimState {
+  if (openBreachesOf(assessment).some(({ need }) => need && needs.includes(need))) return { state: 'refuted' }
   return stateOfClaim(assessment, ({ evaluator, usesOf, policyIndex }) => {
-    if (needs.length === 0) {
-      if (typeof subject === 'string') return 'unknown'
-      const results = evaluateUnrecorded(evaluator, subject, assessment.inventory.mesh)
-      if (results.includes('passes')) return hasClosedEnd(assessment, subject) ? 'admitted' : 'open'
-      return results.length === 0 || results.includes('unknown') ? 'unknown' : 'denied'
-    }
-    const pairs = needs.flatMap((need) => usesOf(need).map(({ pair }) => pair))
-    const passing = pairs.filter((pair) => evaluateEndpointPair(evaluator, pair) === undefined)
-    if (passing.length > 0) return passing.some((pair) => isIsolated(policyIndex, pair)) ? 'admitted' : 'open'
-    return pairs.every((pair) => evaluateEndpointPair(evaluator, pair)?.kind === 'denied') ? 'denied' : 'unknown'
+    const tested =
+      needs.length > 0 || typeof subject === 'string'
+        ? needs.flatMap(usesOf).map(({ pair }) => ({ pair, result: resultOf(evaluator, pair) }))
+        : evaluateUnrecordedPairs(evaluator, subject, assessment.inventory.mesh)
+    const passing = tested.filter(({ result }) => result === 'passes')
+    if (passing.length > 0) return passing.some(({ pair }) => isIsolated(policyIndex, pair)) ? 'admitted' : 'open'
+    return tested.length > 0 && tested.every(({ result }) => result === 'fails') ? 'denied' : 'unknown'
   })
 }
 
@@ -75,14 +87,4 @@ function isIsolated(policyIndex: PolicyIndex, { source, target }: EndpointPair):
     policiesSelecting(policyIndex, 'ingress', target.of),
   ]
   return selecting.some(({ policies }) => policies.some(({ isolates }) => isolates))
-}
-
-function hasClosedEnd({ today, inventory }: ClusterAssessment, { source, target }: DecidedConnection): boolean {
-  const isClosed = (title: string, direction: Direction): boolean =>
-    (ownersByTitle(inventory).get(title) ?? []).some((owner) =>
-      policiesSelecting(today.policyIndex, direction, today.endpointOf(owner).of).policies.some(
-        ({ isolates }) => isolates,
-      ),
-    )
-  return isClosed(source, 'egress') || isClosed(target, 'ingress')
 }

@@ -10,7 +10,7 @@ import { namesOfMembers, printGroup } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { ClaimState } from './claim-state'
-import { stateOfGuarantee } from './claim-state'
+import { breachesOfGuarantee, stateOfGuarantee } from './claim-state'
 import type { Outcome } from './close-namespaces'
 
 export type GuaranteeSummary = ClaimState & {
@@ -57,7 +57,7 @@ export function summarizePatterns(
       .map((guarantee) => ({
         pattern: guarantee.text,
         reason: guarantee.reason ?? null,
-        status: statusOf(guarantee.id),
+        status: breachesOfGuarantee(assessment, guarantee).length > 0 ? 'violated' : statusOf(guarantee.id),
         ...stateOfGuarantee(assessment, guarantee),
         isTestedInCluster: effectiveToday(assessment).policyIndex.policies.length > 0,
         hostNetwork: hostNetworkWorkloads(assessment.inventory, guarantee.pattern),

@@ -8,13 +8,15 @@ import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type Assessor, type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence, type Evidence } from '#policies/assessment/collect-evidence'
+import { copiedInput } from '#policies/assessment/copied-decisions'
 import { closedToday } from '#policies/assessment/denied-today'
+import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
 import { type NamespaceInput, parseInput, rememberedDirections, type Workspace } from '#policies/assessment/workspace'
 import { onlyAddsAccess } from '#policies/files/deployed-state'
 import { namespaceOf } from '#policies/files/policy-manifest'
-import { patternsInScope } from '#policies/items/pattern-items'
+import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { joinDeployed } from '#policies/needs/deployed-objects'
 import { homeOf, namespacesOf } from '#policies/needs/need'
 import { podEndsOf } from '#policies/patterns/pattern'
@@ -77,7 +79,10 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
       const assess = createAssessor(evidence)
       rejectUnknownTeam(evidence)
       return (choices, earlier) => {
-        const filesOf = (name: string): NamespaceInput => earlier?.get(name) ?? inputOf(name)
+        const filesOf = (name: string): NamespaceInput => {
+          const input = earlier?.get(name) ?? inputOf(name)
+          return input.isApplied ? copiedInput(context.cluster, name) : input
+        }
         const given = { ...request, ...choices, inputOf: filesOf, assess, findings, applied: context }
         const review = (setting: ClusterSetting): ClusterReview =>
           namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
@@ -118,7 +123,9 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   const workspace = new Map([[namespace, input], ...neighborsOf(alone, setting)])
   const given = setting.assess(workspace, judged)
   if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
-  const outcome = input.isApplied ? judgeApplied(given, [namespace], setting) : closeNamespaces(given, judged, setting)
+  const outcome = input.isApplied
+    ? withGuarantees(judgeApplied(given, [namespace], setting), namespace)
+    : closeNamespaces(given, judged, setting)
   return {
     ...outcome.edited,
     outcome,
@@ -170,7 +177,7 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
   const wanted = namespacesToStart(given, setting.start ?? [])
   const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
   const outcome = isApplied
-    ? judgeApplied(given, [], setting)
+    ? withGuarantees(judgeApplied(given, [], setting))
     : keepClusterClosed(given, started, setting, (choices) =>
         closeNamespaces(given, started, { ...setting, ...choices }),
       )
@@ -198,6 +205,15 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
     isCluster: true,
     input: { evidence, findings: setting.findings, applied: setting.applied },
   }
+}
+
+/** Tests the applied policies against the guarantees that the cluster carries. */
+function withGuarantees(outcome: Outcome, namespace?: string): Outcome {
+  const { assessment } = outcome
+  const items = patternsInScope(assessment, namespace)
+    .filter(({ verb }) => verb === 'deny')
+    .flatMap((guarantee) => patternItems(assessment, guarantee, statesOfReview(assessment)))
+  return { ...outcome, items: [...outcome.items, ...items] }
 }
 
 function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting: ClusterSetting): ClusterReview {

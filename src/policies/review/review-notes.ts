@@ -29,9 +29,10 @@ import { isTooShort } from '#policies/needs/routine'
 import { flowGaps } from '#policies/record/flow-query'
 import { printOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
-import { failsAlthoughAllowed, hasBegunToSucceed } from '#policies/standing/contradiction'
+import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { missingNamesNote } from './missing-names-note'
+import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
 import { undeclaredPortNotes } from './undeclared-port-notes'
 import { unreadNotes } from './unread-notes'
@@ -83,7 +84,7 @@ export function reviewNotes(
     ...stillBlocked(outcome, assessed),
     ...outgrownRules(assessed),
     ...allowedFailing(assessed),
-    ...deniedSucceeding(assessed),
+    ...passageNotes(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),
@@ -139,18 +140,6 @@ function allowedFailing(assessed: Pick<Assessed, 'needs' | 'unlabeledPod' | 'now
     reviewFinding('review.allowed-failing', {
       message,
       hint: 'portolan explain CLIENT SERVER tells a fault of the network plugin from one of the server',
-    }),
-  ]
-}
-
-/** Warns of decided connections that succeed against the applied policies. An undecided one has an item that says so. */
-function deniedSucceeding(assessed: Assessed): readonly Finding[] {
-  const needs = needsWith(assessed, 'decided').filter((need) => hasBegunToSucceed(assessed.today, need, assessed.now))
-  if (needs.length === 0) return []
-  return [
-    reviewFinding('review.cluster-differs', {
-      message: `${joinWithLimit(needs.map(needTitle), 3)} has just succeeded, although the applied policies deny that`,
-      hint: 'review again in two minutes, because the network plugin may be stuck',
     }),
   ]
 }

@@ -6,6 +6,7 @@ import { printLength } from '#flows/recorded-period'
 import type { ChangeSituation } from '#policies/change/review-change'
 import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
 import { maxTrialDays } from '#policies/trial/trial-marks'
+import { wordContradiction } from './breach-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordLack } from './lack-words'
@@ -18,7 +19,7 @@ import {
   wordUnmatchedPattern,
   wordViolation,
 } from './pattern-words'
-import { counted, dayOf, firstLines, minuteOf } from './phrases'
+import { counted, dayOf, firstLines } from './phrases'
 
 /** `accepting` is the text of a choice whose effect is `accept`. */
 export type CodeWords = { readonly facts: readonly FactLine[]; readonly accepting?: string }
@@ -195,14 +196,7 @@ const wordings: Wordings = {
   'pattern-denied': wordDeniedPattern,
   'pattern-unmatched': wordUnmatchedPattern,
   'namespace-open': wordOpenNamespace,
-  'record-contradicts': ({ contradiction, from, until }) => ({
-    facts: [
-      why(contradictions[contradiction].fact),
-      { label: 'Seen', text: `from ${minuteOf(from)} to ${minuteOf(until)}` },
-      ...contradictions[contradiction].notes.map(note),
-    ],
-    accepting: 'Dismiss it for this period. No rule changes, and the traffic stays as it is.',
-  }),
+  'record-contradicts': wordContradiction,
   'baseline-offered': ({ workloads, namespaces, examples }) => ({
     facts: [
       why(
@@ -312,23 +306,6 @@ const breadths = {
   'every-port': 'the rule names no particular port',
   'most-ports': 'the rule allows more than half of all ports',
   'any-labeled-pod': 'the rule admits pods of every namespace, whatever the values of their labels',
-} as const
-
-const contradictions = {
-  'not-enforced': {
-    fact: 'the applied policies deny it, and it keeps succeeding',
-    notes: [
-      'the network plugin may be stuck or in audit mode, and the namespace open',
-      'if a trial or a policy that allowed it was deleted in the last hour, review again later',
-    ],
-  },
-  dropped: {
-    fact: 'the applied policies allow it, and the network plugin reports it as denied',
-    notes: [
-      'the plugin may be behind, or enforce a policy that is not in the input',
-      'no rule in the files repairs that',
-    ],
-  },
 } as const
 
 const silences: Readonly<Record<WorkloadUnseen['why'], string>> = {

@@ -93,7 +93,13 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
   const questions = items.filter(isQuestion).length
   const usual = inSection('usual').filter(({ kind }) => kind === 'denied').length
   if (!items.some(isBlocking)) return []
+  const breached = new Set(
+    items.flatMap(({ facts: [situation] }) =>
+      situation.kind === 'record-contradicts' ? (situation.breaches ?? []).map(({ title }) => title) : [],
+    ),
+  )
   const failures = [
+    ...(breached.size > 0 ? [`${counted(breached.size, 'denied connection')} got through.`] : []),
     ...(blocked > 0 ? [`${counted(blocked, 'connection is', 'connections are')} blocked.`] : []),
     ...(violated > 0 ? [`${counted(violated, 'guarantee is', 'guarantees are')} violated.`] : []),
   ]

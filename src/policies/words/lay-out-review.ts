@@ -145,7 +145,9 @@ export function layOutFindings(review: Review, isWide: boolean): readonly Block[
     findings.filter(isShown).map((finding) => ({ namespace, lines: wordFinding(finding) })),
   )
   const mayBeDecided =
-    !review.hasFiles && reports.some(({ items }) => items.some(({ section }) => section === 'blocked'))
+    !review.hasFiles &&
+    review.summary.denials.length + review.summary.patterns.guarantees.length === 0 &&
+    reports.some(({ items }) => items.some(({ section }) => section === 'blocked'))
   const lacksObjects = reports.some(({ failsAsUnapplied, unapplied }) => failsAsUnapplied && unapplied === null)
   return [
     ...[...groupBy(all, ({ lines }) => lines.join('\n')).values()].flatMap((same) => {

@@ -23,8 +23,13 @@ import { printDenyingEnds, printPast } from './blocked-text'
 import type { Interruption } from './find-interrupted'
 import { takeInTurns } from './take-in-turns'
 
-/** `pods` are those whose own attempts were blocked. */
-type BlockedNeed = { readonly need: Need; readonly connection: BlockedConnection; readonly pods: readonly Meta[] }
+/** `pods` are those whose own attempts were blocked. With `isIntended`, a denial or a guarantee forbids it. */
+type BlockedNeed = {
+  readonly need: Need
+  readonly connection: BlockedConnection
+  readonly pods: readonly Meta[]
+  readonly isIntended: boolean
+}
 type Problems = {
   readonly blocked: readonly BlockedNeed[]
   readonly interrupted: readonly Interruption[]
@@ -48,17 +53,21 @@ export function planEvents(cluster: Cluster, { blocked, interrupted, trials }: P
     const workload = workloadObjectsOf(cluster, owner)
     const objects = [...workload, ...own.flatMap(({ pods }) => pods)]
     if (objects.some((meta) => isIgnoredByAnnotation(cluster, meta, 'flow.failing'))) continue
-    const eventsOf = ({ connection, pods }: BlockedNeed, key = connection.id): WantedEvent[] =>
-      eventsOn([...workload, ...pods.slice(0, maxOfWorkload.pods)], key, noticeOfBlocked(connection, owner.namespace))
+    const eventsOf = ({ connection, pods, isIntended }: BlockedNeed, key = connection.id): WantedEvent[] =>
+      eventsOn(
+        [...workload, ...pods.slice(0, maxOfWorkload.pods)],
+        key,
+        noticeOfBlocked(connection, owner.namespace, isIntended),
+      )
     expected.push(
       own
-        .filter(({ connection }) => connection.isExpected)
+        .filter(({ connection, isIntended }) => connection.isExpected && !isIntended)
         .slice(0, maxOfWorkload.expectedConnections)
         .flatMap((one) => eventsOf(one)),
     )
     const recent = own.filter(
-      ({ connection: { isExpected, lastAttempt } }) =>
-        !isExpected && now - (parseInstant(lastAttempt) ?? 0) < recentMicros,
+      ({ connection: { isExpected, lastAttempt }, isIntended }) =>
+        (!isExpected || isIntended) && now - (parseInstant(lastAttempt) ?? 0) < recentMicros,
     )
     others.push(eventsOfUnexpected(recent, eventsOf))
   }
@@ -118,7 +127,7 @@ const apiVersions: Readonly<Record<string, string>> = {
   CiliumNetworkPolicy: 'cilium.io/v2',
 }
 
-function eventsOn(objects: readonly Meta[], key: string, notice: Notice): WantedEvent[] {
+export function eventsOn(objects: readonly Meta[], key: string, notice: Notice): WantedEvent[] {
   const message = escapeControlCharacters(notice.message).slice(0, maxMessageLength)
   return objects.flatMap(({ kind, namespace, name, uid }) => {
     const apiVersion = apiVersions[kind]
@@ -129,9 +138,9 @@ function eventsOn(objects: readonly Meta[], key: string, notice: Notice): Wanted
 }
 
 /** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
-function noticeOfBlocked(connection: BlockedConnection, namespace: string): Notice {
+function noticeOfBlocked(connection: BlockedConnection, namespace: string, isIntended: boolean): Notice {
   const { id, title, isExpected } = connection
-  // The broker knows no decisions, so the user may have denied even a connection that used to work.
+  // The cluster can lack the latest decisions, so the user may have denied even a connection that used to work.
   const advice = isExpected
     ? 'To repair it, unless the block is intended'
     : 'It can be a new call or an intruder, so the block may be intended. To examine it'
@@ -143,7 +152,9 @@ function noticeOfBlocked(connection: BlockedConnection, namespace: string): Noti
     `Network policy blocks ${title} at ${printDenyingEnds(denials)}.`,
     printPast(connection),
     printLastAttempt(connection.lastAttempt),
-    `Its id is ${id}. ${advice}, run: ${reviewCommand(namespace)}`,
+    isIntended
+      ? 'It is blocked on purpose, by a denial or a guarantee.'
+      : `Its id is ${id}. ${advice}, run: ${reviewCommand(namespace)}`,
   ]
   return {
     reason: 'ConnectionBlocked',
@@ -218,6 +229,6 @@ function printLastAttempt(time: string): string {
   return `The last attempt was at ${time.slice(0, 10)} ${time.slice(11, 19)} UTC.`
 }
 
-function reviewCommand(namespace: string): string {
+export function reviewCommand(namespace: string): string {
   return shellCommand`portolan policy review -n ${namespace} --broker`
 }

@@ -18,6 +18,15 @@ export function restrictReview(review: AppliedReview, visible: readonly string[]
       denials: connection.denials.map((denial) => ({ ...denial, policies: denial.policies.filter(isVisible) })),
     })),
     notEnforced: review.notEnforced.filter(hasVisibleEnd),
+    blockedOnPurpose: (review.blockedOnPurpose ?? []).filter(hasVisibleEnd),
+    breaches: (review.breaches ?? []).filter(({ namespaces }) => namespaces.some((name) => visible.includes(name))),
+    forbiddenAccess: (review.forbiddenAccess ?? []).flatMap((access) => {
+      const namespaces = access.namespaces.filter((name) => visible.includes(name))
+      // The example of a wide guarantee can be in other namespaces.
+      return namespaces.length === 0
+        ? []
+        : { ...access, namespaces, example: access.decision, policies: access.policies.filter(isVisible) }
+    }),
     trials: review.trials.filter(isVisible),
     notes: [
       ...review.notes.filter(isVisible),

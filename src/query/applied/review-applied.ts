@@ -1,8 +1,11 @@
 /** The state of the applied policies: what is enforced, blocked and on trial. It needs only the flows of the denied connections. */
+
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
-import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import type { Closure, Passage } from '#diagnosis/policy/find-passages'
+import type { Breach } from '#flows/breach'
+import { keyOfBreach } from '#flows/breach'
 import { indexDirectory } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { WithFailedPods } from '#flows/failed-pods'
@@ -12,60 +15,158 @@ import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowEvaluator, evaluateFlow, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import type { Cluster } from '#objects/model/cluster'
-import { type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
+import { type ClusterAssessment, createAssessor, reviewedPoliciesOf } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
-import { enforcedToday } from '#policies/assessment/denied-today'
+import { copiedDecisionsAt, copiedInput, copiesOf } from '#policies/assessment/copied-decisions'
+import { closedToday, enforcedToday, enforcementOfNamespace } from '#policies/assessment/denied-today'
+import type { PolicyPast } from '#policies/assessment/find-breaches'
+import {
+  describeBreaches,
+  findNeedPassages,
+  forbiddingDecisionOf,
+  isAcceptedUntil,
+} from '#policies/assessment/find-breaches'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { appliedInput } from '#policies/assessment/workspace'
 import { idOfNeed } from '#policies/decisions/ids'
-import { type End, isRecorded, type Need, needTitle } from '#policies/needs/need'
+import { isClusterClosed, openNamespaceItems } from '#policies/items/codes/namespace-open'
+import { type End, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
-import { contradictionOf } from '#policies/standing/contradiction'
-import type { AppliedConnection, AppliedReview, BlockedConnection, WantedEvent } from '#wire/applied-record'
+import type {
+  AppliedConnection,
+  AppliedReview,
+  BlockedConnection,
+  ForbiddenAccess,
+  WantedEvent,
+} from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
 import { blockedPodFinder } from './find-blocked-pods'
+import { findForbiddenAccess } from './find-forbidden-access'
 import { findInterrupted } from './find-interrupted'
 import { planEvents } from './plan-events'
+import { planViolationEvents } from './plan-violation-events'
 
-export type AppliedState = Omit<AppliedReview, 'time' | 'notes'> & { readonly events: WantedEvent[] }
+export type AppliedState = Omit<AppliedReview, 'time'> & {
+  readonly events: WantedEvent[]
+  /** The breaches that the broker has to store. */
+  readonly newBreaches: readonly Breach[]
+}
+
+/** What the broker knows from its earlier reviews. */
+export type PolicyWatch = Pick<PolicyPast, 'trialEnds' | 'steadySince'> & {
+  /** The single flows of the denied connections that have succeeded. */
+  readonly podFlows: readonly ObservedFlow[]
+  readonly breaches: readonly Breach[]
+  /** Set if the objects may be older than the flows, so that no breach is certain. */
+  readonly isOutdated?: boolean
+  /** The last result, if it is still valid. */
+  readonly knownAccess?: ForbiddenAccess[] | undefined
+}
 
 /** A client that has not tried for more than a day has given up, unless it is a job that waits for its next run. */
 const givenUpMicros = 26 * 3600 * microsPerSecond
 /** A deleted client can have been an intruder, so it stays until its alert has fired. */
 const deletedClientMicros = 3600 * microsPerSecond
+/** A breach without traffic for this long no longer counts as succeeding. */
+const endedBreachMicros = 360 * microsPerSecond
 
 export function reviewApplied(
   context: Context,
   flows: readonly WithFailedPods<ObservedFlow>[],
   now: Instant,
   runs: FailureRuns = noFailureRuns,
+  watch: PolicyWatch = { podFlows: flows, breaches: [], trialEnds: [] },
 ): AppliedState {
+  const { cluster } = context
   const assessment = assess(context, flows, now)
-  const { today, trials, workspace } = assessment
+  const { today, trials } = assessment
   const recorded = [...assessment.clusterNeeds.all.values()].filter(isRecorded)
   const blockedPodsOf = blockedPodFinder(context.cluster, flows)
   const blocked = recorded
     .flatMap((need) => {
       const found = blockedOf(today, need)
       if (found === undefined || !isCurrent(need, found, now)) return []
-      return { need, connection: describeBlocked(need, found), pods: blockedPodsOf(need, found.since) }
+      const isIntended = copiedProhibitionOf(assessment, need) !== undefined
+      return { need, isIntended, connection: describeBlocked(need, found), pods: blockedPodsOf(need, found.since) }
     })
     .sort((a, b) => compareUrgency(a.connection, b.connection))
   const interrupted = findInterrupted(evaluatorOf(context), runs, now)
   evaluators.delete(context)
+  const { notEnforced, newBreaches } = reviewPassages(context, watch, now)
+  const breaches = unacceptedBreaches(cluster, [...watch.breaches, ...newBreaches])
+  const forbiddenAccess = watch.knownAccess ?? findForbiddenAccess(assessment, cluster)
   return {
-    namespaces: [...workspace.keys()].map((name) => ({
-      name,
-      enforced: [...enforcedToday(viewOf(assessment, name))],
-      isOnTrial: trials.some(({ subject }) => subject?.namespace === name && subject.workload === undefined),
-    })),
-    blocked: blocked.map(({ connection }) => connection),
-    notEnforced: recorded
-      .filter((need) => contradictionOf(today, need, now)?.kind === 'not-enforced')
-      .map(describeConnection),
+    namespaces: describeNamespaces(assessment),
+    blocked: blocked.flatMap(({ connection, isIntended }) => (isIntended ? [] : connection)),
+    blockedOnPurpose: blocked.flatMap(({ need, isIntended }) => (isIntended ? describeConnection(need) : [])),
+    notEnforced,
+    breaches,
+    newBreaches,
+    forbiddenAccess,
     trials: trials.map(describeAppliedTrial),
-    events: planEvents(context.cluster, { blocked, interrupted, trials }, now),
+    notes: [...copiesOf(cluster)].flatMap(([namespace, { problem }]) =>
+      problem === undefined ? [] : { namespace, text: `The decisions of ${namespace} are ignored: ${problem}` },
+    ),
+    events: [
+      ...planViolationEvents(cluster, { breaches, forbiddenAccess }, now),
+      ...planEvents(cluster, { blocked, interrupted, trials }, now),
+    ],
   }
+}
+
+/** Only the copies at the ends of a connection can forbid it. */
+function copiedProhibitionOf(
+  { inventory, unlisted, today: { policyIndex } }: ClusterAssessment,
+  need: Need,
+): Closure['forbiddenBy'] {
+  return copiedDecisionsAt(policyIndex.cluster, namespacesOf(need))
+    .map((decisions) => forbiddingDecisionOf({ inventory, unlisted, policyIndex, decisions }, need))
+    .find(Boolean)
+}
+
+function reviewPassages(
+  context: Context,
+  watch: PolicyWatch,
+  now: Instant,
+): Pick<AppliedState, 'notEnforced' | 'newBreaches'> {
+  if (watch.podFlows.length === 0) return { notEnforced: [], newBreaches: [] }
+  const assessment = assess(context, watch.podFlows, now)
+  const found = findNeedPassages(assessment, { ...watch, forbiddenBy: (need) => copiedProhibitionOf(assessment, need) })
+  const isGoingOn = ({ kind, lastSeen }: Passage): boolean =>
+    kind === 'ongoing' || (kind === 'breach' && now - lastSeen < endedBreachMicros)
+  return {
+    notEnforced: found.flatMap(({ need, passages }) => (passages.some(isGoingOn) ? describeConnection(need) : [])),
+    newBreaches: (watch.isOutdated ? [] : found).flatMap(({ need, passages }) =>
+      describeBreaches(assessment.today, { need, passages: passages.filter(({ kind }) => kind === 'breach') }),
+    ),
+  }
+}
+
+/** Each end with a copy must accept a breach, so that the client's team cannot dismiss it alone. */
+function unacceptedBreaches(cluster: Cluster, breaches: readonly Breach[]): Breach[] {
+  const isAccepted = (breach: Breach): boolean => {
+    const copies = copiedDecisionsAt(cluster, breach.namespaces)
+    return copies.length > 0 && copies.every((decisions) => isAcceptedUntil(decisions, breach))
+  }
+  return [...new Map(breaches.map((breach) => [keyOfBreach(breach), breach])).values()]
+    .filter((breach) => !isAccepted(breach))
+    .sort((a, b) => b.until - a.until)
+}
+
+function describeNamespaces(assessment: ClusterAssessment): AppliedReview['namespaces'] {
+  const { workspace, trials, decisions, today } = assessment
+  const whole = { ...assessment, namespaces: new Set(workspace.keys()) }
+  const due = isClusterClosed(decisions) ? [...namespacesToStart(whole, ['all'])] : []
+  const open = due.filter((name) => closedToday(viewOf(assessment, name)).length === 0)
+  const unaccepted = new Set(openNamespaceItems(whole, open, '').flatMap(({ situation }) => situation.namespaces))
+  return [...workspace.keys()].map((name) => ({
+    name,
+    enforced: [...enforcedToday(viewOf(assessment, name))],
+    enforcement: enforcementOfNamespace(viewOf(assessment, name)),
+    isOnTrial: trials.some(({ subject }) => subject?.namespace === name && subject.workload === undefined),
+    ...(unaccepted.has(name) && { isUnexpectedlyOpen: true }),
+    ...(copiesOf(today.policyIndex.cluster).get(name)?.problem !== undefined && { hasInvalidDecisions: true }),
+  }))
 }
 
 /** Whether the applied policies deny each flow. It is much cheaper than a review, and tells which flows one needs. */
@@ -84,7 +185,7 @@ const evaluators = new WeakMap<Context, FlowEvaluator>()
 
 function evaluatorOf(context: Context): FlowEvaluator {
   const evaluator =
-    evaluators.get(context) ?? createFlowEvaluator(preparedPoliciesOf(context).base, indexOf(context.cluster))
+    evaluators.get(context) ?? createFlowEvaluator(reviewedPoliciesOf(context), indexOf(context.cluster))
   evaluators.set(context, evaluator)
   return evaluator
 }
@@ -118,7 +219,7 @@ function assess(context: Context, flows: readonly ObservedFlow[], now: Instant):
   const existing = [...evidence.namespaces].filter((name) =>
     evidence.inventory.byLabel.get(name)?.some(({ running }) => running.size > 0),
   )
-  const workspace = new Map(existing.map((name) => [name, appliedInput()]))
+  const workspace = new Map(existing.map((name) => [name, copiedInput(context.cluster, name)]))
   return createAssessor({ ...evidence, context, namespaces, declared })(workspace, new Set())
 }
 

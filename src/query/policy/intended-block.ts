@@ -3,6 +3,7 @@
 import { escapeControlCharacters } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { EndpointConnection } from '#network/policy/evaluate/endpoint'
+import { copiesOf } from '#policies/assessment/copied-decisions'
 import type { IntendedBlock } from '#policies/assessment/find-block'
 
 /** Without `isEnforced`, the sentence states only the decision. */
@@ -21,6 +22,8 @@ export function mayBeIntended({ cluster, options }: Context, connections: readon
   if (options.decisionFiles?.length) return false
   const ends = connections.flatMap(({ source, target }) => [source, target])
   const namespaces = new Set(ends.flatMap((end) => (end.kind === 'pod' ? end.pod.meta.namespace : [])))
+  // A copy has every decision with an end in its namespace.
+  if ([...copiesOf(cluster)].some(([name, { problem }]) => namespaces.has(name) && problem === undefined)) return false
   return [...cluster.networkPolicies.values(), ...cluster.ciliumPolicies.values()].some(
     ({ meta }) => namespaces.has(meta.namespace) && meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
   )

@@ -11,6 +11,7 @@ import { reduceSettings } from '#objects/manifests/kinds/pod-settings'
 import { tryParseJson } from '#objects/manifests/text/parse-json'
 import type { RawRecord } from '#objects/manifests/text/raw-object'
 import { components, distributions, plugins } from '#objects/model/platforms'
+import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import type { AddressFilter } from '#objects/model/reduce-setting'
 import { reduceRouteAnnotation } from './reduce-routes'
 
@@ -28,6 +29,7 @@ const proxyFlags =
   /^(?:(?:controller|ingress)[-.]class(?:-name)?|configfile|core\.defaultrulesyntax|providers\.\w+\.(?:ingress|controller)class|entrypoints\.[\w-]+\.(?:address|http\.redirections\.entrypoint\.to|http\.tls\.(?:certresolver|options)))$/i
 const argumentAnnotations = new Set(namesIn(distributions, /^argsAnnotation$/))
 const annotations = new Set([
+  decisionsAnnotation,
   ...namesIn(tables, /annotation/i),
   'alb.ingress.kubernetes.io/target-type',
   'ambient.istio.io/redirection',

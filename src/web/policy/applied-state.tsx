@@ -1,6 +1,8 @@
 /** What the applied policies do now: the enforced namespaces, the blocked connections and the trials. */
+
 import { type ReactNode, useState } from 'react'
 import { Link } from 'wouter'
+import { printRef } from '#base/finding'
 import { pluralize } from '#base/text'
 import { printDenyingEnds, printPast } from '#query/applied/blocked-text'
 import type { AppliedReview, AppliedTrial, BlockedConnection } from '#wire/applied-record'
@@ -12,10 +14,35 @@ import { Notice } from '../parts/states'
 const maxRows = 5
 
 export function AppliedState({ review }: { readonly review: AppliedReview }): ReactNode {
-  const { blocked, notEnforced, trials, notes } = review
+  const { blocked, notEnforced, trials, notes, forbiddenAccess = [], breaches = [], blockedOnPurpose = [] } = review
   return (
     <>
       <Headline review={review} />
+      <Section
+        heading="Forbidden, but admitted"
+        help="The applied policies break a denial or a guarantee. Delete the rule, or restore the default deny."
+        rows={forbiddenAccess.map(({ id, decision, example, policies }) => (
+          <li key={id}>
+            <b>Never {decision}</b>
+            <small>
+              {example} is possible{policies.length > 0 && `, through ${policies.map(printRef).join(' and ')}`}.
+            </small>
+          </li>
+        ))}
+      />
+      <Section
+        heading="Got through"
+        help="The policies denied these connections. Each stays here until you accept it in the review, and apply the files."
+        rows={breaches.map(({ id, title, client, nodes, until }) => (
+          <li key={`${id} ${client} ${until}`}>
+            <b>{title}</b>
+            <small>
+              From {client}, last at {printTime(new Date(until / 1000).toISOString(), 'minute')}.
+              {nodes.length > 0 && ` It was not stopped on ${nodes.join(' and ')}.`}
+            </small>
+          </li>
+        ))}
+      />
       <Section
         heading="Blocked now"
         help="The review writes the missing rules into your policy directory. Apply those files to restore the connection."
@@ -29,6 +56,11 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
             <b>{title}</b> <code>{id}</code>
           </li>
         ))}
+      />
+      <Section
+        heading="Blocked on purpose"
+        help="A denial or a guarantee forbids these connections, and their clients have tried them."
+        rows={blockedOnPurpose.map(({ id, title }) => <li key={id}>{title}</li>)}
       />
       <Section
         heading="On trial"
@@ -45,6 +77,7 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
 function Headline({ review }: { readonly review: AppliedReview }): ReactNode {
   const { namespaces, blocked, trials, time } = review
   const enforced = namespaces.filter((namespace) => namespace.enforced.length > 0)
+  const doubt = namespaces.map(({ enforcement }) => enforcement).find((one) => one?.fix !== undefined)
   return (
     <div className={`summary ${toneOf(review)}`} role="status">
       <h2>
@@ -53,11 +86,25 @@ function Headline({ review }: { readonly review: AppliedReview }): ReactNode {
       {blocked.length === 0 ? 'No connection is' : pluralize(blocked.length, 'connection is', 'connections are')}{' '}
       blocked. {trials.length > 0 && `${pluralize(trials.length, 'trial is', 'trials are')} running. `}
       As of {printTime(time)} {timeZone}.
+      {doubt && (
+        <p>
+          {doubt.answer === 'no' ? doubt.reason : `Enforcement is assumed: ${doubt.reason}`}. Next, {doubt.fix}.
+        </p>
+      )}
     </div>
   )
 }
 
-function toneOf({ namespaces, blocked, notEnforced, trials, notes }: AppliedReview): string {
+function toneOf({
+  namespaces,
+  blocked,
+  notEnforced,
+  trials,
+  notes,
+  breaches = [],
+  forbiddenAccess = [],
+}: AppliedReview): string {
+  if (breaches.length + forbiddenAccess.length > 0) return 'bad'
   if (notEnforced.length > 0 || blocked.some(({ isExpected }) => isExpected)) return 'bad'
   if (blocked.length > 0 || notes.length > 0 || trials.some(({ faults }) => faults.length > 0)) return 'warn'
   return namespaces.some(({ enforced }) => enforced.length > 0) ? 'good' : 'box'

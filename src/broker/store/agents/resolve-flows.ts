@@ -147,13 +147,14 @@ function incomingFlow({ flow, time, hits, hitsBefore }: Part, detail: FlowDetail
   }
 }
 
-/** The broker sets the times of failures and responses, because only its own clock is comparable between nodes. */
+/** The broker sets the times of handshakes, failures and responses, because only its own clock is comparable between nodes. */
 function timedSignals(
-  { failedAt: _failed, respondedAt: _responded, ...rest }: FlowSignals,
+  { failedAt: _failed, respondedAt: _responded, openedAt: _opened, ...rest }: FlowSignals,
   time: Instant,
 ): FlowSignals {
   const signals: FlowSignals = rest
   if (showsFailure(signals)) signals.failedAt = time
   if (signals.exchanges) signals.respondedAt = time
+  if (signals.handshakes) signals.openedAt = time
   return signals
 }

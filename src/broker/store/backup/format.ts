@@ -34,7 +34,9 @@ const memoryTables = ['workloads', 'remembered_flows', 'workload_runs', 'uncaptu
 export const laterTables = ['node_gaps', 'workload_starts']
 /** The tables that 0.7.0 lacks too. It takes a line without `table` for a trailer, so their chunks have `addedTable` instead. */
 export const addedTables = ['namespaces']
-export const optionalTables = [...memoryTables, ...laterTables, ...addedTables]
+/** The tables that 0.10.0 lacks too. Their chunks have `watchTable`, for the same reason. */
+export const watchTables = ['trial_ends', 'breaches']
+export const optionalTables = [...memoryTables, ...laterTables, ...addedTables, ...watchTables]
 /** The tables that are not backed up, because they are rebuilt after a restore or hold only temporary data. */
 export const derivedTables = [
   'traffic_days',
@@ -61,6 +63,7 @@ export const BackupTrailer = Type.Object({
   optionalRows: Type.Optional(Type.Number()),
   laterRows: Type.Optional(Type.Number()),
   addedRows: Type.Optional(Type.Number()),
+  watchRows: Type.Optional(Type.Number()),
 })
 export type BackupChunk = Static<typeof BackupChunk>
 

@@ -41,10 +41,16 @@ export async function* readChunks(path: string): AsyncGenerator<BackupChunk> {
   let rows = 0
   let expected: number | undefined
   for await (const read of readValues(path)) {
-    const value: unknown = isRecord(read) && 'addedTable' in read ? { ...read, table: read.addedTable } : read
+    const table = isRecord(read) ? (read.addedTable ?? read.watchTable) : undefined
+    const value: unknown = isRecord(read) && table !== undefined ? { ...read, table } : read
     if (++line === 1) checkHeader(path, value)
     else if (trailer.Check(value) && !('table' in value))
-      expected = value.totalRows + (value.optionalRows ?? 0) + (value.laterRows ?? 0) + (value.addedRows ?? 0)
+      expected =
+        value.totalRows +
+        (value.optionalRows ?? 0) +
+        (value.laterRows ?? 0) +
+        (value.addedRows ?? 0) +
+        (value.watchRows ?? 0)
     else if (
       chunk.Check(value) &&
       (backupTables.includes(value.table) || optionalTables.includes(value.table)) &&

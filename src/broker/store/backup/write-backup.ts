@@ -1,4 +1,5 @@
 /** Streams one consistent snapshot of the database as the lines of a backup. */
+
 import { isDistributed } from '../engines/distribute'
 import { type Engine, inTransaction, type Session, withoutDeadline } from '../engines/engine'
 import {
@@ -10,6 +11,7 @@ import {
   optionalTables,
   readColumns,
   restorableSchemas,
+  watchTables,
 } from './format'
 
 /** Writes one line, and resolves when the receiver is ready for more. */
@@ -69,16 +71,18 @@ const chunkStarts = {
   optionalRows: '"totalRows":-1,"table"',
   laterRows: '"totalRows":0,"table"',
   addedRows: '"totalRows":0,"addedTable"',
+  watchRows: '"totalRows":0,"watchTable"',
 }
 
 function countOf(table: string): keyof typeof chunkStarts {
+  if (watchTables.includes(table)) return 'watchRows'
   if (addedTables.includes(table)) return 'addedRows'
   if (laterTables.includes(table)) return 'laterRows'
   return optionalTables.includes(table) ? 'optionalRows' : 'totalRows'
 }
 
 async function writeRows(session: Session, write: WriteLine): Promise<void> {
-  const counts = { totalRows: 0, optionalRows: 0, laterRows: 0, addedRows: 0 }
+  const counts = { totalRows: 0, optionalRows: 0, laterRows: 0, addedRows: 0, watchRows: 0 }
   for (const table of [...backupTables, ...optionalTables]) {
     const count = countOf(table)
     const columns = JSON.stringify((await readColumns(session, table)).map(({ name }) => name))

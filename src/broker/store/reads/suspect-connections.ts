@@ -18,6 +18,7 @@ import {
 const maxRecorders = 2000
 const maxNewFailures = 500
 const maxSuccesses = 2000
+const maxPodFlows = 200
 const dayMicros = 86_400 * microsPerSecond
 const recentMicros = 600 * microsPerSecond
 
@@ -28,6 +29,7 @@ export function createSuspectReads(session: Session): SuspectReads {
     flows: async (keys) => (await flowRowsByKeys(session, keys)).map(flowFromRow),
     successes: (namespace, since) => readSuccesses(session, namespace, since),
     history: (recorder, keys, now) => readRecorderHistory(session, recorder, keys, now),
+    podFlows: (recorder, keys, since) => readPodFlows(session, recorder, keys, since),
     recordedSince: (namespace) => readRecordedSince(session, namespace),
   }
 }
@@ -137,6 +139,22 @@ async function readRemembered(
   on.add(`f.decision <> 'DROP' and ${keySql} = any(${on.parameter(arrayLiteral(keys))}::text[])`)
   const { rows } = await session.query<FlowRow>({
     text: `select ${flowColumns} from remembered_flows f ${on.where} order by f.last_seen desc limit ${maxConnectionsOfRecorder}`,
+    values: on.values,
+  })
+  return rows.map(flowFromRow)
+}
+
+async function readPodFlows(
+  session: Session,
+  recorder: Recorder,
+  keys: readonly string[],
+  since: Instant,
+): Promise<readonly StoredFlow[]> {
+  const on = conditionsOf(recorder)
+  addFilter(on, { since, terms: [] })
+  on.add(`${keySql} = any(${on.parameter(arrayLiteral(keys))}::text[])`)
+  const { rows } = await session.query<FlowRow>({
+    text: `select ${flowColumns} from flows f ${on.where} order by f.last_seen desc limit ${maxPodFlows}`,
     values: on.values,
   })
   return rows.map(flowFromRow)

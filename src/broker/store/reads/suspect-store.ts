@@ -23,6 +23,8 @@ export type SuspectReads = {
   readonly successes: (namespace: string, since: Instant) => Promise<readonly SummedFlow[]>
   /** The whole record of the connections that have failed, and of those with these keys. */
   readonly history: (recorder: Recorder, keys: readonly string[], now: Instant) => Promise<RecorderHistory>
+  /** The latest single flows of the connections with these keys, with their signals. */
+  readonly podFlows: (recorder: Recorder, keys: readonly string[], since: Instant) => Promise<readonly StoredFlow[]>
   readonly recordedSince: (namespace: string) => Promise<Instant | null>
 }
 

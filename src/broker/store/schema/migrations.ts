@@ -1,6 +1,7 @@
 /** The schema migrations. A released migration never changes, and there are no down migrations. */
 
 import { type Kysely, type Migration, sql } from 'kysely'
+import { policyWatchMigration } from '#broker/store/memory/policy-watch-store'
 import { nodeRequestSchema } from '../agents/node-requests'
 import { agentSchema } from '../agents/schema'
 import { coverageMigration, memoryMigration, namespacesMigration } from '../memory/schema'
@@ -31,6 +32,7 @@ export const migrations: Readonly<Record<string, Migration>> = {
   '17-memory': { up: (database) => runAll(database, memoryMigration) },
   '18-coverage': { up: (database) => runAll(database, coverageMigration) },
   '19-namespaces': { up: (database) => runAll(database, namespacesMigration) },
+  '20-policy-watch': { up: (database) => runAll(database, policyWatchMigration) },
 }
 
 async function runAll(database: Kysely<unknown>, statements: readonly string[]): Promise<void> {

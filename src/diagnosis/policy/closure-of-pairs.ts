@@ -1,0 +1,51 @@
+/** What the objects show about a denied connection: since when it is denied, and whether a proxy accepts it first. */
+
+import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
+import { judgedPoliciesOf } from '#diagnosis/context/platform/policy-enforcement'
+import type { Instant } from '#flows/instant'
+import { parseInstant } from '#flows/instant'
+import { isEnrolled, membershipByLabels, membershipOf } from '#network/istio/membership'
+import type { EndpointPair } from '#network/policy/audit/denials'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { Cluster } from '#objects/model/cluster'
+import { keyOf, refOf } from '#objects/model/meta'
+import type { Pod } from '#objects/model/pod'
+import { hasSidecar } from '#objects/model/pod'
+import { decisionsAnnotation } from '#objects/model/policy-kinds'
+import type { Closure } from './find-passages'
+
+export function closureOfPairs(
+  policyIndex: PolicyIndex,
+  pairs: readonly EndpointPair[],
+): Pick<Closure, 'closedAt' | 'hasClientProxy'> {
+  const { cluster } = policyIndex
+  const selecting = pairs.flatMap(({ source, target }) => [
+    ...policiesSelecting(policyIndex, 'egress', source.of).policies,
+    ...policiesSelecting(policyIndex, 'ingress', target.of).policies,
+  ])
+  return {
+    closedAt: selecting.reduce(
+      (time, { source }) => Math.max(time, changeTimesOf(cluster).get(printRef(source.object)) ?? 0),
+      0,
+    ),
+    hasClientProxy: pairs.some(
+      ({ source: { endpoint } }) => endpoint.kind === 'pod' && hasProxy(cluster, endpoint.pod),
+    ),
+  }
+}
+
+function hasProxy(cluster: Cluster, recorded: Pod): boolean {
+  const pod = cluster.pods.get(keyOf(recorded.meta)) ?? recorded
+  return hasSidecar(pod) || isEnrolled(membershipByLabels(pod.meta.labels) ?? membershipOf(cluster, pod))
+}
+
+/** Each decision rewrites the policy that carries the decisions without changing its rules, so only its creation counts. */
+const changeTimesOf = memoize((cluster: Cluster): ReadonlyMap<string, Instant> => {
+  const times = judgedPoliciesOf(cluster).map(({ meta, kind }) => {
+    const written = decisionsAnnotation in meta.annotations ? undefined : meta.latestWrite?.time
+    return [printRef({ ...refOf(meta), kind }), parseInstant(written ?? meta.creationTimestamp ?? '') ?? 0] as const
+  })
+  return new Map(times)
+})

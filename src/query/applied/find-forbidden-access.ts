@@ -1,0 +1,74 @@
+/** Finds the denials and guarantees of the cluster's copies that an applied policy breaks. It needs no traffic. */
+
+import type { ObjectRef } from '#base/finding'
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { rulesAtPort } from '#network/policy/evaluate/port-match'
+import { selectRules } from '#network/policy/evaluate/select-rules'
+import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
+import type { Cluster } from '#objects/model/cluster'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { copiesOf } from '#policies/assessment/copied-decisions'
+import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
+import type { Denial } from '#policies/decisions/decisions'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
+import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
+import { violatedItem } from '#policies/items/codes/guarantee-violated'
+import type { ForbiddenAccess } from '#wire/applied-record'
+
+type BrokenDecision = Omit<ForbiddenAccess, 'namespaces'>
+
+/** Each copy is tested with its own exceptions, so that no namespace weakens another's guarantee. Trials do not count. */
+export function findForbiddenAccess(assessment: ClusterAssessment, cluster: Cluster): ForbiddenAccess[] {
+  const found = [...copiesOf(cluster)].flatMap(([namespace, { decisions }]) => {
+    const own = { ...assessment, decisions }
+    const guarantees = patternsWith(own, 'deny').flatMap((guarantee) => testGuarantee(own, guarantee) ?? [])
+    const denials = decisions.denials.flatMap((denial) => testDenial(own, denial) ?? [])
+    return [...guarantees, ...denials].map((admitted) => ({ admitted, namespace }))
+  })
+  return [...groupBy(found, ({ admitted }) => admitted.id).values()].map((same) => ({
+    ...same[0].admitted,
+    namespaces: same.map(({ namespace }) => namespace).sort(),
+  }))
+}
+
+function testGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): BrokenDecision | undefined {
+  const verdict = judgeGuarantee(assessment, guarantee, [['applied', assessment.todayWithoutTrials.policyIndex]])
+  if (verdict.kind !== 'violated') return undefined
+  // Only the item of files has the rules as parts.
+  const { parts, situation } = violatedItem(guarantee, { ...verdict, state: 'files' }, assessment)
+  const { client, server, ports } = situation.example
+  return {
+    id: guarantee.id,
+    decision: guarantee.text,
+    example: `${client} → ${server} on ${ports}`,
+    policies: refsOf(parts),
+  }
+}
+
+function testDenial(
+  { todayWithoutTrials: applied, decisions, inventory }: ClusterAssessment,
+  denial: Denial,
+): BrokenDecision | undefined {
+  const title = titleOfDecision({ subject: denial })
+  // The user can accept that a wider rule admits a denied connection.
+  if (decisions.all.some((decision) => decision.verb === 'accept' && titleOfDecision(decision) === title))
+    return undefined
+  const pair = evaluateUnrecordedPairs(applied.evaluator, denial, inventory.mesh).find(
+    ({ result }) => result === 'passes',
+  )?.pair
+  if (pair === undefined) return undefined
+  const { source, target } = pair
+  const rules = [
+    selectRules(applied.policyIndex, 'egress', { subject: source.of, peer: target.of, locality: 'apart' }),
+    selectRules(applied.policyIndex, 'ingress', { subject: target.of, peer: source.of, locality: 'apart' }),
+  ].flatMap((selected) => rulesAtPort(selected, pair).filter(({ rule }) => rule.action === 'allow'))
+  // Without a rule, the direction is simply not closed yet.
+  return rules.length === 0 ? undefined : { id: denial.id, decision: title, example: title, policies: refsOf(rules) }
+}
+
+function refsOf(rules: readonly { readonly policy: CompiledPolicy }[]): ObjectRef[] {
+  return [...new Map(rules.map(({ policy: { source } }) => [printRef(source.object), source.object])).values()]
+}

@@ -1,0 +1,86 @@
+/** Chooses the Events for a policy that admits a forbidden connection, and for a denied connection that got through. */
+
+import { printRef } from '#base/finding'
+import { joinWithLimit } from '#base/text'
+import type { Breach } from '#flows/breach'
+import { keyOfBreach } from '#flows/breach'
+import type { Instant } from '#flows/instant'
+import { microsPerSecond, printInstant } from '#flows/instant'
+import type { Cluster } from '#objects/model/cluster'
+import type { Meta } from '#objects/model/meta'
+import { copiesOf } from '#policies/assessment/copied-decisions'
+import { policiesByName } from '#policies/files/deployed-state'
+import { describeBreach } from '#policies/items/codes/record-contradicts'
+import { wordBreach } from '#policies/words/breach-words'
+import type { ForbiddenAccess, WantedEvent } from '#wire/applied-record'
+import { eventsOn, reviewCommand } from './plan-events'
+import { takeInTurns } from './take-in-turns'
+
+type Violations = { readonly breaches: readonly Breach[]; readonly forbiddenAccess: readonly ForbiddenAccess[] }
+
+const maxOfReason = 50
+const recentMicros = 3600 * microsPerSecond
+
+export function planViolationEvents(
+  cluster: Cluster,
+  { breaches, forbiddenAccess }: Violations,
+  now: Instant,
+): WantedEvent[] {
+  const recent = breaches.filter(({ until }) => now - until < recentMicros)
+  return [
+    ...takeInTurns(
+      forbiddenAccess.map((access) => eventsOfAccess(cluster, access, now)),
+      maxOfReason,
+    ),
+    ...takeInTurns(
+      recent.map((breach) => eventsOfBreach(cluster, breach)),
+      maxOfReason,
+    ),
+  ]
+}
+
+/** Each admitting policy gets an Event. In a namespace without one, the default deny that carries the decision gets it. */
+function eventsOfAccess(
+  cluster: Cluster,
+  { id, decision, example, policies, namespaces }: ForbiddenAccess,
+  now: Instant,
+): WantedEvent[] {
+  const admitting = policies.flatMap((policy) =>
+    policy.namespace ? (policiesByName(cluster).get(printRef(policy))?.meta ?? []) : [],
+  )
+  const others = namespaces.filter((name) => !admitting.some(({ namespace }) => namespace === name))
+  return [...admitting, ...carriersOf(cluster, others)].flatMap((meta) => {
+    // Everyone in the namespace can read an Event, so it names no policy of another namespace.
+    const named = policies.filter(({ namespace }) => !namespace || namespace === meta.namespace).map(printRef)
+    const cause =
+      policies.length === 0
+        ? 'No policy isolates its ends.'
+        : `It is admitted by ${joinWithLimit(named, 3) || 'a policy of another namespace'}.`
+    return eventsOn([meta], id, {
+      reason: 'ForbiddenAccess',
+      message: `${example} is possible, against the decision to deny ${decision}. ${cause} To examine it, run: ${reviewCommand(meta.namespace)}`,
+      count: 1,
+      firstTime: printInstant(now),
+      lastTime: printInstant(now),
+    })
+  })
+}
+
+/** The client's pod gets the Event, and so does the default deny of the other end. */
+function eventsOfBreach(cluster: Cluster, breach: Breach): WantedEvent[] {
+  const pod = cluster.pods.get(breach.client)?.meta
+  const others = breach.namespaces.filter((name) => name !== pod?.namespace)
+  return [...(pod ? [pod] : []), ...carriersOf(cluster, others)].flatMap((meta) =>
+    eventsOn([meta], keyOfBreach(breach), {
+      reason: 'ForbiddenConnection',
+      message: `${breach.title} got through, although the network policies deny it: ${wordBreach(describeBreach(breach))}. To examine it, run: ${reviewCommand(meta.namespace)}`,
+      count: Math.min(2 ** 31 - 1, Math.max(1, breach.connections)),
+      firstTime: printInstant(breach.from),
+      lastTime: printInstant(breach.until),
+    }),
+  )
+}
+
+function carriersOf(cluster: Cluster, namespaces: readonly string[]): readonly Meta[] {
+  return namespaces.flatMap((name) => copiesOf(cluster).get(name)?.carrier ?? [])
+}

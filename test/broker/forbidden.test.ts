@@ -1,0 +1,140 @@
+/** The broker with the decisions that a default deny carries: intended blocks, forbidden access and breaches. */
+import { expect, test } from 'vitest'
+import { restrictReview } from '#query/applied/restrict-review'
+import type { AppliedReview, WantedEvent } from '#wire/applied-record'
+import { second } from '../store/fixtures'
+import { runWords } from '../support/run-words'
+import { call, failed, outageOf, policyOf, report, shopObjects, skipToNextReview, web, worker } from './closed-shop'
+import { describeBroker } from './engines'
+import { fixedFeed } from './fixed-feed'
+
+const guarantee = 'deny shop/* -> data/*'
+const creationTimestamp = '2020-01-01T00:00:00Z'
+const carrier = (namespace: string, ...lines: string[]) =>
+  policyOf(
+    namespace,
+    `deny-${namespace}`,
+    {},
+    { creationTimestamp, annotations: { 'portolan.dev/decisions': lines.join('\n') } },
+  )
+const hotfix = policyOf('data', 'hotfix', {
+  ingress: [
+    { from: [{ namespaceSelector: {}, podSelector: { matchLabels: { app: 'web' } } }], ports: [{ port: 5432 }] },
+  ],
+})
+const trial = policyOf('data', 'trial', { ingress: [{}] }, { labels: { 'portolan.dev/trial': 'data' } })
+
+let feed = fixedFeed([])
+
+describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
+  function nextReview(): Promise<AppliedReview> {
+    skipToNextReview(broker())
+    return broker().read('/api/v1/applied-review')
+  }
+  function apply(...policies: readonly object[]): Promise<AppliedReview> {
+    feed = fixedFeed([...shopObjects, ...policies])
+    return nextReview()
+  }
+  async function events(reason: string): Promise<readonly WantedEvent[]> {
+    const { items } = await broker().send<{ items: WantedEvent[] }>('/api/v1/policy-events', {})
+    return items.filter((event) => event.reason === reason)
+  }
+  async function series(name: string): Promise<readonly string[]> {
+    const text = await (await broker().get('/metrics/traffic')).text()
+    return text.split('\n').filter((line) => line.startsWith(`portolan_traffic_${name}{`))
+  }
+  async function workerSucceeds(signals: object): Promise<void> {
+    skipToNextReview(broker(), 60)
+    await report(broker(), [call(worker, broker().clock.now(), { signals })])
+  }
+  const portolan = async (command: string) => (await runWords([...command.split(' '), '--broker', broker().url])).out
+
+  test('an intended block has no series, and is offered no repair', async () => {
+    const time = broker().clock.now() - 10 * second
+    await report(broker(), [
+      ...outageOf(web, time),
+      ...[1, 2, 3].map((age) => call(worker, time - age * second, failed)),
+    ])
+    await broker().store.policyWatch.putTrials(['data/first'], time)
+    const { blocked, blockedOnPurpose } = await apply(carrier('data', guarantee))
+    expect([blocked, blockedOnPurpose?.length, await series('blocked')]).toEqual([[], 2, []])
+    expect((await events('ConnectionBlocked'))[0]?.message).toMatch(/blocked on purpose, by a denial or a guarantee\.$/)
+    expect(await portolan('explain shop/web data/svc/postgres:5432')).toMatch(/blocked\s+on\s+purpose/)
+    expect(await portolan('policy review -A')).toContain('no id allows it, because of the guarantee')
+  })
+
+  test.each([guarantee, 'deny * -> data/*', 'deny 12345678 shop/web → data/db:5432'])(
+    '"%s" in a third namespace silences nothing',
+    async (line) => {
+      await apply(carrier('data'), carrier('open', line))
+      expect(await series('blocked')).toHaveLength(1)
+    },
+  )
+
+  test.each([
+    ['malformed', 'deny what?'],
+    ['too large', '#'.repeat(100_001)],
+  ])('a copy that is %s is reported, and silences nothing', async (_title, line) => {
+    const { notes } = await apply(carrier('data', guarantee, line))
+    expect(notes).toMatchObject([{ namespace: 'data', text: expect.stringContaining('are ignored') }])
+    expect([(await series('blocked')).length, (await series('decisions_invalid')).length]).toEqual([1, 1])
+  })
+
+  test.each([guarantee, 'deny 12345678 shop/web → data/db:5432'])(
+    'a rule against "%s" gets an Event and a series',
+    async (line) => {
+      await apply(carrier('data', line), hotfix)
+      expect(await series('forbidden_access')).toEqual([expect.stringContaining('policy="NetworkPolicy data/hotfix"')])
+      expect(await events('ForbiddenAccess')).toMatchObject([{ object: { name: 'hotfix' } }])
+    },
+  )
+
+  test("an exception counts only in the guarantee's own copy", async () => {
+    const exception = 'except shop/* -> data/*:5432 | from="shop/* -> data/*"'
+    const review = await apply(carrier('data', guarantee), carrier('shop', guarantee, exception), hotfix)
+    expect(review.forbiddenAccess).toMatchObject([{ namespaces: ['data'] }])
+    expect(restrictReview(review, ['open']).forbiddenAccess).toEqual([])
+    expect(await portolan('policy review -A')).toContain('1 guarantee is violated')
+    expect((await apply(carrier('data', guarantee, exception), hotfix)).forbiddenAccess).toEqual([])
+  })
+
+  test('an open namespace has a series after --start all', async () => {
+    await apply(carrier('data', 'accept 22cb3614 --start all'), carrier('shop'))
+    expect(await series('namespace_open')).toEqual([expect.stringContaining('"open"')])
+  })
+
+  test('neither a trial nor a connection that has stayed open since is a breach', async () => {
+    expect((await apply(carrier('data', guarantee), trial)).forbiddenAccess).toEqual([])
+    await workerSucceeds({ handshakes: 1 })
+    expect((await apply(carrier('data', guarantee))).breaches).toEqual([])
+    await workerSucceeds({ segments: 1 })
+    expect((await nextReview()).breaches).toEqual([])
+    expect(await portolan('policy review -A')).not.toContain('got through')
+  })
+
+  test('one new connection is a breach, with an Event and a series', async () => {
+    await workerSucceeds({ handshakes: 1 })
+    const review = await nextReview()
+    expect(review.breaches).toMatchObject([{ client: 'shop/worker-0', title: 'shop/worker → data/db:5432' }])
+    expect(restrictReview(review, ['open']).breaches).toEqual([])
+    expect(await series('forbidden_connection')).toHaveLength(1)
+    expect((await events('ForbiddenConnection')).map(({ object }) => object.name)).toEqual(['worker-0', 'deny-data'])
+  })
+
+  test('it outlasts a later change of the policies, until it is accepted', async () => {
+    const later = policyOf(
+      'data',
+      'later',
+      {},
+      { creationTimestamp: new Date(broker().clock.now() / 1000).toISOString() },
+    )
+    const {
+      breaches: [{ id }],
+      time,
+    } = await apply(carrier('data', guarantee), later)
+    expect(await portolan('policy review -A')).toContain('1 denied connection got through')
+    const acceptance = `accept ${id} it got through | from=${creationTimestamp} until=${time}`
+    expect((await apply(carrier('data', guarantee), carrier('shop', acceptance))).breaches).toHaveLength(1)
+    expect((await apply(carrier('data', guarantee, acceptance))).breaches).toEqual([])
+  })
+})
