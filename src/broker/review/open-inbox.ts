@@ -9,7 +9,7 @@ import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
 import { layOutReview } from '#policies/words/lay-out-review'
 import { writeMarkdown } from '#policies/words/write-markdown'
-import { type Access, type AccessQuestion, describeAccess } from '#query/inbox/describe-access'
+import { type AccessQuestion, describeAccess, type OpenAccess } from '#query/inbox/describe-access'
 import { describeScreen, type ReviewScreen } from '#query/inbox/describe-screen'
 import {
   type ClosingScope,
@@ -57,7 +57,7 @@ export type ScreenResult = { readonly screen: ReviewScreen } | { readonly refusa
 export type Inbox = {
   readonly screen: (session: Session, listsUsual: boolean) => ScreenResult
   readonly files: (request: InboxFilesRequest) => ReviewFiles
-  readonly access: (session: Session, question: AccessQuestion) => Access
+  readonly access: (session: Session, question: AccessQuestion) => OpenAccess
   readonly review: (session: Session) => ClusterReview
   readonly changedPaths: (session: Session) => readonly string[]
 }

@@ -1,6 +1,6 @@
 /** What the routes of the cluster's review need from a broker, or from `policy review --web`. */
 
-import type { Access, AccessQuestion } from '#query/inbox/describe-access'
+import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { ClusterReviewRequest } from '#wire/cluster-review-record'
 import type { ReviewFiles, ScreenResult } from './open-inbox'
 
@@ -9,7 +9,7 @@ export type ReviewDesk = {
   readonly screen: (request: ClusterReviewRequest) => Promise<ScreenResult & { readonly readAt: string }>
   /** `archive` has the whole directory as a tar.gz file in base64, unless the desk can write. */
   readonly files: (request: ClusterReviewRequest) => Promise<ReviewFiles & { readonly archive?: string }>
-  readonly access: (request: ClusterReviewRequest, question: AccessQuestion) => Promise<Access>
+  readonly access: (request: ClusterReviewRequest, question: AccessQuestion) => Promise<OpenAccess>
   /** Returns the paths that it has written or deleted. Only a desk with a checkout has it. */
   readonly write?: (request: ClusterReviewRequest) => Promise<readonly string[]>
 }

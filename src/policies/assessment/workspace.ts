@@ -3,6 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import type { AccessLine } from '#policies/access/access-line'
 import { closedCluster } from '#policies/decisions/closed-cluster'
 import { type Decisions, decisionsFile, indexDecisions, rootDecisionsKey } from '#policies/decisions/decisions'
 import { type DecisionsFile, parseDecisions } from '#policies/decisions/decisions-text'
@@ -33,6 +34,8 @@ export type NamespaceInput = {
   readonly isOutside?: boolean
   /** Set if there are no files, and the applied policies take their place. */
   readonly isApplied?: boolean
+  /** What the running command has decided so far. An attempt that is discarded loses it together with its edits. */
+  readonly chosen?: readonly AccessLine[] | undefined
 }
 
 export type Workspace = ReadonlyMap<string, NamespaceInput>

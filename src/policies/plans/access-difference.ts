@@ -27,7 +27,7 @@ import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 
 /** One endpoint of a class. */
-export type ClassSample = { readonly title: string; readonly endpoint: Endpoint; readonly owner?: PodOwner }
+type ClassSample = { readonly title: string; readonly endpoint: Endpoint; readonly owner?: PodOwner }
 
 /** Ports that one direction of a pod of the namespace opens or closes to a peer. */
 export type AccessChange = {
@@ -39,42 +39,68 @@ export type AccessChange = {
   readonly ports: PortRange
 }
 
-export function* accessChanges(
-  before: NamespacePolicies & Pick<Assessed, 'context' | 'workspace'>,
-  after: Pick<Assessed, 'policyIndex'>,
-): Generator<AccessChange> {
-  const [old, next] = [before.policyIndex, after.policyIndex]
+type BeforeEdit = NamespacePolicies & Pick<Assessed, 'context' | 'workspace'>
+
+export function* accessChanges(before: BeforeEdit, after: Pick<Assessed, 'policyIndex'>): Generator<AccessChange> {
+  for (const edit of editsOfSubjects(before, after.policyIndex)) {
+    const peers = edit.affectsAllPeers ? edit.allPeers : new Set([...edit.peersOfRemoved(), ...edit.peersOfAdded()])
+    for (const peer of peers) yield* edit.changesTo(peer)
+  }
+}
+
+/** Yields the changes that no added or removed rule names, such as those of a pod's first policy, which isolates it. */
+export function* indirectChanges(before: BeforeEdit, after: Pick<Assessed, 'policyIndex'>): Generator<AccessChange> {
+  for (const edit of editsOfSubjects(before, after.policyIndex)) {
+    if (!edit.affectsAllPeers) continue
+    const [removed, added] = [new Set(edit.peersOfRemoved()), new Set(edit.peersOfAdded())]
+    for (const peer of edit.allPeers)
+      yield* edit.changesTo(peer).filter(({ isOpened }) => !(isOpened ? added : removed).has(peer))
+  }
+}
+
+/** What an edit does to one direction of one pod. */
+type SubjectEdit = {
+  readonly affectsAllPeers: boolean
+  readonly allPeers: readonly ClassSample[]
+  readonly peersOfRemoved: () => readonly ClassSample[]
+  readonly peersOfAdded: () => readonly ClassSample[]
+  readonly changesTo: (peer: ClassSample) => readonly AccessChange[]
+}
+
+function* editsOfSubjects(before: BeforeEdit, next: PolicyIndex): Generator<SubjectEdit> {
+  const old = before.policyIndex
   const { members, byNamespace, membersAt } = getOrAdd(populations(old), next, () => populationOf(before, next))
-  const subjects = byNamespace.get(before.namespace) ?? []
-  for (const subject of subjects)
+  for (const subject of byNamespace.get(before.namespace) ?? [])
     for (const direction of directions) {
       const selecting = (index: PolicyIndex) => policiesSelecting(index, direction, classOf(index, subject.endpoint))
       const isIsolated = (index: PolicyIndex): boolean => selecting(index).policies.some(({ isolates }) => isolates)
-      const changedIn = (index: PolicyIndex, other: PolicyIndex): readonly (readonly ClassSample[])[] => {
+      const peersOnlyIn = (index: PolicyIndex, other: PolicyIndex): readonly ClassSample[] => {
         const same = new Set(selecting(other).rules.map(textOfRule))
-        return selecting(index).rules.flatMap((rule) =>
-          same.has(textOfRule(rule))
-            ? []
-            : rule.peers === 'any'
-              ? [members]
-              : rule.peers.map((peer) => membersAt(index, peer)),
-        )
+        return selecting(index)
+          .rules.filter((rule) => !same.has(textOfRule(rule)))
+          .flatMap(({ peers }) => (peers === 'any' ? members : peers.flatMap((peer) => membersAt(index, peer))))
       }
       // Such an exception affects peers that its own rule does not match.
       const hasSharedExcept = (index: PolicyIndex): boolean =>
         selecting(index).policies.some((policy) => policiesWithSharedExcept(index).has(policy))
-      const peers =
-        isIsolated(old) === isIsolated(next) && !hasSharedExcept(old) && !hasSharedExcept(next)
-          ? new Set([...changedIn(old, next), ...changedIn(next, old)].flat())
-          : members
-      for (const peer of peers) {
-        const tableOf = (index: PolicyIndex): PortTable =>
-          portTableOf(index, direction, {
-            subject: classOf(index, subject.endpoint),
-            peer: classOf(index, peer.endpoint),
-            locality: 'apart',
-          })
-        for (const change of changesFrom(tableOf(old))(tableOf(next))) yield { direction, subject, peer, ...change }
+      const tableOf = (index: PolicyIndex, peer: ClassSample): PortTable =>
+        portTableOf(index, direction, {
+          subject: classOf(index, subject.endpoint),
+          peer: classOf(index, peer.endpoint),
+          locality: 'apart',
+        })
+      yield {
+        affectsAllPeers: isIsolated(old) !== isIsolated(next) || hasSharedExcept(old) || hasSharedExcept(next),
+        allPeers: members,
+        peersOfRemoved: () => peersOnlyIn(old, next),
+        peersOfAdded: () => peersOnlyIn(next, old),
+        changesTo: (peer) =>
+          changesFrom(tableOf(old, peer))(tableOf(next, peer)).map((change) => ({
+            direction,
+            subject,
+            peer,
+            ...change,
+          })),
       }
     }
 }

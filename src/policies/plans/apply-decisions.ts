@@ -3,10 +3,10 @@
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { AccessLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
-import { bulkNote } from '#policies/files/bulk-rules'
 import type { Item, ListedItem } from '#policies/items/item'
 import { listItems } from '#policies/items/list-items'
 import { itemsOfOtherMembers } from './allow-again'
@@ -24,6 +24,7 @@ import {
   editPolicies,
   joinPaths,
   removeDecisions,
+  withChosen,
 } from './edit-workspace'
 import { findOpenItem, type Listing } from './find-item'
 import { renewAcceptances, withdrawnAcceptances } from './follow-acceptances'
@@ -130,10 +131,15 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
   const allowed = new Set(added.flatMap(({ connections }) => connections))
   const denied = [...before.decisions.denials, ...deniedConnections(chosen)]
   const routine = new Set(chosen.routine)
-  const noteOf = (item: ChosenItem): string =>
-    `${routine.has(item) ? ` ${bulkNote}` : ''}${item.reason === undefined ? '' : ` reason: ${item.reason}`}`
   const rules = groupBy(
-    added.flatMap((item) => chooseRules(viewOf(between, item.namespace), item, { allowed, denied }, noteOf(item))),
+    added.flatMap((item: ChosenItem) =>
+      chooseRules(
+        viewOf(between, item.namespace),
+        item,
+        { allowed, denied },
+        { by: routine.has(item) ? 'bulk' : 'id', reason: item.reason },
+      ),
+    ),
     ({ owner }) => owner.namespace,
   )
   const written = editPolicies(between, new Set([...rules.keys(), ...parts.keys()]), (view, edits) => {
@@ -143,7 +149,9 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
     rejectTemplates(view, edits)
   })
   const paths = joinPaths(narrowed.paths, written.paths)
-  const after = assess(written.workspace, before.judged)
+  const chosenIn = (namespace: string): readonly AccessLine[] =>
+    (rules.get(namespace) ?? []).flatMap((one) => one.chosen)
+  const after = assess(withChosen(written.workspace, chosenIn), before.judged)
   const excess = [...paths.keys()].flatMap((namespace) =>
     findExcess({
       before: viewOf(before, namespace),

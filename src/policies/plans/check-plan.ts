@@ -1,49 +1,30 @@
 /** Finds what an edit opens or closes beyond its items, and what it fails to allow. */
 
 import { printRef } from '#base/finding'
-import { getOrAdd } from '#base/get-or-add'
-import { groupBy } from '#base/group-by'
-import { printIp } from '#base/ip'
-import { memoize } from '#base/memoize'
-import { printPortRange } from '#base/port-range'
-import { containsIp } from '#base/prefix'
 import { joinWithLimit } from '#base/text'
-import { dnsPort } from '#flows/identify-peer'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
-import type { Endpoint } from '#network/policy/evaluate/endpoint'
-import { classOf } from '#network/policy/evaluate/prepare-policies'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { accessIn } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
-import type { Item } from '#policies/items/item'
+import type { Item, RulePart } from '#policies/items/item'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import { statedCallOf } from '#policies/needs/group-calls'
-import {
-  type End,
-  type GroupCall,
-  isGuessed,
-  isRecorded,
-  type Need,
-  needTitle,
-  ownersOf,
-  type Side,
-} from '#policies/needs/need'
-import { hasPod, isMember, type LabeledPods, statedGroupOf } from '#policies/record/pod-groups'
+import { type End, type GroupCall, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
+import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { type PodInventory, selectionOf } from '#policies/record/select-pods'
-import type { RuleDraftAddition } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
-import { type AccessChange, accessChanges, type ClassSample } from './access-difference'
-import { isAboutExactPeers } from './parts-to-close'
+import { checkEdit } from './check-edit'
+import { accessWithdrawnBy, selectedWith } from './withdrawn-access'
 import type { Addition } from './write-rules'
 
-/** `other` is the end that the rules name, and `peers` is set if they name its group. */
+/** `other` is the end that the rules name. `chosen` is what the user has allowed, which they must not exceed. */
 export type ChosenRules = Addition & {
   readonly item: Item
   readonly other: End
-  readonly peers?: LabeledPods | undefined
+  readonly chosen: readonly AccessLine[]
 }
 
 /** The part of a plan that edits one namespace. */
@@ -65,45 +46,26 @@ export type Excess = {
 }
 
 export function findExcess(plan: Plan): readonly Excess[] {
-  return [...excessOfNeeds(plan), ...excessOfAccess(plan), ...excessOfSharedRules(plan)]
+  return [...excessOfNeeds(plan), ...excessOfSharedRules(plan), ...excessAtGate(plan)]
 }
 
-function excessOfAccess(plan: Plan): readonly Excess[] {
-  const { before, after } = plan
-  const byOwner = groupBy(
-    plan.rules.flatMap((chosen) => withTwins(plan, chosen, chosen.owner).map((owner) => ({ chosen, owner }))),
-    ({ owner }) => owner,
+function excessAtGate({ before, after, rules, removed }: Plan): readonly Excess[] {
+  const own = removed.filter(({ parts }) =>
+    parts.some(({ policy }) => policy.source.object.namespace === before.namespace),
   )
-  const forSets = plan.rules.filter(({ subjects }) => subjects !== undefined)
-  const rulesAt = memoize(({ owner, endpoint }: AccessChange['subject']) => {
-    const all = [
-      ...((owner && byOwner.get(owner)) ?? []).map(({ chosen }) => chosen),
-      ...forSets.filter(({ subjects }) => hasPod(subjects, endpoint)),
-    ]
-    return { all, byDirection: groupBy(all, ({ direction }) => direction) }
+  const unchosen = checkEdit(before, after, {
+    allowed: [...new Set(rules.flatMap(({ chosen }) => chosen))].flatMap(accessIn),
+    withdrawn: own.flatMap((item) => accessWithdrawnBy(before.assessment, item)),
   })
-  const found: Excess[] = []
-  for (const change of accessChanges(before, after)) {
-    const { isOpened, direction, subject, peer, ports, protocol } = change
-    const { all, byDirection } = rulesAt(subject)
-    // Between replicas, kube-router applies a rule to both directions.
-    const chosen = peer.owner === subject.owner ? all : (byDirection.get(direction) ?? [])
-    const removing = isOpened ? [] : removingAt(plan, direction, subject.endpoint)
-    if (
-      isOpened
-        ? chosen.some((one) => isCovered(plan, one, change))
-        : removing.some((item) => isMeantToClose(before, item, change))
-    )
-      continue
-    const [source, target] = direction === 'ingress' ? [peer, subject] : [subject, peer]
-    const atPort = chosen.filter((one) => rulesOf(before, one).some((rule) => hasPorts(rule, change)))
-    found.push({
-      effect: `also ${isOpened ? 'open' : 'close'} the ${direction} of ${source.title} → ${target.title}:${printPortRange(ports, '-')}/${protocol}; edit the policy by hand`,
-      items: [...blame(before, atPort.length > 0 ? atPort : chosen, [peer.owner]), ...removing],
-      closes: isOpened ? undefined : direction,
-    })
-  }
-  return found
+  return unchosen.map(({ effect, isOpened, direction, access, owner }) => {
+    const isEdited = ({ policy }: RulePart): boolean =>
+      policy.direction === direction &&
+      (access === undefined || printRef(policy.source.object) === printRef(access.policy))
+    // A rule that exceeds its choice is a fault of Portolan, so no item is to blame, and nothing is written.
+    const adding = rules.filter((one) => one.owner === owner && one.direction === direction).map(({ item }) => item)
+    if (isOpened) return { effect, items: adding }
+    return { effect, items: [...adding, ...own.filter(({ parts }) => parts.some(isEdited))], closes: direction }
+  })
 }
 
 /**
@@ -121,43 +83,6 @@ function blame(
   return (selecting.length > 0 ? selecting : rules).map(({ item }) => item)
 }
 
-/** The items that remove a part of a policy which selects this pod. */
-function removingAt({ before: { policyIndex }, removed }: Plan, direction: Direction, pod: Endpoint): readonly Item[] {
-  const { policies } = policiesSelecting(policyIndex, direction, classOf(policyIndex, pod))
-  return removed.filter(({ parts }) => parts.some(({ policy }) => policies.includes(policy)))
-}
-
-/**
- * True if the item covers this loss of access.
- * The item of a rule shows all that the rule admits. That of a connection covers only its own ends and port.
- */
-function isMeantToClose({ inventory }: Pick<Assessed, 'inventory'>, item: Item, change: AccessChange): boolean {
-  const { kind, connections, widening } = item
-  if (kind !== 'denied') return true
-  const { direction, subject, peer, ports, protocol } = change
-  const isEnd = (need: Need, side: Side, { endpoint, owner: pod }: ClassSample): boolean => {
-    const { owner, kind: endKind } = need[side]
-    if (hasPod(statedGroupOf(inventory, owner), endpoint)) return true
-    if (owner !== undefined) return selectedWith(inventory, owner).some((one) => one === pod)
-    if (endKind === 'guess' || isGuessed(need)) return true
-    if (endpoint.kind !== 'address' || endKind === 'moving' || !isAboutExactPeers(item)) return endpoint.kind !== 'pod'
-    return hasAddress(need, side, printIp(endpoint.ip))
-  }
-  const [client, server] = direction === 'ingress' ? [peer, subject] : [subject, peer]
-  const same = connections.filter(
-    (need) => need.protocol === protocol && isEnd(need, 'source', client) && isEnd(need, 'target', server),
-  )
-  const closed = new Set(same.map(({ port }) => port).filter((port) => port >= ports.from && port <= ports.to))
-  return widening?.ports === undefined ? closed.size > ports.to - ports.from : same.length > 0
-}
-
-/** True if the need can have this address at one side. Clients whose addresses were lost can have any. */
-function hasAddress({ uses }: Need, side: Side, address: string): boolean {
-  return uses.some(
-    ({ pair: { [side]: end } }) => end.endpoint.kind !== 'address' || printIp(end.endpoint.ip) === address,
-  )
-}
-
 /**
  * Reports the other peers of a shared rule that a removal would cut off.
  * A peer of a shared rule loses its port even if no pod matches it today.
@@ -172,65 +97,6 @@ function excessOfSharedRules({ removed }: Plan): readonly Excess[] {
       })),
     ),
   )
-}
-
-/** The owner, and the others that its selector matches. */
-function selectedWith(inventory: PodInventory, owner: PodOwner): readonly PodOwner[] {
-  return [owner, ...(selectionOf(inventory, owner)?.others ?? [])]
-}
-
-function withTwins({ before, named }: Plan, { item }: ChosenRules, owner: PodOwner): readonly PodOwner[] {
-  return named.includes(item) ? selectedWith(before.inventory, owner) : [owner]
-}
-
-const draftedRules = new WeakMap<ChosenRules, readonly RuleDraftAddition[]>()
-
-/** Returns the rules for each kind of policy that the cluster has. Every changed access is compared with them. */
-function rulesOf({ policyIndex }: Pick<Assessed, 'policyIndex'>, chosen: ChosenRules): readonly RuleDraftAddition[] {
-  return getOrAdd(draftedRules, chosen, () => [
-    ...(policyIndex.semantics.hasEntities ? chosen.rules('ciliumnetworkpolicy') : []),
-    ...chosen.rules('networkpolicy'),
-  ])
-}
-
-function hasPorts({ ports }: RuleDraftAddition, { protocol, ports: { from, to } }: AccessChange): boolean {
-  const isListed = (number: number): boolean =>
-    ports.some(
-      ({ port, endPort = Number(port), ...one }) =>
-        one.protocol === protocol && (typeof port === 'string' || (port <= number && number <= endPort)),
-    )
-  return isListed(from) || isListed(to)
-}
-
-/** Whether an opened access is the one that the item names. A rule for a name comes with its lookup. */
-function isCovered(plan: Plan, chosen: ChosenRules, change: AccessChange): boolean {
-  const { other, item } = chosen
-  const { endpoint, owner } = change.peer
-  if (other.kind === 'name' && change.ports.from === change.ports.to && [dnsPort, 5353].includes(change.ports.from))
-    return true
-  return rulesOf(plan.before, chosen).some((rule) => {
-    const { peer } = rule
-    if (!hasPorts(rule, change)) return false
-    if (peer.kind === 'world' || peer.kind === 'anywhere') return true
-    if (peer.kind === 'pods' && hasPod(chosen.peers, endpoint)) return true
-    if (peer.kind === 'pods') {
-      const isNamed = other.owner === undefined || item.widening?.peer !== undefined
-      const servers = [
-        other.owner ?? [],
-        ...item.connections.map(({ target }) => (change.direction === 'egress' && target.owner) || []),
-      ].flat()
-      return (
-        endpoint.kind === 'pod' &&
-        (isNamed ||
-          other.owner?.kind === 'Service' ||
-          servers.some((one) => owner && withTwins(plan, chosen, one).includes(owner)))
-      )
-    }
-    if (peer.kind === 'host' || peer.kind === 'api-server') return endpoint.kind !== 'pod'
-    if (peer.kind === 'ranges')
-      return endpoint.kind !== 'address' || peer.blocks.some(({ cidr }) => containsIp(cidr, endpoint.ip))
-    return 'address' in peer && (endpoint.kind !== 'address' || printIp(endpoint.ip) === peer.address)
-  })
 }
 
 function policiesOf(items: readonly Item[]): string {

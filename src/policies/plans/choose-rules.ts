@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
+import type { AccessLine } from '#policies/access/access-line'
 import {
   type Assessed,
   type EditScope,
@@ -13,6 +14,8 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
+import { bulkNote } from '#policies/files/bulk-rules'
+import { accessOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
 import { obstaclesOfNextMember } from '#policies/items/group-access'
@@ -44,8 +47,14 @@ import { describeUse } from './rule-comments'
 import { rulesOfUses } from './rules-of-uses'
 import { selectTarget } from './write-rules'
 
-/** Returns the rules that allow an item, for each end that needs one. `note` ends each comment. */
-export function chooseRules(assessed: Assessed, item: Item, run: RunDecisions, note: string): readonly ChosenRules[] {
+/** Returns the rules that allow an item, for each end that needs one. */
+export function chooseRules(
+  assessed: Assessed,
+  item: Item,
+  run: RunDecisions,
+  decided: Pick<AccessLine, 'by' | 'reason'>,
+): readonly ChosenRules[] {
+  const note = `${decided.by === 'bulk' ? ` ${bulkNote}` : ''}${decided.reason === undefined ? '' : ` reason: ${decided.reason}`}`
   const { hasCiliumPolicies, hasNameRules, namePolicyKind } = policySupportOf(assessed.context)
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
   const ofItem =
@@ -56,7 +65,11 @@ export function chooseRules(assessed: Assessed, item: Item, run: RunDecisions, n
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
       (comment) => comment + note,
     )
-    if (item.adds === 'later' && !need.isForEnrollment) return rulesForNextPods(assessed, item, need, comments)
+    const chosen = accessOfNeed(assessed, need, { ...item, groups }).map(
+      (access): AccessLine => ({ ...access, ...decided, verb: 'allow', id: idOfNeed(need), title: needTitle(need) }),
+    )
+    if (item.adds === 'later' && !need.isForEnrollment)
+      return rulesForNextPods(assessed, item, need, comments).map((rules) => ({ ...rules, chosen }))
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {
       const [own, other] = direction === 'ingress' ? [need.target, need.source] : [need.source, need.target]
       if (own.owner === undefined) return []
@@ -92,7 +105,7 @@ export function chooseRules(assessed: Assessed, item: Item, run: RunDecisions, n
       const needsCilium =
         hasCiliumPolicies &&
         (isPlatform || isRange || isPing(need) || lookups.length > 0 || uses.some(({ pair }) => pair.target.isOnHost))
-      return { owner: own.owner, direction, needsCilium, lookups, rules, item, other, subjects, peers }
+      return { owner: own.owner, direction, needsCilium, lookups, rules, item, other, subjects, chosen }
     })
   })
 }
@@ -173,7 +186,7 @@ function rulesForNextPods(
   item: Item,
   need: Need,
   comments: readonly string[],
-): readonly ChosenRules[] {
+): readonly Omit<ChosenRules, 'chosen'>[] {
   return removableLaterObstacles(assessed, need).flatMap(({ direction, selectors, use: { pair } }) => {
     const [near, far] = direction === 'ingress' ? (['target', 'source'] as const) : (['source', 'target'] as const)
     const owner = assessed.revisions.ownerOf(pair[near])

@@ -1,9 +1,14 @@
 /** States and withdraws groups: stores their lines, and writes the allowed connections of the members again with the new ends. */
 
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import type { AccessEnd } from '#policies/access/access'
+import { accessOf } from '#policies/access/access-of'
+import { beyond } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { policiesInFiles, selectsPod } from '#policies/assessment/assessed-access'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
 import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
@@ -20,10 +25,10 @@ import { isClusterDns } from '#policies/needs/dns-needs'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, namespacesOf, needTitle, type Widening } from '#policies/needs/need'
 import { type PodsEnd, podEndsOf } from '#policies/patterns/pattern'
-import { includesPods, isStated, type LabeledPods } from '#policies/record/pod-groups'
-import { anyNamespace } from '#policies/record/required-labels'
+import { requirementsOfSelector } from '#policies/reach/pod-requirements'
+import { includesPods, isStated, type LabeledPods, membersOfSet } from '#policies/record/pod-groups'
+import { anyNamespace, selectorOfLabels } from '#policies/record/required-labels'
 import { directions } from '#policies/standing/judge-need'
-import { accessChanges } from './access-difference'
 import { itemToAllowAgain } from './allow-again'
 import { decideItems } from './apply-decisions'
 import type { ChosenGroups } from './choose-groups'
@@ -43,6 +48,7 @@ import { withdrawnAcceptances } from './follow-acceptances'
 import { markedParts } from './marked-parts'
 import { removeParts } from './remove-parts'
 import { withdrawPattern } from './withdraw-pattern'
+import { selectsOnly } from './withdrawn-access'
 import { isWrittenByPortolan } from './write-rules'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
@@ -214,10 +220,30 @@ function allowAgain(assessment: ClusterAssessment, allowed: Allowed, assess: Ass
   )
 }
 
+/** True if a rule is lost that no new one contains, if each member at its ends is taken for its group. */
 function closesAccess(before: ClusterAssessment, after: ClusterAssessment, { paths }: Edited): boolean {
-  return [...paths.keys()].some((name) =>
-    [...accessChanges(viewOf(before, name), viewOf(after, name))].some(({ isOpened }) => !isOpened),
-  )
+  // The selector of a member need not have the labels of its group.
+  const asGroup = memoize((end: AccessEnd): AccessEnd => {
+    const group = before.decisions.groups.find((one) => {
+      const members = membersOfSet(before.inventory, one)
+      return (
+        members.some((member) => selectsPod(end, before.endpointOf(member).of)) && selectsOnly(before, end, members)
+      )
+    })
+    if (group === undefined || end.kind !== 'pods') return end
+    const matchExpressions = [...end.pods.matchExpressions, ...requirementsOfSelector(selectorOfLabels(group.labels))]
+    return { ...end, pods: { ...end.pods, matchExpressions } }
+  })
+  return [...paths.keys()].some((name) => {
+    const remaining = accessOf(policiesInFiles(after.workspace, name))
+    const lost = beyond(accessOf(policiesInFiles(before.workspace, name)), remaining)
+    const ofGroups = lost.map((access) => ({
+      ...access,
+      client: asGroup(access.client),
+      server: asGroup(access.server),
+    }))
+    return beyond(ofGroups, remaining).length > 0
+  })
 }
 
 /**

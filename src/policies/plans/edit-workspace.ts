@@ -2,6 +2,7 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
+import type { AccessLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import type { NamespaceInput, Workspace } from '#policies/assessment/workspace'
@@ -126,4 +127,13 @@ export function changedFilesOf({ workspace, paths }: Edited, namespace: string):
   const input = workspace.get(namespace)
   const textOf = (path: string): string => (input && (decisionsAtKey(input, path)?.text ?? input.files.get(path))) ?? ''
   return new Map([...(paths.get(namespace) ?? [])].map((path) => [path, textOf(path)]))
+}
+
+/** Notes what the user has chosen for the policies of each namespace. The end of the command compares the files with it. */
+export function withChosen(workspace: Workspace, chosenIn: (namespace: string) => readonly AccessLine[]): Workspace {
+  const inputs = [...workspace].map(([namespace, input]) => {
+    const chosen = [...new Set([...(input.chosen ?? []), ...chosenIn(namespace)])]
+    return [namespace, chosen.length === 0 ? input : { ...input, chosen }] as const
+  })
+  return new Map(inputs)
 }

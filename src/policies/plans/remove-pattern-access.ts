@@ -1,29 +1,38 @@
 /** Takes away the access that `--remove PATTERN` names, if no stored pattern has that text. */
 
 import { didYouMean } from '#base/closest-name'
-import { parsePrefixOrIp } from '#base/prefix'
+import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
-import type { Direction } from '#network/policy/rules/policy-rule'
+import { type Access, type AccessEnd, accessIn } from '#policies/access/access'
+import { accessOf, type RuleAccess } from '#policies/access/access-of'
+import { printAccess } from '#policies/access/access-text'
+import { beyond } from '#policies/access/beyond'
+import { isOneAddress } from '#policies/access/index-access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { policiesInFiles } from '#policies/assessment/assessed-access'
 import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
-import { isEditable, isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed, isEditable, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { accessOfNeed } from '#policies/items/chosen-access'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
+import { viewOfNeed } from '#policies/items/group-access'
+import type { RulePart } from '#policies/items/item'
+import { accessOfParts, partsOfAccess } from '#policies/items/part-access'
+import { accessOfPattern } from '#policies/items/pattern-access'
 import { narrowestOf } from '#policies/items/rule-parts'
-import { needTitle } from '#policies/needs/need'
+import { isGuessed, isPrediction, needTitle } from '#policies/needs/need'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
+import { isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { rulesServing } from '#policies/reach/find-cuts'
 import { findExample } from '#policies/reach/find-example'
-import type { Example } from '#policies/reach/find-possible'
 import { membersUnderAnyName } from '#policies/reach/other-names'
 import { populationOf } from '#policies/reach/population'
-import { directions } from '#policies/standing/judge-need'
-import { accessChanges } from './access-difference'
 import { rejectTemplates } from './apply-decisions'
+import { checkEdit } from './check-edit'
 import { type Edited, editPolicies } from './edit-workspace'
 import { removeParts } from './remove-parts'
-import { describeExcess, isWithin } from './write-pattern'
+import { selectsOnly } from './withdrawn-access'
 
 /**
  * Returns the files without the rules that allow the pattern. If the rule at one end also serves other connections, it
@@ -44,27 +53,61 @@ export function removePatternAccess(
       `${flag}: the decisions have no such pattern, and the files allow none of its connections${hint ?? ''}`,
     )
   }
-  const problems: string[] = []
-  for (const ends of [directions, ['ingress'], ['egress']] as const) {
-    const edited = withoutRules(before, pattern, ends)
-    const problem = problemOfRemoval(before, assess(edited.workspace, before.judged), pattern)
-    if (problem === undefined) return edited
-    problems.push(problem)
-  }
-  throw badRequest(`${flag}: no file was changed, because ${problems[0]}`)
-}
-
-function withoutRules(assessment: ClusterAssessment, pattern: Pattern, ends: readonly Direction[]): Edited {
-  const held = namespacesOfPattern(assessment, pattern).filter((name) => isHeld(assessment, name))
-  return editPolicies(assessment, held, (view, edits) => {
-    const rules = rulesServing(populationOf(assessment), pattern, view.namespace, membersUnderAnyName)
+  const withdrawn = accessToWithdraw(before, pattern)
+  const namespaces = namespacesOfPattern(before, pattern).filter((name) => isHeld(before, name))
+  const edited = editPolicies(before, namespaces, (view, edits) => {
+    const written = accessOf(policiesInFiles(before.workspace, view.namespace))
+    const wider = new Set(beyond(written, withdrawn))
+    const within = written.filter((access) => !wider.has(access))
+    // Cluster DNS is part of a pattern only if the pattern names it.
+    const serving = new Set(accessOfParts(before.workspace, servingParts(view, pattern)).map(keyOfRule))
     removeParts(
       view,
-      narrowestOf(rules.filter(({ policy }) => ends.includes(policy.direction) && isEditable(view, policy))),
+      partsOfAccess(
+        view,
+        within.filter((access) => serving.has(keyOfRule(access))),
+      ),
       edits,
     )
     rejectTemplates(view, edits)
   })
+  const after = assess(edited.workspace, before.judged)
+  const [unchosen] = [...edited.paths.keys()].flatMap((name) =>
+    checkEdit(viewOf(before, name), viewOf(after, name), { withdrawn }),
+  )
+  const problem = unchosen ? `deleting its rules would ${unchosen.effect}` : problemOfRemoval(before, after, pattern)
+  if (problem !== undefined) throw badRequest(`${flag}: no file was changed, because ${problem}`)
+  return edited
+}
+
+const keyOfRule = ({ policy, rulePath }: RuleAccess): string => `${printRef(policy)} ${rulePath}`
+
+function servingParts(view: Assessed, pattern: Pattern): readonly RulePart[] {
+  const rules = rulesServing(populationOf(view.assessment), pattern, view.namespace, membersUnderAnyName)
+  return narrowestOf(rules.filter(({ policy }) => isEditable(view, policy)))
+}
+
+/** Returns the access of the pattern, also under the other names that the rules have for its ends and ports. */
+function accessToWithdraw(assessment: ClusterAssessment, pattern: Pattern): readonly Access[] {
+  const { inventory, clusterNeeds } = assessment
+  const ofConnections = [...clusterNeeds.all.values()]
+    .filter((need) => !isPrediction(need) && !isGuessed(need) && overlapsNeed(assessment, pattern, need))
+    .flatMap((need) => {
+      const view = viewOfNeed(assessment, need)
+      return view === undefined ? [] : accessOfNeed(view, need, { groups: {} })
+    })
+  const namesOnly =
+    (stated: PatternEnd) =>
+    (end: AccessEnd): boolean =>
+      isPods(stated)
+        ? selectsOnly(assessment, end, ownersOfEnd(inventory, stated)) || isOneAddress(end)
+        : end.kind === 'name' || isOneAddress(end)
+  const narrowed = ofConnections.map((set) => ({
+    ...set,
+    clients: set.clients.filter(namesOnly(pattern.client)),
+    servers: set.servers.filter(namesOnly(pattern.server)),
+  }))
+  return [...accessOfPattern(assessment, pattern), ...narrowed].flatMap(accessIn)
 }
 
 function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): string | undefined {
@@ -74,16 +117,18 @@ function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, p
   if (stated !== undefined) return `the pattern '${stated.text}' needs the same rules; remove that pattern instead`
   const left = findExample(populationOf(after), { pattern, exceptions: [] })
   if (left.kind === 'allowed') {
+    const including = patternsWith(before, 'allow').find((one) =>
+      isWithinPattern(before.inventory, pattern, one.pattern),
+    )
+    if (including !== undefined) return `the pattern '${including.text}' includes it; remove that pattern instead`
+    const [wider] = namespacesOfPattern(after, pattern)
+      .filter((name) => isHeld(after, name))
+      .flatMap((name) => accessOfParts(after.workspace, servingParts(viewOf(after, name), pattern)))
+    if (wider !== undefined)
+      return `deleting its rules would also close ${printAccess(wider)} in ${printRef(wider.policy)}; pass a pattern that includes this, or edit the policy by hand`
     const { client, server } = describeExample(left.example)
     return `${client} would still reach ${server}, which portolan policy eval explains; close its namespace, or edit the policy by hand`
   }
-  for (const namespace of namespacesOfPattern(before, pattern))
-    for (const change of accessChanges(viewOf(before, namespace), viewOf(after, namespace)))
-      if (change.isOpened || !isWithin(before, pattern, change))
-        return `deleting its rules would ${describeExcess(change)}`
-  const outside = lostOutside(before, after, pattern)
-  if (outside !== undefined)
-    return `deleting its rules would also close ${outside.client.title} → ${outside.server.title}; pass that as the pattern, or edit the policy by hand`
   const lost = [...before.clusterNeeds.all.values()].find(
     (need) =>
       before.verdictOf(need).kind === 'allowed' &&
@@ -91,24 +136,4 @@ function problemOfRemoval(before: ClusterAssessment, after: ClusterAssessment, p
       !overlapsNeed(before, pattern, need),
   )
   return lost && `deleting its rules would also deny ${needTitle(lost)}; edit the policy by hand`
-}
-
-const everyAddress = ['0.0.0.0/0', '::/0'].flatMap((text) => parsePrefixOrIp(text) ?? [])
-
-const everythingOutside: readonly PatternEnd[] = [
-  { kind: 'internet' },
-  ...everyAddress.map((prefix) => ({ kind: 'range', prefix }) as const),
-]
-const everyPod: PatternEnd = { kind: 'labels', namespace: '*', labels: {} }
-
-/** Returns a connection beside the pattern that was lost, because a deleted rule had more addresses, names or future pods. */
-function lostOutside(before: ClusterAssessment, after: ClusterAssessment, pattern: Pattern): Example | undefined {
-  const wider = (['client', 'server'] as const).flatMap((side) =>
-    (isPods(pattern[side]) ? [everyPod] : everythingOutside).map((end) => ({ ...pattern, [side]: end })),
-  )
-  // What the removal loses is what its undoing would add.
-  const undoing = { exceptions: [pattern], earlier: { population: populationOf(after), exceptions: [] } }
-  return wider
-    .map((one) => findExample(populationOf(before), { ...undoing, pattern: one }))
-    .find((found) => found.kind === 'allowed')?.example
 }

@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import type { AccessLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import {
   allowsBaseline,
@@ -18,6 +19,7 @@ import { printDecision } from '#policies/decisions/decisions-text'
 import { lacksDnsProxy } from '#policies/items/codes/dns-proxy-offered'
 import { openItems } from '#policies/items/codes/rule-open'
 import type { Acceptance, Item, RulePart } from '#policies/items/item'
+import { accessOfBaseline } from '#policies/items/pattern-access'
 import { narrowestParts } from '#policies/items/rule-parts'
 import { statedCallOf } from '#policies/needs/group-calls'
 import { needTitle } from '#policies/needs/need'
@@ -30,7 +32,7 @@ import type { Judging } from '#policies/standing/judging'
 import { rejectTemplates } from './apply-decisions'
 import type { Choices } from './choose-items'
 import type { Edits } from './edit-policy'
-import { type Edited, editDecisions, editPolicies, joinPaths } from './edit-workspace'
+import { type Edited, editDecisions, editPolicies, joinPaths, withChosen } from './edit-workspace'
 import { joinFirstWave } from './join-first-wave'
 import { removeParts } from './remove-parts'
 import { type Addition, addDns, isWrittenByPortolan, writeAllowRules, writeForEveryPod } from './write-rules'
@@ -99,7 +101,20 @@ export function writeOffers(
     namespace,
     line: printDecision({ ...rest, verb: 'accept' }),
   }))
-  const stored = editDecisions(edited.workspace, lines)
+  const chosen = baselines.map(
+    (one): AccessLine => ({
+      ...accessOfBaseline(before.inventory, one),
+      verb: 'allow',
+      id: idOfBaseline(one),
+      title: titleOfDecision({ subject: connectionOfBaseline(one) }),
+      by: 'baseline',
+      reason: reasonOf(one),
+    }),
+  )
+  const stored = editDecisions(
+    withChosen(edited.workspace, (name) => (edited.paths.has(name) ? chosen : [])),
+    lines,
+  )
   return { workspace: stored.workspace, paths: joinPaths(edited.paths, stored.paths) }
 }
 

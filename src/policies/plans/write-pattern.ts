@@ -1,8 +1,8 @@
 /** Writes the rules of one allowed pattern at each end that denies it, and proves that they change nothing else. */
 
 import { groupBy } from '#base/group-by'
-import { printPortRange } from '#base/port-range'
-import type { Direction } from '#network/policy/rules/policy-rule'
+import { accessIn } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny, isHeld, ownDirections, viewOf } from '#policies/assessment/namespace-view'
@@ -14,22 +14,18 @@ import { describeCut } from '#policies/items/codes/pattern-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import { wideItems } from '#policies/items/codes/rule-wide'
 import type { Acceptance, RulePart } from '#policies/items/item'
+import { accessOfPattern } from '#policies/items/pattern-access'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { statedCallOf } from '#policies/needs/group-calls'
 import { knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
 import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
-import { includesEndpoint } from '#policies/patterns/pattern-scope'
-import { joinRanges, portProtocols, portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
-import { portsOfDns } from '#policies/patterns/server-ports'
+import { joinRanges } from '#policies/patterns/port-sets'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
-import { withTunnelPorts } from '#policies/reach/mesh-access'
-import { legsOfPattern } from '#policies/reach/pattern-legs'
-import { populationOf } from '#policies/reach/population'
 import { directions } from '#policies/standing/judge-need'
-import { type AccessChange, accessChanges } from './access-difference'
 import { rejectTemplates } from './apply-decisions'
-import { type Edited, editDecisions, editPolicies, joinPaths } from './edit-workspace'
+import { checkEdit } from './check-edit'
+import { type Edited, editDecisions, editPolicies, joinPaths, withChosen } from './edit-workspace'
 import { joinFirstWave } from './join-first-wave'
 import { rulesOfPattern } from './pattern-rules'
 import { removeParts } from './remove-parts'
@@ -71,14 +67,14 @@ export function writePatternWhileClosing(
   const written = addRules(before, stated, writable)
   if (written.paths.size === 0) return undefined
   const after = assess(written.workspace, before.judged)
-  return excessOf(before, after, written, stated.pattern) === undefined
+  return findUnchosen(before, after, written, stated.pattern) === undefined
     ? withAcceptances(before, after, written, stated)
     : undefined
 }
 
 function addRules(assessment: ClusterAssessment, stated: StatedPattern, namespaces: readonly string[]): Edited {
   const cuts = groupBy(cutsOfPattern(assessment, stated.pattern), ({ namespace }) => namespace)
-  return editPolicies(
+  const { workspace, paths } = editPolicies(
     assessment,
     namespaces.filter((name) => cuts.has(name)),
     (view, edits) => {
@@ -102,6 +98,11 @@ function addRules(assessment: ClusterAssessment, stated: StatedPattern, namespac
       rejectTemplates(view, edits)
     },
   )
+  const { id, text: title, reason, pattern } = stated
+  const chosen = accessOfPattern(assessment, pattern).map(
+    (access): AccessLine => ({ ...access, verb: 'allow', id, title, by: 'pattern', reason }),
+  )
+  return { workspace: withChosen(workspace, (name) => (paths.has(name) ? chosen : [])), paths }
 }
 
 /** Adds a mesh's tunnel ports. The application's ports stay, because a pod uses them before it is enrolled. */
@@ -156,7 +157,7 @@ function coveredRules(
 function prove(before: ClusterAssessment, written: Edited, stated: StatedPattern, assess: Assessor): WrittenPattern {
   const after = assess(written.workspace, before.judged)
   const [cut] = cutsOfPattern(after, stated.pattern)
-  const problem = excessOf(before, after, written, stated.pattern) ?? (cut && describeRemainingCut(after, cut))
+  const problem = findUnchosen(before, after, written, stated.pattern) ?? (cut && describeRemainingCut(after, cut))
   return { ...withAcceptances(before, after, written, stated), replaced: [], problem }
 }
 
@@ -168,57 +169,22 @@ function describeRemainingCut(after: Pick<ClusterAssessment, 'judged' | 'workspa
   return `leave ${client} → ${server} denied at the ${cut.direction} of ${cut.namespace}; ${advice}`
 }
 
-function excessOf(
+/** Returns the first thing that the edit would change besides allowing the pattern. */
+function findUnchosen(
   before: ClusterAssessment,
   after: ClusterAssessment,
   { paths }: Edited,
   pattern: Pattern,
 ): string | undefined {
-  const legs = legsOfPattern(populationOf(before), pattern)
-  for (const namespace of paths.keys())
-    for (const change of accessChanges(viewOf(before, namespace), viewOf(after, namespace))) {
-      if (change.isOpened && legs.some((leg) => isWithin(before, leg, change))) continue
-      return describeExcess(change)
-    }
+  const allowed = accessOfPattern(before, pattern).flatMap(accessIn)
+  const [unchosen] = [...paths.keys()].flatMap((name) =>
+    checkEdit(viewOf(before, name), viewOf(after, name), { allowed }),
+  )
+  if (unchosen !== undefined) return unchosen.effect
   const lost = [...paths.keys()]
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
     .find((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')
   return lost && `also deny ${needTitle(lost)}; edit the policy by hand`
-}
-
-/** Returns the end of a sentence that starts with "the edit would". */
-export function describeExcess(change: AccessChange): string {
-  const { isOpened, direction, subject, peer, ports, protocol } = change
-  const [client, server] = direction === 'egress' ? [subject, peer] : [peer, subject]
-  const connection = `${client.title} → ${server.title}:${printPortRange(ports, '-')}/${protocol}`
-  return `also ${isOpened ? 'open' : 'close'} the ${direction} of ${connection}; edit the policy by hand`
-}
-
-/**
- * True if the pattern explains this change of access.
- * A rule for addresses can match a pod or a node too, so only pods are compared with the other end.
- */
-export function isWithin(
-  { inventory, policyIndex }: Pick<ClusterAssessment, 'inventory' | 'policyIndex'>,
-  pattern: Pattern,
-  change: AccessChange,
-): boolean {
-  const { subject, peer, protocol, ports } = change
-  const opened = new Map(portProtocols.flatMap((one) => (one === protocol ? [[one, [ports]]] : [])))
-  const isAt = (direction: Direction): boolean => {
-    const [own, other] = direction === 'egress' ? [pattern.client, pattern.server] : [pattern.server, pattern.client]
-    if (!includesEndpoint(inventory, own, subject.endpoint)) return false
-    // A rule for a name comes with its lookup, and a Service can have another port than its pods.
-    if (other.kind === 'name' && subtractPorts(opened, portsOfDns).size === 0) return true
-    if (other.kind === 'api-server' || (direction === 'egress' && policyIndex.semantics.view?.seesClusterIps))
-      return true
-    const isPeer = !isPods(other) || includesEndpoint(inventory, other, peer.endpoint)
-    return (
-      isPeer && subtractPorts(opened, withTunnelPorts({ inventory, policyIndex }, portsOfPattern(pattern))).size === 0
-    )
-  }
-  // Between replicas, kube-router applies a rule to both directions.
-  return peer.owner !== undefined && peer.owner === subject.owner ? directions.some(isAt) : isAt(change.direction)
 }
 
 /** What accepts each wide rule of a namespace that the user has not accepted yet. */

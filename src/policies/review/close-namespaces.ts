@@ -32,6 +32,7 @@ import {
 } from '#policies/plans/decide-patterns'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
 import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
+import { finishWrite } from '#policies/plans/finish-write'
 import { updateQuestions } from '#policies/plans/open-questions'
 import { askedItem, updateWaits } from '#policies/plans/update-waits'
 import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
@@ -116,7 +117,7 @@ export function closeNamespaces(
     items: [...items, ...withCounterexamples(assessment, ofPatterns, { namespace: setting.namespace })],
     allowedNow: stated?.allowed ?? [],
     groupedNow: assessment.decisions.groups.filter(({ id }) => !given.decisions.groups.some((old) => old.id === id)),
-    edited: { ...edited, paths },
+    edited: finishWrite(given.workspace, assessment, { ...edited, paths }),
     // A withdrawn pattern gives connections their rules back, which is no news for another cluster.
     repeatable: stated?.ids.allow?.some((id) => !setting.allow?.includes(id)) ? [] : repeatable,
   }

@@ -26,6 +26,7 @@ import { podsOfWord } from '#policies/plans/choose-groups'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { decidePatterns, rejectBrokenGuarantees } from '#policies/plans/decide-patterns'
 import { joinPaths } from '#policies/plans/edit-workspace'
+import { finishWrite } from '#policies/plans/finish-write'
 import { directions } from '#policies/standing/judge-need'
 import type { Outcome } from './close-namespaces'
 
@@ -53,7 +54,10 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
     ...after,
     items: [...after.items, ...ofPatterns],
     allowedNow: stated?.allowed ?? [],
-    edited: { workspace, paths: joinPaths(stated?.paths ?? new Map(), paths) },
+    edited: finishWrite(given.workspace, assessment, {
+      workspace,
+      paths: joinPaths(stated?.paths ?? new Map(), paths),
+    }),
   }
 }
 

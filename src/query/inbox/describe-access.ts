@@ -34,7 +34,7 @@ export type AccessQuestion = {
   readonly until?: Instant | undefined
 }
 
-export type Access = {
+export type OpenAccess = {
   readonly title: string
   readonly callers: AccessSide
   readonly servers: AccessSide
@@ -62,7 +62,7 @@ export type AccessEdge = {
 const maxEdges = 300
 const everyPod: PatternEnd = { kind: 'labels', namespace: '*', labels: {} }
 
-export function describeAccess(assessment: ClusterAssessment, question: AccessQuestion): Access {
+export function describeAccess(assessment: ClusterAssessment, question: AccessQuestion): OpenAccess {
   const { inventory, today, clusterNeeds } = assessment
   const owner = inventory.byKey.get(question.workload)
   if (owner === undefined)

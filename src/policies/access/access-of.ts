@@ -1,0 +1,231 @@
+/** Reads the access that policies allow. It covers the kinds that Portolan edits, and is the same under every network plugin. */
+
+import type { ObjectRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { sha256Hex } from '#base/hash'
+import { memoize } from '#base/memoize'
+import { parsePrefixOrIp } from '#base/prefix'
+import { namespaceLabelKey } from '#network/cilium/identities/label'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import {
+  type CidrRule,
+  type CiliumPolicy,
+  type CiliumRuleEntry,
+  icmpNumber,
+  namespaceLabelPrefix,
+} from '#objects/model/cilium-policy'
+import type { Cluster } from '#objects/model/cluster'
+import { refOf } from '#objects/model/meta'
+import { type NamePolicy, type NameRule, normalizeName } from '#objects/model/name-policy'
+import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyRule } from '#objects/model/network-policy'
+import type { LabelSelector } from '#objects/model/selector'
+import {
+  type Access,
+  type AccessEnd,
+  type AccessPort,
+  accessPort,
+  allPorts,
+  entityEnd,
+  everyone,
+  namespaceNameLabel,
+  podsIn,
+} from './access'
+
+/** One peer of an allow rule, on one of its ports. A rule without peers or ports has its own path in their place. */
+export type RuleAccess = Access & {
+  readonly direction: Direction
+  readonly policy: ObjectRef
+  readonly rulePath: string
+  readonly peerPath: string
+  readonly portPath: string
+}
+
+export type EditablePolicy = NetworkPolicy | NamePolicy | CiliumPolicy
+
+/** Returns one value for each subject, peer and port. Deny rules are left out. */
+export function accessOf(policies: readonly EditablePolicy[]): readonly RuleAccess[] {
+  return policies.flatMap((policy) => accessOfPolicy(policy))
+}
+
+export function editablePoliciesIn(cluster: Cluster, namespace: string): readonly EditablePolicy[] {
+  return policiesByNamespace(cluster).get(namespace) ?? []
+}
+
+const policiesByNamespace = memoize(({ networkPolicies, namePolicies, ciliumPolicies }: Cluster) =>
+  groupBy<EditablePolicy, string>(
+    [...networkPolicies.values(), ...namePolicies.values(), ...ciliumPolicies.values()],
+    ({ meta }) => meta.namespace,
+  ),
+)
+
+type Located<Value> = { readonly path: string; readonly value: Value }
+
+type AllowRule = {
+  readonly path: string
+  readonly direction: Direction
+  readonly subject: AccessEnd
+  readonly peers: readonly Located<AccessEnd>[]
+  readonly ports: readonly Located<AccessPort>[]
+}
+
+const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] => {
+  const rules = 'specs' in policy ? ciliumRules(policy) : standardRules(policy)
+  const ref = refOf(policy.meta)
+  return rules.flatMap(({ path, direction, subject, peers, ports }) =>
+    peers.flatMap((peer) =>
+      (ports.length === 0 ? [{ path, value: allPorts }] : ports).map((port) => ({
+        client: direction === 'egress' ? subject : peer.value,
+        server: direction === 'egress' ? peer.value : subject,
+        ports: [port.value],
+        direction,
+        policy: ref,
+        rulePath: path,
+        peerPath: peer.path,
+        portPath: port.path,
+      })),
+    ),
+  )
+})
+
+const bothDirections = ['ingress', 'egress'] as const
+
+function standardRules(policy: NetworkPolicy | NamePolicy): readonly AllowRule[] {
+  const { namespace } = policy.meta
+  const subject = podsIn(namespace, policy.podSelector)
+  return bothDirections
+    .filter((direction) => policy.policyTypes.includes(direction === 'ingress' ? 'Ingress' : 'Egress'))
+    .flatMap((direction) =>
+      policy[direction].map((rule: NetworkPolicyRule & Partial<NameRule>) => {
+        const peers = [
+          ...locate(rule.peers, (peer) => endOfStandardPeer(peer, namespace)),
+          ...locate(rule.names, ({ name }): AccessEnd => ({ kind: 'name', name })),
+        ]
+        return {
+          path: rule.path,
+          direction,
+          subject,
+          peers: peers.length === 0 ? [{ path: rule.path, value: everyone }] : peers,
+          ports: locate(rule.ports, ({ protocol, port = 0, endPort }) => portOfRule(protocol, port, endPort)),
+        }
+      }),
+    )
+}
+
+function locate<Field extends { readonly path: string }, Value>(
+  fields: readonly Field[] | undefined,
+  read: (field: Field) => Value,
+): readonly Located<Value>[] {
+  return (fields ?? []).map((field) => ({ path: field.path, value: read(field) }))
+}
+
+/** `namespace` is that of the policy. */
+export function endOfStandardPeer(peer: NetworkPolicyPeer, namespace: string): AccessEnd {
+  if (peer.kind === 'ipBlock') return { kind: 'range', cidr: peer.cidr, except: peer.except }
+  const own = podsIn(namespace, peer.podSelector)
+  return { ...own, namespaces: peer.namespaceSelector ?? own.namespaces }
+}
+
+/** The port 0 stands for every number. */
+function portOfRule(protocol: string, port: number | string, endPort: number | undefined): AccessPort {
+  if (typeof port === 'string' && !endPort) return accessPort(protocol, port)
+  // A range that starts at a named port can start anywhere.
+  if (typeof port === 'string' || port === 0) return { kind: 'numbers', protocol, from: 1, to: 65535 }
+  return { kind: 'numbers', protocol, from: port, to: endPort || port }
+}
+
+function ciliumRules({ meta: { namespace }, specs }: CiliumPolicy): readonly AllowRule[] {
+  return specs.flatMap(({ endpointSelector, sections }) => {
+    if (endpointSelector === undefined) return []
+    const subject = endOfCiliumSelector(endpointSelector.selector, namespace)
+    return bothDirections.flatMap((direction) =>
+      (sections[direction] ?? []).map((entry) => ({
+        path: entry.path,
+        direction,
+        subject,
+        peers: ciliumPeers(entry, namespace),
+        ports: ciliumPorts(entry),
+      })),
+    )
+  })
+}
+
+function ciliumPeers(entry: CiliumRuleEntry, namespace: string): readonly Located<AccessEnd>[] {
+  const { endpoints, cidrs, cidrSets, entities, fqdns, nodes = [], groups = [], services = [] } = entry
+  const peers = [
+    ...locate(endpoints, ({ selector }) => endOfCiliumSelector(selector, namespace)),
+    ...locate(cidrs, ({ path, text }) => endOfCidrRule({ path, cidr: text, except: [] })),
+    ...locate(cidrSets, endOfCidrRule),
+    ...locate(entities, ({ text }) => entityEnd(text)),
+    ...locate(
+      fqdns,
+      ({ matchName, matchPattern }): AccessEnd => ({
+        kind: 'name',
+        name: normalizeName(matchName ?? matchPattern ?? ''),
+      }),
+    ),
+    ...locate([...nodes, ...groups, ...services], otherEnd),
+  ]
+  // An empty rule allows nothing, and one with only ports allows every peer.
+  const hasPorts = (entry.toPorts?.length ?? 0) + (entry.icmps?.length ?? 0) > 0
+  return peers.length === 0 && hasPorts ? [{ path: entry.path, value: everyone }] : peers
+}
+
+function ciliumPorts({ toPorts = [], icmps = [] }: CiliumRuleEntry): readonly Located<AccessPort>[] {
+  const ports = toPorts.flatMap((rule) => {
+    if (rule.ports.length === 0) return [{ path: rule.path, value: allPorts }]
+    return rule.ports.flatMap(({ path, port = '', endPort, protocol }) => {
+      const protocols = protocol && protocol !== 'ANY' ? [protocol] : ['TCP', 'UDP', 'SCTP']
+      return protocols.map((one) => ({
+        path,
+        value: portOfRule(one, /^\d*$/.test(port) ? Number(port) : port, endPort),
+      }))
+    })
+  })
+  const types = locate(
+    icmps.flatMap(({ fields }) => fields),
+    ({ family, type }) => accessPort(family === 'IPv6' ? 'ICMPv6' : 'ICMP', icmpNumber(family, type) ?? type),
+  )
+  return [...ports, ...types]
+}
+
+function endOfCidrRule(rule: CidrRule): AccessEnd {
+  const cidr = parsePrefixOrIp(rule.cidr ?? '')
+  if (cidr === undefined) return otherEnd(rule)
+  return { kind: 'range', cidr, except: rule.except.flatMap(({ text }) => parsePrefixOrIp(text) ?? []) }
+}
+
+function otherEnd(field: object): AccessEnd {
+  const text = JSON.stringify(field, (key, value) => (key === 'path' ? undefined : value))
+  return { kind: 'other', digest: sha256Hex(text, 12).toLowerCase() }
+}
+
+/** Cilium has the labels of a pod and of its namespace in one selector. One that tests no namespace means the policy's own. */
+function endOfCiliumSelector(selector: LabelSelector, namespace: string): AccessEnd {
+  const plain = withKeys(selector, (key) => key.replace(/^(?:k8s|any):/, ''))
+  const keys = [...Object.keys(plain.matchLabels), ...plain.matchExpressions.map(({ key }) => key)]
+  if (keys.some((key) => key.includes(':'))) return otherEnd(selector)
+  const pods = withKeys(plain, (key) => (keyOfNamespace(key) === undefined ? key : undefined))
+  if (!keys.some(keyOfNamespace)) return podsIn(namespace, pods)
+  const { matchLabels, matchExpressions } = withKeys(plain, keyOfNamespace)
+  const limiting = matchExpressions.filter(({ key, operator }) => key !== namespaceNameLabel || operator !== 'Exists')
+  return { kind: 'pods', namespaces: { matchLabels, matchExpressions: limiting }, pods }
+}
+
+/** Returns the namespace's label for which a key of Cilium stands, if any. */
+function keyOfNamespace(key: string): string | undefined {
+  if (key === namespaceLabelKey) return namespaceNameLabel
+  return key.startsWith(namespaceLabelPrefix) ? key.slice(namespaceLabelPrefix.length) : undefined
+}
+
+/** Renames the keys of a selector, and drops the requirements that get no name. */
+export function withKeys(selector: LabelSelector, rename: (key: string) => string | undefined): LabelSelector {
+  const labels = Object.entries(selector.matchLabels).flatMap(([old, value]) => {
+    const key = rename(old)
+    return key === undefined ? [] : [[key, value] as const]
+  })
+  const matchExpressions = selector.matchExpressions.flatMap((expression) => {
+    const key = rename(expression.key)
+    return key === undefined ? [] : { ...expression, key }
+  })
+  return { matchLabels: Object.fromEntries(labels), matchExpressions }
+}

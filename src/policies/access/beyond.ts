@@ -1,0 +1,91 @@
+/** Compares access by its selectors, ranges and ports. The result holds for every possible pod, so it needs no samples. */
+
+import { memoize } from '#base/memoize'
+import type { Prefix } from '#base/prefix'
+import { subtractPrefixes } from '#base/subtract-prefixes'
+import { coversSelector } from '#network/policy/lint/covers'
+import { matchesName } from '#objects/model/name-policy'
+import { joinRanges } from '#policies/patterns/port-sets'
+import { type Access, type AccessEnd, type AccessPort, blocksOf } from './access'
+import { indexAccess } from './index-access'
+
+/** Returns those of `inner` that `outer` is not certain to contain. Several of `outer` can share its ports, or its addresses. */
+export function beyond<Inner extends Access>(inner: readonly Inner[], outer: readonly Access[]): readonly Inner[] {
+  if (inner.length === 0) return inner
+  const candidatesOf = indexAccess(outer)
+  return inner.filter((access) => !isContained(access, candidatesOf(access)))
+}
+
+function isContained(inner: Access, candidates: readonly Access[]): boolean {
+  const applying = candidates.filter(({ direction }) => direction === undefined || direction === inner.direction)
+  const between = applying.filter(
+    ({ client, server }) => containsEnd(client, inner.client) && containsEnd(server, inner.server),
+  )
+  if (
+    containsPorts(
+      between.flatMap(({ ports }) => ports),
+      inner.ports,
+    )
+  )
+    return true
+  const [near, far] = inner.client.kind === 'pods' ? (['client', 'server'] as const) : (['server', 'client'] as const)
+  if (blocksOf(inner[far]).length === 0) return false
+  const atPorts = applying.filter(
+    (outer) => containsEnd(outer[near], inner[near]) && containsPorts(outer.ports, inner.ports),
+  )
+  return containsAddresses(
+    atPorts.map((outer) => outer[far]),
+    inner[far],
+  )
+}
+
+export function containsEnd(outer: AccessEnd, inner: AccessEnd): boolean {
+  switch (outer.kind) {
+    case 'everyone':
+      return true
+    case 'pods':
+      return (
+        inner.kind === 'pods' &&
+        coversSelector(outer.namespaces, inner.namespaces) &&
+        coversSelector(outer.pods, inner.pods)
+      )
+    case 'range':
+    case 'internet':
+      return blocksOf(inner).length > 0 && containsAddresses([outer], inner)
+    case 'name':
+      if (inner.kind !== 'name') return false
+      // The kinds of policy agree only that a wildcard matches one label.
+      return outer.name === inner.name || (!inner.name.includes('*') && matchesName(outer.name, 'label', inner.name))
+    case 'entity':
+      if (inner.kind === 'entity') return outer.name === inner.name
+      return outer.name === 'cluster' && inner.kind === 'pods'
+    case 'other':
+      return inner.kind === 'other' && outer.digest === inner.digest
+    default:
+      return outer satisfies never
+  }
+}
+
+/** The addresses of an end as CIDRs without exceptions. */
+const prefixesOf = memoize((end: AccessEnd): readonly Prefix[] =>
+  blocksOf(end).flatMap(({ cidr, except }) => subtractPrefixes(cidr, except)),
+)
+
+function containsAddresses(outer: readonly AccessEnd[], inner: AccessEnd): boolean {
+  const known = outer.flatMap((end) => prefixesOf(end))
+  return prefixesOf(inner).every((prefix) => subtractPrefixes(prefix, known).length === 0)
+}
+
+export function containsPorts(outer: readonly AccessPort[], inner: readonly AccessPort[]): boolean {
+  if (outer.some(({ kind }) => kind === 'all')) return true
+  return inner.every((port) => {
+    if (port.kind === 'all') return false
+    const same = outer.filter((one) => one.kind !== 'all' && one.protocol === port.protocol)
+    if (port.kind === 'named' && same.some((one) => one.kind === 'named' && one.name === port.name)) return true
+    // A name can stand for any number.
+    const { from, to } = port.kind === 'named' ? { from: 1, to: 65535 } : port
+    return joinRanges(same.filter((one) => one.kind === 'numbers')).some(
+      (range) => range.from <= from && to <= range.to,
+    )
+  })
+}

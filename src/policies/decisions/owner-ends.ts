@@ -1,0 +1,37 @@
+/** The pods for which a workload or a group stands when the user decides about it. */
+
+import { memoize } from '#base/memoize'
+import { podsIn, type SelectedPods, selectAll } from '#policies/access/access'
+import { withKeys } from '#policies/access/access-of'
+import { isSelectableKey } from '#policies/access/platform-access'
+import type { LabeledPods } from '#policies/record/pod-groups'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { selectorOfLabels } from '#policies/record/required-labels'
+import { type PodInventory, selectionOf } from '#policies/record/select-pods'
+
+/**
+ * Returns the pods of the workload's own `spec.selector`, without those that the review has excluded from it.
+ * Pods without a template have only the selector that the review chose. The list is empty if no label selects the workload.
+ */
+export function endsOfOwner(inventory: PodInventory, owner: PodOwner): readonly SelectedPods[] {
+  return knownEnds(inventory)(owner)
+}
+
+const knownEnds = memoize((inventory: PodInventory) =>
+  memoize((owner: PodOwner): readonly SelectedPods[] => {
+    const chosen = selectionOf(inventory, owner)?.selector
+    if (chosen === undefined) return []
+    // The object is read again, so that a fault in the choice of a selector cannot approve itself.
+    const own = withKeys(owner.selector ?? selectAll, (key) => (isSelectableKey(inventory, key) ? key : undefined))
+    return [
+      podsIn(owner.namespace, {
+        matchLabels: { ...chosen.matchLabels, ...own.matchLabels },
+        matchExpressions: [...chosen.matchExpressions, ...own.matchExpressions],
+      }),
+    ]
+  }),
+)
+
+export function endOfLabeledPods({ namespace, labels }: LabeledPods): SelectedPods {
+  return podsIn(namespace, selectorOfLabels(labels))
+}
