@@ -24,6 +24,7 @@ import { load } from 'js-yaml'
 import { build } from 'vite'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { version } from '../../src/cli/version'
+import { buildProgram } from '../broker/broker-process'
 import { callEveryTool, connect, generations } from './mcp-client'
 import { application, git, openPullRequest, runAction } from './run-action'
 
@@ -44,6 +45,9 @@ beforeAll(async () => {
     if (!['.git', '.cache', 'node_modules', 'dist', 'release'].includes(name))
       cpSync(name, join(source, name), { recursive: true })
   }
+  // The build is copied last, so that it is newer than the sources and is not repeated.
+  buildProgram()
+  cpSync('dist', join(source, 'dist'), { recursive: true })
   symlinkSync(resolve('node_modules'), join(source, 'node_modules'))
   mkdirSync(project)
   mkdirSync(release)
@@ -177,7 +181,7 @@ test('every relative link in the packed pages leads to a packed file', () => {
 test('a global install from Git needs --install-links, builds the program, and leaves out the bundled libraries', async () => {
   const repository = join(directory, 'repository')
   for (const name of ['scripts', 'bin']) cpSync(name, join(repository, name), { recursive: true })
-  // The other tests run the real build, which takes a minute.
+  // The other tests use the real build, which takes a minute.
   const { name, type, bin, files, scripts, dependencies } = JSON.parse(readFileSync('package.json', 'utf8'))
   const build =
     'test -e node_modules/tsdown && mkdir dist && echo "console.log(42)" > dist/main.js && cp bin/package.json dist'
