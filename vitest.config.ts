@@ -1,5 +1,11 @@
 import { availableParallelism } from 'node:os'
 import { defineConfig } from 'vitest/config'
+import { compiledSourcePlugin } from './scripts/compiled-source.mjs'
+import { LongestFirst } from './scripts/longest-first.mjs'
+
+/** `scripts/test.mjs` compiles the source for a whole suite. */
+const compiled = process.env.PORTOLAN_TEST_SOURCE
+const plugins = compiled ? [compiledSourcePlugin(compiled)] : []
 
 /** A poll ends when its condition holds. The default limit of one second fails on a busy machine. */
 const expect = { poll: { timeout: 60_000 } }
@@ -13,8 +19,10 @@ export default defineConfig({
     // No test may reach the developer's own cluster, and no output may depend on how long a command takes.
     env: { KUBECONFIG: '/dev/null', PORTOLAN_PROGRESS: '0' },
     maxWorkers: Math.min(4, availableParallelism()),
+    sequence: { sequencer: LongestFirst },
     projects: [
       {
+        plugins,
         test: {
           name: 'pure',
           expect,
@@ -27,9 +35,11 @@ export default defineConfig({
           pool: 'threads',
           isolate: false,
           testTimeout,
+          hookTimeout,
         },
       },
       {
+        plugins,
         test: {
           name: 'store',
           expect,
@@ -47,6 +57,7 @@ export default defineConfig({
         },
       },
       {
+        // `vi.mock`, which a test here uses, cannot replace a compiled module.
         test: {
           name: 'process',
           expect,
@@ -56,6 +67,7 @@ export default defineConfig({
         },
       },
       {
+        plugins,
         test: {
           name: 'kernel',
           expect,
@@ -64,8 +76,9 @@ export default defineConfig({
           hookTimeout,
         },
       },
-      { test: { name: 'lab', expect, include: ['test/lab/**/*.test.ts'], testTimeout, hookTimeout } },
+      { plugins, test: { name: 'lab', expect, include: ['test/lab/**/*.test.ts'], testTimeout, hookTimeout } },
       {
+        plugins,
         test: {
           name: 'browser',
           expect,

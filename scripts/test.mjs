@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { getPriority, setPriority, tmpdir } from 'node:os'
 import { join, relative } from 'node:path'
+import { compileSource } from './compiled-source.mjs'
 import { buildProgram, installPackages, installSystemTools, root, runShown, say } from './setup.mjs'
 import { printTimes } from './test-times.mjs'
 
@@ -26,29 +27,22 @@ const fuzzFilters = {
   '--fuzz-iptables': ['iptables-property', 'nftables-property', 'rulesets-property'],
   '--fuzz-policy': ['policies-property'],
 }
-/** The pure tests that only `--system` runs: random input, large input, and the archives of real clusters. */
+/** The pure tests that only `--system` runs, and that have time limits: large input, and the archives of real clusters. */
 const slowTests = [
-  '**/*.property.*',
+  'test/cli/parsers.property.test.ts',
   'test/agent/agent-random.test.ts',
   '**/large-input.*',
   'test/cli/inputs.test.ts',
   'test/cilium/recorded-*',
   'test/generate/recorded-*',
-  'test/check/recorded-*',
+  'test/check/recorded-failures.test.ts',
   'test/collect/collect.test.ts',
 ]
-/** The longest of the slow tests. They use the CPU time that the lab leaves idle, so none may have a time limit of its own. */
-const backgroundTests = [
-  'src/diagnosis/verdict/one-answer.property.test.ts',
-  'src/policies/generate/next-release.property.test.ts',
-  'test/check/recorded-plugins.test.ts',
-  'test/review/commands-agree.property.test.ts',
-  'test/review/reach-agrees.property.test.ts',
-  'test/review/review-history.property.test.ts',
-  'test/review/review-merges.property.test.ts',
-  'test/review/review.property.test.ts',
-  'test/review/simulation.property.test.ts',
-]
+/**
+ * The other pure tests that only `--system` runs. They use the CPU time that the lab leaves idle.
+ * A file that needs a time limit of its own therefore belongs in `slowTests`, which takes it out of these.
+ */
+const backgroundTests = ['**/*.property.*', 'test/check/recorded-plugins.test.ts']
 /** The one file of the database tests that `npm test` runs. It takes a namespace to READY through the embedded broker. */
 const reviewTest = 'test/broker/demo.test.ts'
 /**
@@ -79,6 +73,8 @@ const firstFailures = []
 
 installPackages()
 buildProgram()
+// Compiling does not pay for a few files, whose stack traces then name the source. It has been tested only on Linux.
+if (filters.length === 0 && process.platform === 'linux') process.env.PORTOLAN_TEST_SOURCE ??= await compileSource()
 const results = await Promise.all(
   chosenRuns().map((run) => (run.isBackground ? runInBackground(run) : runProjects(run))),
 )
@@ -158,20 +154,33 @@ function supportedV8Flags() {
 }
 
 function fastRun() {
-  const excluded = slowTests.map((pattern) => `--exclude=${pattern}`)
+  const excluded = [...slowTests, ...backgroundTests].map(excluding)
   return { projects: ['pure'], filters: [...excluded, ...filters], env: {}, v8Flags: supportedV8Flags() }
 }
 
-/** A filter is a substring of a path, so a pattern in `slowTests` can have wildcards only at its ends. */
 function slowRun() {
-  const included = slowTests.map((pattern) => pattern.replace(/^[*/]+|\*$/g, ''))
-  return { projects: ['pure'], filters: [...included, ...backgroundTests.map((path) => `--exclude=${path}`)], env: {} }
+  return { projects: ['pure'], filters: slowTests.map(including), env: {} }
 }
 
+/** A filter is a substring of a path, so a pattern can have wildcards only at its ends. */
+function including(pattern) {
+  return pattern.replace(/^[*/]+|\*$/g, '')
+}
+
+function excluding(pattern) {
+  return `--exclude=${pattern}`
+}
+
+/** With one worker, a core would stay idle whenever both of the lab's files wait, and after the last of them. */
 function backgroundRun() {
   return {
     projects: ['pure'],
-    filters: [...backgroundTests, '--maxWorkers=1', '--testTimeout=3600000'],
+    filters: [
+      ...backgroundTests.map(including),
+      ...slowTests.map(excluding),
+      '--maxWorkers=2',
+      '--testTimeout=3600000',
+    ],
     v8Flags: supportedV8Flags(),
     isBackground: true,
   }

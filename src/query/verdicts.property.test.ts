@@ -125,7 +125,7 @@ const client = fc.constantFrom('shop/web', 'ops/probe')
 const numRuns = Number(process.env.PORTOLAN_PROPERTY_RUNS ?? 80)
 // Set PORTOLAN_PROPERTY_RUNS to search with random seeds. A failure prints its seed.
 const seed = process.env.PORTOLAN_PROPERTY_RUNS === undefined ? 1 : Date.now()
-vi.setConfig({ testTimeout: 1500 * numRuns })
+if (process.env.PORTOLAN_PROPERTY_RUNS !== undefined) vi.setConfig({ testTimeout: 0 })
 
 const ofKind = (kind: string) => (kind === 'unknown' ? null : kind === 'allowed')
 

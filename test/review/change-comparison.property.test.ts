@@ -137,4 +137,4 @@ test(`a change of one file has the result of a full comparison (seed ${seed})`, 
   })
   await fc.assert(property, { seed, numRuns, endOnFailure: true })
   expect(runsWithCuts).toBeGreaterThan(numRuns / 5)
-}, 300_000)
+})

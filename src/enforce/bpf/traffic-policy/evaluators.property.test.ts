@@ -36,7 +36,7 @@ test('a policy and its compiled entries give the same verdict, reason and rule f
   )
   // Require every outcome to occur, because agreeing only on denials would prove little.
   expect(Math.min(met.rule, met.no_match, met.fragment, met.unsupported)).toBeGreaterThan(100)
-}, 120_000)
+})
 
 test('a compiled policy round-trips through its snapshot, and compiling it twice gives the same content', () => {
   fc.assert(
