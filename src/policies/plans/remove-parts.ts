@@ -42,7 +42,9 @@ export function removeParts(
       )
     const lock = assessed.parsed.locks.get(printRef(object))
     if (lock !== undefined)
-      throw badRequest(`${printRef(object)} is not edited, because ${lock}; remove ${part.path} by hand`)
+      throw badRequest(
+        `${printRef(object)} is not edited, because ${lock}; remove ${pathToRemove(part, distinctParts)} by hand`,
+      )
     const isRemoved = editPolicy(assessed, edits, object, (text, root) => {
       let path = part.path.slice(0, part.path.lastIndexOf(']') + 1)
       const isStandard = object.kind !== 'CiliumNetworkPolicy'
@@ -71,6 +73,15 @@ export function removeParts(
     if (isEmpty && findNamePolicyKind(policy.source.object.kind)?.form === 'matches')
       deletePolicy(assessed, policy.source.object, edits)
   }
+}
+
+/** Returns the whole rule if it would lose all of its peers or ports, because it would then allow all of them. */
+function pathToRemove({ policy, path }: RulePart, all: readonly RulePart[]): string {
+  const rule = policy.rules.find((one) => path.startsWith(one.path))
+  const isRemoved = (entry: { readonly path: string }): boolean =>
+    all.some((part) => part.policy === policy && entry.path.startsWith(part.path))
+  const isEmptied = [rule?.peers, rule?.ports].some((list) => Array.isArray(list) && list.every(isRemoved))
+  return rule !== undefined && isEmptied ? `the whole rule ${rule.path}` : path
 }
 
 /** For a kind that the API server rejects without a rule. */

@@ -68,6 +68,8 @@ export type RulePlace = {
   readonly path: string
   readonly file?: string
   readonly line?: number
+  /** Why the review does not edit it, such as a base that another overlay shares. */
+  readonly lock?: string
 }
 
 const maxConnections = 500
@@ -79,7 +81,10 @@ export function describeItem<Situation extends AnySituation>(
   const { id, kind, section, title, situation, alternative, furtherOffers = [] } = item
   const allowing = alternative === undefined ? [] : choicesOf(view, alternative).filter(({ verb }) => verb === 'allow')
   const wider = [...allowing, ...furtherOffers.flatMap((offer) => choicesOf(view, offer))]
-  const own = choicesOf(view, item)
+  const rules = item.parts.map((part) => placeOf(view, part))
+  // The removal of a locked rule would be refused.
+  const isLocked = rules.some(({ lock }) => lock !== undefined)
+  const own = choicesOf(view, item).filter(({ verb }) => verb !== 'remove' || !isLocked)
   const recorded = recordedTrafficOf(item.connections)
   return withAskingChoice({
     id,
@@ -100,7 +105,7 @@ export function describeItem<Situation extends AnySituation>(
     takenBy: item.takenBy ?? null,
     connections: item.connections.slice(0, maxConnections).map(describeConnection),
     ...(recorded && { recorded }),
-    rules: item.parts.map((part) => placeOf(view, part)),
+    rules,
   })
 }
 
@@ -205,9 +210,11 @@ export function placeOf(view: Assessed, { policy, path }: RulePart): RulePlace {
   const { object } = policy.source
   const { files, parsed, root } = viewOfPolicy(view, policy)
   const place = findPolicyPlace(files, parsed, object)
+  const lock = parsed.locks.get(printRef(object))
   return {
     policy: printRef(object),
     path,
+    ...(lock !== undefined && { lock }),
     ...(place && { file: root + place.file, line: lineOfField(files, place, path) }),
   }
 }

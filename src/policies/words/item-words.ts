@@ -22,7 +22,12 @@ export type AnyItem = ReviewItem<ChangeSituation>
 export function wordItem(item: AnyItem, period: Period | null): ItemBlock {
   const days = item.recorded && period ? markDays(item.recorded, period) : undefined
   const places: readonly FactLine[] = item.rules.length === 0 ? [] : [{ label: 'Rule', text: wordPlaces(item.rules) }]
-  const facts = [...wordSituation(item.facts[0]).facts, ...wordSharedFacts(item, days), ...places]
+  const facts = [
+    ...wordSituation(item.facts[0]).facts,
+    ...wordSharedFacts(item, days),
+    ...places,
+    ...wordLock(item.rules),
+  ]
   return {
     kind: 'item',
     title: item.title,
@@ -63,6 +68,15 @@ export function wordChoice(
     text: isSuggested ? `${text} (suggested)` : text,
     risks: risks.map(wordRisk),
   }
+}
+
+function wordLock(rules: readonly RulePlace[]): readonly FactLine[] {
+  const lock = rules.find((rule) => rule.lock !== undefined)?.lock
+  if (lock === undefined) return []
+  return [
+    { label: 'Rule', text: `only you can remove it, because ${lock}` },
+    { label: 'Rule', text: 'delete the whole rule with its last peer or port, because an empty list allows all' },
+  ]
 }
 
 export function wordPlaces(rules: readonly RulePlace[]): string {
