@@ -123,3 +123,14 @@ describe('the decisions of a base that two overlays share', () => {
     expect(findings.map(({ code }) => code)).toContain('review.misnamed-decisions')
   })
 })
+
+test('a change that opens access is unknown while its overlay renames what a guarantee of the base names', async () => {
+  const { review, read, write, path } = copyOfCase('overlay-guarantee')
+  mkdirSync(path('policies/.git'))
+  cpSync(path('policies'), path('closed'), { recursive: true })
+  write('closed/overlays/prod/kustomization.yaml', read('policies/overlays/stage/kustomization.yaml'))
+  const opening = await review('./policies/overlays/prod --base ./closed/overlays/prod')
+  expect([opening.code, opening.titles]).toEqual([3, ['unseen never shop/* -> internet']])
+  const closing = await review('./closed/overlays/prod --base ./policies/overlays/prod')
+  expect(closing.titles).not.toContain('unseen never shop/* -> internet')
+})

@@ -24,6 +24,7 @@ import { homeOfClosedCluster } from '#policies/review/keep-cluster-closed'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import type { Change, Stage } from './assess-change'
 import { closedDirections } from './isolation'
+import { guaranteesOfOpenedOverlays } from './renamed-guarantees'
 import type { ChangeSide } from './side'
 
 type Described = { readonly pattern: string; readonly reason: string | null }
@@ -117,6 +118,8 @@ export function changedPatternItems(
     const removed = cut && podEndsOf(stated.pattern).find((end) => isRemoved(change, end))
     if (cut && removed) return [{ ...removedEndItem(stated, removed), namespace: cut.namespace }]
     if (isAdded || items.every(({ kind }) => kind === 'open')) return items
+    const isUntested = items.some(({ situation }) => situation.kind === 'pattern-unmatched')
+    if (isUntested && guaranteesOfOpenedOverlays(change).has(stated.id)) return items
     const known = patternItems(before.lasting, stated, [['files', before.lasting.policyIndex]])
     return items.filter(({ situation }) => !known.some((one) => one.situation.kind === situation.kind))
   })
