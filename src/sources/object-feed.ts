@@ -100,7 +100,7 @@ export async function feedFromFiles(paths: readonly string[], options: ReadOptio
     if (isPiped || performance.now() < comparedAtMs + decisionsIntervalMs) return
     comparedAtMs = performance.now()
     // After a failure, the reload sets the warning.
-    const current = await readDecisionFiles(paths).catch(() => undefined)
+    const current = await readDecisionFiles(paths, snapshot.decisionFiles).catch(() => undefined)
     if (isDeepStrictEqual(current, snapshot.decisionFiles)) return
     reload()
     await reading

@@ -8,6 +8,8 @@ import { basename, dirname } from '#system/paths'
 import { explainFileError } from './explain-file-error'
 import { listDirectory } from './list-directory'
 import { pathIn } from './path-spelling'
+import { isForOneCluster } from './policies/find-decisions'
+import { findInheritedDecisions } from './policies/find-inherited-decisions'
 
 export async function readDecisions(paths: readonly string[]): Promise<Decisions> {
   return decisionsOfFiles(await readDecisionFiles(paths))
@@ -15,8 +17,11 @@ export async function readDecisions(paths: readonly string[]): Promise<Decisions
 
 export type DecisionFiles = readonly { readonly path: string; readonly text: string }[]
 
-/** Each path is a directory, or a file beside the decisions. */
-export async function readDecisionFiles(paths: readonly string[]): Promise<DecisionFiles> {
+/**
+ * Each path is a directory, or a file beside the decisions.
+ * With the result of an `earlier` call, the inherited files are read again without a new render to find them.
+ */
+export async function readDecisionFiles(paths: readonly string[], earlier?: DecisionFiles): Promise<DecisionFiles> {
   const statOf = (path: string): ReturnType<typeof statSync> => statSync(path, { throwIfNoEntry: false })
   const found = new Set<string>()
   for (const path of paths.filter((one) => one !== '-')) {
@@ -29,5 +34,18 @@ export async function readDecisionFiles(paths: readonly string[]): Promise<Decis
     readFile(path, 'utf8').catch(async (error: unknown) => {
       throw await explainFileError(path, error)
     })
-  return Promise.all([...found].map(async (path) => ({ path, text: await read(path) })))
+  const inherited = earlier?.map(({ path }) => path) ?? []
+  if (earlier === undefined)
+    for (const path of paths.filter((one) => one !== '-' && statOf(one)?.isDirectory()))
+      inherited.push(...(await findInheritedDecisions(path)))
+  return Promise.all(
+    [...new Set([...found, ...inherited])].map(async (path) => {
+      const text = await read(path)
+      // Empty lines keep the line numbers.
+      return {
+        path,
+        text: found.has(path) ? text : text.replaceAll(/.+/g, (line) => (isForOneCluster(line) ? '' : line)),
+      }
+    }),
+  )
 }

@@ -33,6 +33,7 @@ import {
 import { isRenderRoot, rejectUnrenderedTemplates, renderDirectory } from './render-directory'
 import { withoutTemplates } from './repository/apply-gitops'
 import { isRepository, isSourceTree } from './repository/detect-repository'
+import { findClusterRoot } from './repository/find-cluster-root'
 import { readAsSingleUnit } from './repository/read-as-one'
 import { isManifest } from './repository/read-manifest'
 
@@ -114,10 +115,10 @@ async function readSingle(path: string, options: ReadOptions, progress: Progress
 
 async function readDirectory(directory: string, options: ReadOptions, progress: Progress): Promise<ParsedText> {
   const hasFlag = (options.values ?? options.charts ?? options.download ?? options.isRepository) !== undefined
-  if (!hasFlag && options.findsUnits !== true) return readPlainDirectory(directory, options, progress)
-  if (!hasFlag && !(await isRepository(directory))) {
+  if (!hasFlag && !(options.findsUnits === true && (await isRepository(directory)))) {
     const plain = await readPlainDirectory(directory, options, progress)
-    if (!(await isSourceTree(directory, plain))) return plain
+    const isTree = options.findsUnits === true && (await isSourceTree(directory, plain))
+    if (!isTree && (await findClusterRoot(directory, plain.value)) === undefined) return plain
   }
   const tree = await readAsSingleUnit(directory, options)
   const isEmpty = tree.value.length === 0 && tree.findings.every(({ code }) => code === 'source.units-combined')

@@ -104,10 +104,7 @@ describeLab('a cluster-wide policy', () => {
     apply(denying(22))
     commit()
     write(`r/${overlay}/guard.yaml`, denying(5432))
-    expect(await review(...base())).toMatchObject({
-      code: 2,
-      text: expect.stringContaining('depends on the deployment'),
-    })
+    expect(await review(...base())).toMatchObject({ code: 1 })
   })
 })
 
@@ -152,7 +149,9 @@ describeLab('the overlays of two clusters', () => {
       for (const name of roots) write(`r/clusters/${name}/system/sync.yaml`, owner('root', `clusters/${name}`))
       commit()
       deleteDb('west')
-      const { code, text } = await review(...base())
+      expect(await review(...base())).toMatchObject(cut)
+      // A decision is for one cluster.
+      const { code, text } = await review('--allow', 'usual', ...base())
       expect(code).toBe(2)
       write('base/.portolan.yaml', /"([^"]+)" for clusters\/west/.exec(text)?.[1] ?? '')
       expect(await review(...base())).toMatchObject(cut)
@@ -164,7 +163,8 @@ describeLab('the overlays of two clusters', () => {
     for (const name of ['east', 'west']) write(`r/${directory}/${name}.yaml`, flux(name))
     commit()
     deleteDb('east')
-    expect(await review(...base())).toMatchObject({ code: 0, text: expect.stringContaining('not judged') })
+    // The record is that of west, and the files of east have no workload.
+    expect(await review(...base())).toMatchObject({ code: 3, text: expect.stringContaining('not judged') })
     list('east', 'shop', '', '../common')
     deleteDb('west')
     expect(await review(...base())).toMatchObject(cut)

@@ -30,9 +30,12 @@ describe.each(releasedSchemas)('%s', (path) => {
 
 describe('the comparison with a released schema', () => {
   const breaksAfter = (edit: (definitions) => unknown) => {
+    // A break is reported at the first place of its type, and `clusters` repeats the others.
+    const released = structuredClone(reviewSchema)
+    delete released.$defs.ChangeOutput.properties.clusters
     const edited = structuredClone(reviewSchema)
     edit(edited.$defs)
-    return findSchemaBreaks(reviewSchema, edited, 'ChangeOutput')
+    return findSchemaBreaks(released, edited, 'ChangeOutput')
   }
 
   test.each([

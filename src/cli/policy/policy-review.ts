@@ -88,9 +88,10 @@ export async function runReview(
 ): Promise<ExitCode> {
   const { namespace, output, base } = flags
   rejectMisuse(io, directory, flags, decisions)
-  const commandFor = (scope: string): string =>
-    `${shellCommand`portolan policy review ${directory ?? 'DIR'}`} ${scope}${options}`
-  const command = commandFor(namespace === undefined ? '-A' : `-n ${namespace}`)
+  const commandFor = (scope: string, path = directory ?? 'DIR', input = options): string =>
+    `${shellCommand`portolan policy review ${path}`} ${scope}${input}`
+  const ownScope = namespace === undefined ? '-A' : `-n ${namespace}`
+  const command = commandFor(ownScope)
   const withLabel = { ...flags, ownerLabel: await readOwnerLabel(directory) }
   if (flags.web && directory !== undefined) {
     const { reviewInBrowser } = await import('./review-in-browser')
@@ -102,14 +103,17 @@ export async function runReview(
     openReviewInput(io, directory, flags),
   ])
   tuneCompilerFor(context.cluster)
+  const commandOf = (path: string, hasRecord = true): string =>
+    commandFor(ownScope, path, hasRecord || reading.isOwnCluster ? options : chartOptions(flags))
   if (base !== undefined && directory !== undefined) {
     const { reviewChange } = await import('./review-change')
     return reviewChange(io, {
       base,
       directory,
       namespace,
-      output,
+      flags: withLabel,
       command,
+      commandOf,
       context,
       reading,
       isUnrecorded: !namesRecord(flags),
@@ -130,7 +134,18 @@ export async function runReview(
     listsUsual,
     write,
   }
-  return reviewDirectory(io, context, decisions, printing)
+  if (files === undefined || !reading.isOwnCluster || decisions.length > 0)
+    return reviewDirectory(io, context, decisions, printing)
+  const { reviewEachCluster } = await import('./review-each-cluster')
+  return reviewEachCluster(io, context, files.store, { ...printing, commandOf })
+}
+
+function chartOptions({ charts, download, values = [] }: ReviewFlags): string {
+  return [
+    charts === undefined ? '' : shellCommand` --charts ${charts}`,
+    download ? ' --download' : '',
+    ...values.map((file) => shellCommand` --values ${file}`),
+  ].join('')
 }
 
 const failures = ['unused', 'unapplied']

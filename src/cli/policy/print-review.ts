@@ -5,11 +5,11 @@ import type { Status } from '#diagnosis/context/report'
 import type { Cluster } from '#objects/model/cluster'
 import { gapMayHideKinds } from '#objects/model/gap'
 import { hasRealPods } from '#objects/model/pod'
-import type { ChangeReview } from '#policies/change/review-change'
 import { listBlockedAttempts } from '#policies/review/blocked-attempts'
+import type { ListedCluster } from '#policies/review/listed-cluster'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { type Review, summarizeReview } from '#policies/review/summarize-review'
-import { type ChangeLayout, layOutChange } from '#policies/words/lay-out-change'
+import { withClusterList } from '#policies/words/cluster-words'
 import type { ReportFacts } from '#policies/words/lay-out-report'
 import { layOutReview } from '#policies/words/lay-out-review'
 import { layOutUnrecorded } from '#policies/words/lay-out-unrecorded'
@@ -17,8 +17,8 @@ import type { Block } from '#policies/words/layout'
 import type { Commands } from '#policies/words/next-step'
 import { writeMarkdown } from '#policies/words/write-markdown'
 import { writeTerminal } from '#policies/words/write-terminal'
-import type { ChangeOutput, ClusterOutput, NamespaceOutput } from '#query/review/printed-result'
-import { resultOfChange, resultOfReview } from '#query/review/review-result'
+import type { ClusterOutput, NamespaceOutput } from '#query/review/printed-result'
+import { resultOfReview } from '#query/review/review-result'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
@@ -42,11 +42,13 @@ export type PrintSetting = Commands & {
   readonly findings: readonly Finding[]
   /** Lists the usual items however many there are. */
   readonly listsUsual: boolean
+  /** The clusters below the directory that the user has named, if there are several. */
+  readonly clusters?: readonly ListedCluster[]
   /** Replaces the writer of the terminal. */
   readonly write?: ((blocks: readonly Block[]) => string) | undefined
 }
 
-const statuses: Readonly<Record<Review['status'], Status>> = {
+export const statuses: Readonly<Record<Review['status'], Status>> = {
   ready: 'ok',
   'not-started': 'ok',
   'not-ready': 'failed',
@@ -54,7 +56,7 @@ const statuses: Readonly<Record<Review['status'], Status>> = {
 }
 
 export function printReview(io: Io, decided: ClusterReview, setting: PrintSetting): ExitCode {
-  const { cluster, files, output, findings } = setting
+  const { cluster, files, output, findings, clusters = [] } = setting
   const review = summarizeReview(decided)
   const { isUnrecorded } = decided.outcome
   const isWide = output === 'wide'
@@ -67,10 +69,12 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       const deployment = planned?.deployments.get(namespace)
       return deployment === undefined ? {} : { written: pathsIn(namespace), deployment }
     }),
+    ...(clusters.length > 0 && { clusters }),
     ...(planned && {
       apply: {
         watch: planned.plan.watch,
         enforce: planned.plan.enforce,
+        ...(planned.plan.endTrial !== undefined && { endTrial: planned.plan.endTrial }),
         ...(planned.plan.others.length > 0 && { omittedNamespaces: planned.plan.others }),
       },
     }),
@@ -93,7 +97,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       recordingAdvice: isUnrecorded || lacksRecord ? howToRecord(cluster) : undefined,
     })
   return printReport(io, { result, findings, status: statuses[review.status] }, output, () =>
-    (setting.write ?? writerOf(io, output))(layOut()),
+    (setting.write ?? writerOf(io, output))(withClusterList(layOut(), clusters, files?.directory)),
   )
 }
 
@@ -105,20 +109,7 @@ function readReportFacts({ outcome, reports }: ClusterReview, { origin, files }:
   }
 }
 
-export function printChange(
-  io: Io,
-  change: ChangeReview,
-  findings: readonly Finding[],
-  layout: Omit<ChangeLayout, 'isWide'> & { readonly output: string },
-): ExitCode {
-  const { output, written } = layout
-  const result: ChangeOutput | false = isDataFormat(output) && { ...resultOfChange(change), written }
-  return printReport(io, { result, findings, status: statuses[change.status] }, output, () =>
-    writerOf(io, output)(layOutChange(change, { ...layout, isWide: output === 'wide' })),
-  )
-}
-
-function writerOf(io: Io, output: string): (blocks: readonly Block[]) => string {
+export function writerOf(io: Io, output: string): (blocks: readonly Block[]) => string {
   return output === 'markdown' ? writeMarkdown : (blocks) => writeTerminal(blocks, terminalStyle(io))
 }
 

@@ -1,190 +1,146 @@
-/** `portolan policy review --base`: reads both sides of a change, and the record only if they differ. */
+/** `portolan policy review --base`: judges a change for each cluster of the directory that it touches, and prints the results. */
 
+import { existsSync } from 'node:fs'
 import { badArgument, Failure } from '#base/failure'
-import type { Finding } from '#base/finding'
-import { getOrAdd } from '#base/get-or-add'
-import { joinWithLimit } from '#base/text'
-import type { Context } from '#diagnosis/context/context'
-import { badRequest } from '#diagnosis/context/query-error'
-import { isCaptureGap } from '#flows/capture-gaps'
-import { type Directory, joinDirectories } from '#flows/directory'
-import { directoryOfCluster } from '#flows/directory-of-cluster'
-import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
-import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
-import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
-import { policiesByName } from '#policies/files/deployed-state'
-import { createPolicyParser } from '#policies/files/policy-parser'
-import { reviewFinding } from '#policies/findings/review-findings'
-import type { Choices } from '#policies/plans/choose-items'
-import type { ReviewOptions } from '#policies/review/close-namespaces'
-import { objectNotes } from '#policies/review/review-notes'
-import { namespacesOfRepository } from '#sources/policies/group-pieces'
-import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
-import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
-import { join, resolve } from '#system/paths'
+import { shellCommand } from '#base/shell-command'
+import type { ChangedCluster } from '#policies/review/listed-cluster'
+import { isDirectory, isFile } from '#sources/optional-files'
+import {
+  areWholeClusters,
+  digestOfCluster,
+  digestOfEntries,
+  entriesOutside,
+  findRecordedClusters,
+  hasRivalAmong,
+  rivalClustersIn,
+} from '#sources/policies/compare-clusters'
+import { clustersOf, type RepositoryCluster } from '#sources/policies/find-clusters'
+import type { GroupedRepository } from '#sources/policies/group-pieces'
+import { join, relative } from '#system/paths'
 import type { ExitCode } from '../command'
-import type { openFlowSource } from '../input/flow-source'
 import type { Io } from '../io'
-import { candidatesIn, queryEach, rejectDisagreement } from './judge-candidates'
-import { printChange } from './print-review'
-import { gapsOfBase, withPossibleDeletions } from './repairing-change'
-import { changedInputs, changedSettings, changedTemplateFiles, unjudgedChanges } from './unjudged-changes'
+import { type ChangeSetting, type JudgedChange, judgeChange, type OpenedChange, openChange } from './judge-change'
+import { printChange } from './print-change'
+import { openRecord, openReviewInput, type ReviewFlags, withoutRecord } from './review-input'
+import { changedInputs, changedTemplateFiles } from './unjudged-changes'
 
-type ChangeSetting = {
-  readonly base: string
-  readonly directory: string
-  readonly namespace: string | undefined
-  readonly output: string
-  /** Repeats the review without its base and its decisions. */
-  readonly command: string
-  readonly choices: Choices
-  readonly isUnrecorded: boolean
-  readonly context: Context
-  readonly reading: OpenOptions
-  readonly openRecord: () => Promise<{
-    readonly source: Awaited<ReturnType<typeof openFlowSource>>
-    readonly request: ReviewOptions
-  }>
+type ClustersSetting = ChangeSetting & {
+  readonly flags: ReviewFlags
+  /** The command for another directory, with the input of this one or without a record. */
+  readonly commandOf: (directory: string, hasRecord: boolean) => string
 }
 
-export async function reviewChange(io: Io, setting: ChangeSetting): Promise<ExitCode> {
-  const { context, namespace, isUnrecorded } = setting
-  const trees = await pairTrees(setting.base, setting.directory)
-  const stores = await openSides(trees, setting)
-  const [base, head] = stores
-  const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
-    const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
-    const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))
-    const all = [...new Set([...running, ...written])].sort()
-    if (namespace === undefined) return all
-    return all.includes(namespace) ? [namespace] : []
-  }
-  const errors = new Set<string>()
-  const differences = new Map<string, Difference>()
-  const compare = (names: readonly string[], candidate: number): Difference =>
-    getOrAdd(differences, `${candidate} ${names}`, () => {
-      const before = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
-      const after = sideOf(filesOf(head, candidate), names)
-      const gaps = gapsOfBase(before, after, context.cluster)
-      const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
-      if (gaps.length > 0) errors.add(`it does not render ${joinWithLimit(unrendered, 5)}`)
-      return compareSides(before, withPossibleDeletions(after, before, gaps, context.cluster))
-    })
-  const compareEach = (names: readonly string[]): readonly Difference[] =>
-    candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
-  const ofTemplates = await changedTemplateFiles(base.repository, head.repository)
-  const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
-    ...(errors.size > 0 ? [] : unjudgedChanges(base.repository, head.repository, compareEach(names), namespace)),
-    ...ofTemplates,
-    ...changedSettings(trees),
-    ...changedInputs(base.repository, head.repository),
-  ]
-  // Without a record, nothing shows that a change which was left out is for another cluster.
-  const statusOf = ({ status }: ChangeReview, names: readonly string[]): ChangeReview['status'] =>
-    status === 'ready' &&
-    isUnrecorded &&
-    unjudgedChanges(base.repository, head.repository, compareEach(names), namespace).length + ofTemplates.length > 0
-      ? 'unknown'
-      : status
-  const ofObjects = directoryOfCluster(context.cluster)
-  const listed = context.hasObjects ? namesIn(ofObjects) : []
-  if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)
-    return printChange(
-      io,
-      {
-        ...noChange,
-        status: statusOf(noChange, listed),
-        ...(isUnrecorded && { isUnrecorded }),
-        findings: [...(isUnrecorded ? objectNotes(context) : []), ...unjudgedIn(listed)],
-      },
-      [],
-      { ...setting, written: [] },
-    )
+export async function reviewChange(io: Io, setting: ClustersSetting): Promise<ExitCode> {
+  const opened = await openChange(setting)
+  const [{ repository: base }, { repository: head }] = opened.stores
+  const listed = listClusters(base, head, setting)
+  if (listed.every(({ change }) => change === 'none'))
+    return printChange(io, [await judgeChange(setting, opened)], [], setting.flags.output)
 
-  const { source, request } = await setting.openRecord()
-  const known = joinDirectories(ofObjects, source.directory)
-  const names = namesIn(known)
-  if (names.length === 0)
+  const isWhole = await isWithinClusters(opened, listed, setting)
+  const apart = listed.filter(({ change, record }) => change === 'edited' && (isWhole || record !== 'covered'))
+  if (apart.filter(({ record }) => record !== 'none').length + Number(!isWhole) > 1) rejectPipedRecord(setting.flags)
+  const clusters: ChangedCluster[] = []
+  const changes: JudgedChange[] = []
+  for (const cluster of listed) {
+    const judged = apart.includes(cluster)
+      ? await judgeCluster(io, cluster, baseOf(base, head, cluster.directory), setting)
+      : undefined
+    if (judged instanceof Failure)
+      clusters.push({ ...cluster, status: 'unknown', error: judged.message.split('\n', 1).join() })
+    else clusters.push({ ...cluster, ...(judged && { status: judged.review.status }) })
+    if (judged !== undefined && !(judged instanceof Failure)) changes.push(judged)
+  }
+  if (!isWhole || changes.length === 0) {
+    const names = changes.map(({ directory }) => relative(head.root, directory))
+    changes.unshift(await judgeChange(setting, opened, names))
+  }
+  return printChange(io, changes, clusters, setting.flags.output)
+}
+
+/** A second review would find a pipe empty, and so miss every recorded connection. */
+function rejectPipedRecord({ flows = [] }: ReviewFlags): void {
+  const pipe = flows.find((path) => path === '-' || (existsSync(path) && !isFile(path) && !isDirectory(path)))
+  if (pipe !== undefined)
     throw badArgument(
-      `neither the files nor the cluster have ${namespace === undefined ? 'a namespace' : `the namespace ${namespace}`}`,
+      `--flows ${pipe} can be read only once, and the record fits several clusters; save it to a file, or review the directory of its cluster`,
     )
-  const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
-  const candidates = candidatesIn(stores, names)
-  const query = queryEach(candidates, (candidate) => {
-    const difference = compare(names, candidate)
-    return queryChange(
-      context,
-      difference,
-      {
-        ...request,
-        ...setting.choices,
-        namespace,
-        isBaseUnknown: errors.size > 0 && !hasApplied,
-      },
-      known,
-    )
-  })
-  const ofFlows = await source.read(query.add)
-  const reviews = query.finish(ofFlows)
-  rejectDisagreement(
-    candidates,
-    reviews.map((one) => one.result.items.map(({ id }) => id)),
-  )
-  const [{ edited }] = reviews
-  const { result } = reviews.find((one) => one.result.policies.length > 0) ?? reviews[0]
-  if (edited !== undefined) await head.write(edited)
-  const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisions.path))]
-  const consequence = hasApplied
-    ? 'the change is compared with the applied policies'
-    : 'a deleted policy is not noticed unless --context or --from supplies the applied policies'
-  const ofBase = [...errors].map((error) =>
-    reviewFinding('review.not-read', {
-      message: `the base is incomplete, so ${consequence}: ${error}`,
-    }),
-  )
-  const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
-  const findings = [...ofBase, ...result.findings, ...unjudgedIn(names)]
-  return printChange(io, { ...result, status: statusOf(result, names), findings }, warnings, { ...setting, written })
 }
 
-async function openSides(
-  trees: TreePair,
-  { directory, reading, namespace }: ChangeSetting,
-): Promise<readonly [PolicyStore, PolicyStore]> {
-  // The head has most files of the base.
-  const common = { ...reading, parse: createPolicyParser(() => true), baseSettings: trees.baseSettings }
-  const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
-    pathsInBase(paths, trees.base, trees.head)
-  const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
-  const before = await openPolicies(trees.base.directory, ofBase, namespace)
-  const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
-  // Once they are merged, invalid settings would stop every review.
-  if (trees.baseSettings !== undefined)
-    await openPolicies(
-      directory,
-      { ...common, tree: trees.head, baseSettings: undefined, download: undefined },
-      namespace,
-    )
-  return [before, after]
-}
+const baseOf = (base: GroupedRepository, head: GroupedRepository, directory: string): string =>
+  join(base.root, relative(head.root, directory))
 
-/** The author of a change cannot repair its base, so an unreadable file there is tolerated like an invalid one. */
-function filesOfBase(base: PolicyStore, candidate: number): SideFiles {
-  const files = filesOf(base, candidate)
-  const inputOf: SideFiles['inputOf'] = (namespace) => {
-    try {
-      return files.inputOf(namespace)
-    } catch (error) {
-      throw error instanceof Failure && error.code === 'input.unreadable' ? badRequest(error.message) : error
-    }
+/** Lists the clusters of both sides. The cluster does not have the change yet, so the base shows whose record this is. */
+function listClusters(
+  base: GroupedRepository,
+  head: GroupedRepository,
+  { namespace, reading, commandOf }: ClustersSetting,
+): readonly ChangedCluster[] {
+  const names = [base, head].flatMap((side) =>
+    rivalClustersIn(side, namespace).map(({ directory }) => relative(side.root, directory)),
+  )
+  const earlier = rivalClustersIn(base, namespace)
+  const recorded = reading.isOwnCluster || earlier.length === 0 ? [] : findRecordedClusters(base, earlier)
+  const recordOf = (cluster: RepositoryCluster | undefined): ChangedCluster['record'] => {
+    if (reading.isOwnCluster) return 'none'
+    // The base had only one cluster.
+    if (cluster === undefined || !earlier.includes(cluster)) return 'covered'
+    if (!recorded.includes(cluster)) return 'none'
+    return hasRivalAmong(cluster, recorded) ? 'possible' : 'covered'
   }
-  return { ...files, inputOf }
+  return [...new Set(names)].sort().map((name) => {
+    const directory = join(head.root, name)
+    const change = changeOf(base, head, name)
+    const record = change === 'added' ? 'none' : recordOf(clusterAt(base, name))
+    const comparison = change === 'added' ? '' : shellCommand` --base ${join(base.root, name)}`
+    return { directory, change, record, command: commandOf(directory, record !== 'none') + comparison }
+  })
 }
 
-function filesOf({ candidateOf, repository: { root, textOf } }: PolicyStore, candidate: number): SideFiles {
-  return {
-    inputOf: (namespace) => candidateOf(namespace, candidate),
-    prefixes: [join(resolve(root), '/'), join(root, '/')],
-    textOf: (path) => textOf(join(root, path)),
+function clusterAt(repository: GroupedRepository, name: string): RepositoryCluster | undefined {
+  return clustersOf(repository).find(({ directory }) => relative(repository.root, directory) === name)
+}
+
+function changeOf(base: GroupedRepository, head: GroupedRepository, name: string): ChangedCluster['change'] {
+  if (!isDirectory(join(base.root, name))) return 'added'
+  if (!isDirectory(join(head.root, name))) return 'removed'
+  const before = clusterAt(base, name)
+  const after = clusterAt(head, name)
+  return before && after && digestOfCluster(base, before) === digestOfCluster(head, after) ? 'none' : 'edited'
+}
+
+/** True if the reviews of the clusters cover the whole change, so that the directory around them needs none. */
+async function isWithinClusters(
+  { stores: [{ repository: base }, { repository: head }] }: OpenedChange,
+  clusters: readonly ChangedCluster[],
+  { choices: { allow, deny, remove, ask }, namespace }: ClustersSetting,
+): Promise<boolean> {
+  const restOf = (side: GroupedRepository): string => digestOfEntries(side, entriesOutside(side, rivalClustersIn(side)))
+  return (
+    (allow ?? deny ?? remove ?? ask) === undefined &&
+    clusters.every(({ change }) => change === 'edited' || change === 'none') &&
+    areWholeClusters(base, rivalClustersIn(base, namespace)) &&
+    restOf(base) === restOf(head) &&
+    changedInputs(base, head).length + (await changedTemplateFiles(base, head)).length === 0
+  )
+}
+
+/** Judges one cluster as its own command would. A cluster that the record does not cover cannot stop the others. */
+async function judgeCluster(
+  io: Io,
+  { directory, record }: ChangedCluster,
+  base: string,
+  setting: ClustersSetting,
+): Promise<JudgedChange | Failure> {
+  const own = { ...setting, directory, base, choices: {}, command: setting.commandOf(directory, record !== 'none') }
+  if (record !== 'none') return judgeChange(own, await openChange(own))
+  const flags = { ...withoutRecord(setting.flags), base }
+  try {
+    const input = await openReviewInput(io, directory, flags)
+    const unrecorded = { ...own, ...input, isUnrecorded: true, openRecord: () => openRecord(io, flags) }
+    return await judgeChange(unrecorded, await openChange(unrecorded))
+  } catch (error) {
+    if (error instanceof Failure && !setting.reading.isOwnCluster) return error
+    throw error
   }
 }

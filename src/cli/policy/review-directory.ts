@@ -18,7 +18,7 @@ import { type PrintSetting, printReview } from './print-review'
 import { openRecord, type ReviewFlags } from './review-input'
 import { type Interaction, reviewInteractively } from './review-interactively'
 
-type DirectorySetting = Omit<PrintSetting, 'cluster' | 'findings' | 'flags'> & { readonly flags: ReviewFlags }
+export type DirectorySetting = Omit<PrintSetting, 'cluster' | 'findings' | 'flags'> & { readonly flags: ReviewFlags }
 
 export async function reviewDirectory(
   io: Io,

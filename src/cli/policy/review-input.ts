@@ -44,8 +44,7 @@ export async function openReviewInput(
   const { readMarks } = await import('#sources/policies/applied-marks')
   // The options for charts go to the objects if those come from another repository.
   const tree = await treeOf(flags)
-  const isAlone =
-    directory !== undefined && !namesRecord(flags) && flags.from === undefined && !selectsLiveCluster(flags)
+  const isAlone = directory !== undefined && readsOnlyFiles(flags)
   const { objects, doubts } = isAlone
     ? await (await import('./read-own-objects')).readOwnObjects(directory, flags)
     : await readReviewObjects(io, flags)
@@ -140,6 +139,17 @@ function snapshotsIn(
       .get(file)
       ?.some((object) => isOutside(file) || ('podIPs' in object && (object.meta.uid || object.podIPs.length > 0))),
   )
+}
+
+/** Returns the flags for a cluster that the record and the objects do not cover. Only those for the repository remain. */
+export function withoutRecord(flags: ReviewFlags): ReviewFlags {
+  const { namespace, output, charts, download, values, ownerLabel } = flags
+  if (readsOnlyFiles(flags)) return flags
+  return { ...(namespace !== undefined && { namespace }), output, charts, download, values, ownerLabel }
+}
+
+function readsOnlyFiles(flags: ReviewFlags): boolean {
+  return !namesRecord(flags) && flags.from === undefined && !selectsLiveCluster(flags)
 }
 
 export function namesRecord({ flows, broker }: ReviewFlags): boolean {

@@ -2,6 +2,14 @@
 
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 
+/** The manifest of an object that would deploy a directory. It belongs in `file`, which `kustomization` must list. */
+export type DeployerDraft = {
+  readonly kind: 'Application' | 'Kustomization'
+  readonly text: string
+  readonly file?: string
+  readonly kustomization?: string
+}
+
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */
 export type Deployment = {
   readonly unapplied: readonly string[] | null
@@ -14,6 +22,8 @@ export type Deployment = {
   readonly isRender?: true
   /** The directory with policies that nothing in the repository deploys. */
   readonly separate?: string
+  /** What to add, so that Argo CD or Flux deploys `separate`. */
+  readonly deployer?: DeployerDraft
   /** Set if the commands can apply the default deny before a policy that allows traffic. */
   readonly closesEarly?: true
   /** Set if no policy works without the others. `opens` are the workloads that are protected today, and not during the trial. */
@@ -39,6 +49,8 @@ export type ApplyPlan = {
   readonly enforce: readonly string[]
   /** Applies them under a trial of a week. It is empty if they close no further namespace. */
   readonly watch: readonly string[]
+  /** Ends the trial of `watch`. It is set if Argo CD or Flux deploys the files. */
+  readonly endTrial?: string
   /** The workloads that policies protect today, and that a trial of their namespace opens. */
   readonly opens: readonly string[]
 }

@@ -6,7 +6,40 @@ import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import { type Block, field } from './layout'
 
 export function layOutApplyPlan(plan: ApplyPlan): readonly Block[] {
-  return [...field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan.due)]), ...layOutCommands(plan)]
+  const { due, endTrial } = plan
+  const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
+  const drafts = due.flatMap(layOutDeployer)
+  return [...state, ...drafts, ...(endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial))]
+}
+
+function layOutDeployer({ deployer, separate }: Deployment): readonly Block[] {
+  if (deployer === undefined) return []
+  const { kind, file, kustomization, text } = deployer
+  const action = file === undefined ? `Add this ${kind} to the others` : `Save this ${kind} as ${file}`
+  const listing = kustomization === undefined ? '' : `, and list it in ${kustomization}`
+  const lines = [`Nothing deploys ${separate} yet.`, `${action}${listing}:`]
+  return [{ kind: 'field', label: 'Add', lines, code: text.trimEnd().split('\n') }]
+}
+
+function layOutGitSteps(plan: ApplyPlan, endTrial: string): readonly Block[] {
+  const { due, watch, enforce } = plan
+  const added = due.flatMap(({ deployer }) => (deployer ? `the new ${deployer.kind}` : []))
+  const owners = [...new Set([...due.flatMap(({ by }) => by), ...added])]
+  const start = enforce.length === 0 ? 'Start a trial' : 'Start a trial, and apply what Git does not deploy'
+  return [
+    { kind: 'commands', label: 'Apply', intro: `1. ${start}. Nothing is dropped while it lasts:`, commands: watch },
+    ...field('', [
+      `2. Merge the files into Git, for ${joinWithLimit(owners, 3)} to deploy them.`,
+      '3. Repeat this review for a week. It lists what would be dropped.',
+    ]),
+    {
+      kind: 'commands',
+      label: '',
+      intro: '4. When it is READY and the cluster has the policies, end the trial to enforce them:',
+      commands: [endTrial],
+    },
+    ...field('', [...wordOpened(plan), ...wordOthers(plan)]),
+  ]
 }
 
 function listed(start: string, names: readonly string[], limit = 3): readonly string[] {
@@ -46,12 +79,14 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
   return isApplied && differences.length === 0 ? ['It has the policies of the files.'] : differences
 }
 
-function wordDeployers(due: readonly Deployment[]): readonly string[] {
+function wordDeployers({ due, endTrial }: ApplyPlan): readonly string[] {
   const all = <Value>(pick: (deployment: Deployment) => Value | readonly Value[]): readonly Value[] => [
     ...new Set(due.flatMap(pick)),
   ]
   const separate = all(({ separate: directory }) => directory ?? [])
-  const owners = all(({ by }) => by)
+  const withoutDraft = all(({ separate: directory, deployer }) => (deployer ? [] : (directory ?? [])))
+  // The steps for Git name the owners.
+  const owners = endTrial === undefined ? all(({ by }) => by) : []
   const withoutCommands = due.filter(({ apply }) => apply.length === 0)
   const merged = separate.length === 0 ? 'the files' : `any change outside ${joinWithLimit(separate, 3)}`
   const pipelines = all(({ pipeline }) => pipeline?.join(', then ') ?? [])
@@ -64,25 +99,30 @@ function wordDeployers(due: readonly Deployment[]): readonly string[] {
     withoutCommands.some(({ trial }) => trial) && 'The policies work only together, so start the trial below first.',
     withoutCommands.some(({ isBaselineFirst }) => isBaselineFirst) &&
       'Deploy the baseline in a commit of its own, before the other changes.',
-    separate.length > 0 &&
-      `Nothing deploys ${joinWithLimit(separate, 3)} yet: apply it last, or add it to the deployment of this cluster.`,
+    withoutDraft.length > 0 &&
+      `Nothing deploys ${joinWithLimit(withoutDraft, 3)} yet: apply it last, or add it to the deployment of this cluster.`,
     due.some(({ closesEarly }) => closesEarly) &&
       'Helm may not apply the default deny last. If it is new, upgrade without it first.',
   ]
   return sentences.filter((sentence) => sentence !== false)
 }
 
-function layOutCommands({ watch, enforce, opens, others }: ApplyPlan): readonly Block[] {
-  const more =
-    others.length === 0
-      ? []
-      : [
-          `The files of ${joinWithLimit(others, 3)} are ready by themselves. -n NAMESPACE or -o wide prints their commands.`,
-        ]
-  const opened =
-    opens.length === 0
-      ? []
-      : [`While a trial lasts, it opens ${joinWithLimit(opens, 5)}, which policies protect today.`]
+function wordOthers({ others }: ApplyPlan): readonly string[] {
+  if (others.length === 0) return []
+  return [
+    `The files of ${joinWithLimit(others, 3)} are ready by themselves. -n NAMESPACE or -o wide prints their commands.`,
+  ]
+}
+
+function wordOpened({ opens }: ApplyPlan): readonly string[] {
+  if (opens.length === 0) return []
+  return [`While a trial lasts, it opens ${joinWithLimit(opens, 5)}, which policies protect today.`]
+}
+
+function layOutCommands(plan: ApplyPlan): readonly Block[] {
+  const { watch, enforce } = plan
+  const more = wordOthers(plan)
+  const opened = wordOpened(plan)
   if (watch.length === 0 && enforce.length === 0) return field('Cluster', more)
   if (watch.length === 0)
     return [{ kind: 'commands', label: 'Apply', commands: enforce }, ...field('', [...opened, ...more])]

@@ -4,8 +4,13 @@ import type { TextColor } from '#base/terminal'
 
 export type Block =
   | { readonly kind: 'verdict'; readonly verdict: string; readonly tone?: TextColor; readonly text: string }
-  /** Each line is one fact. An empty label continues the block above. */
-  | { readonly kind: 'field'; readonly label: string; readonly lines: readonly string[] }
+  /** Each line is one fact. An empty label continues the block above. `code` has the lines of a file, which never wrap. */
+  | {
+      readonly kind: 'field'
+      readonly label: string
+      readonly lines: readonly string[]
+      readonly code?: readonly string[]
+    }
   /** The commands run one after the other, and `intro` says what they do. */
   | { readonly kind: 'commands'; readonly label: string; readonly intro?: string; readonly commands: readonly string[] }
   | { readonly kind: 'heading'; readonly text: string; readonly hint?: string }
@@ -58,7 +63,7 @@ export function countLines(blocks: readonly Block[]): number {
 function linesOf(block: Block): number {
   switch (block.kind) {
     case 'field':
-      return block.lines.length
+      return block.lines.length + (block.code?.length ?? 0)
     case 'commands':
       return block.commands.length + 1
     case 'item':

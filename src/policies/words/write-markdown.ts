@@ -25,7 +25,7 @@ function writeBlock(block: Exclude<Block, TableBlock>): string {
     case 'verdict':
       return `### ${block.verdict}: ${escapeMarkdown(block.text)}`
     case 'field':
-      return writeField(block.label, block.lines)
+      return [writeField(block.label, block.lines), ...(block.code ? [fenced('yaml', block.code)] : [])].join('\n\n')
     case 'commands':
       return [writeField(block.label, block.intro === undefined ? [] : [block.intro]), codeBlock(block.commands)]
         .filter(Boolean)
@@ -56,9 +56,13 @@ function writeField(label: string, lines: readonly string[]): string {
 
 /** Returns the commands as a code block. The fence is longer than any run of backticks in a command. */
 function codeBlock(commands: readonly string[]): string {
-  const text = escapeControlCharacters(chainCommands(commands))
+  return fenced('sh', [chainCommands(commands)])
+}
+
+function fenced(language: string, lines: readonly string[]): string {
+  const text = lines.map((line) => escapeControlCharacters(line)).join('\n')
   const fence = '`'.repeat(Math.max(3, ...[...text.matchAll(/`+/g)].map(([run]) => run.length + 1)))
-  return `${fence}sh\n${text}\n${fence}`
+  return `${fence}${language}\n${text}\n${fence}`
 }
 
 function writeItem({ title, facts, choices }: ItemBlock): string {

@@ -45,7 +45,10 @@ function linesOf(block: Exclude<Block, { kind: 'gap' }>, style: TerminalStyle): 
     case 'verdict':
       return printLabeledField(style, block.verdict.padEnd(labelWidth), [block.text], block.tone)
     case 'field':
-      return printLabeledField(style, block.label.padEnd(labelWidth), block.lines)
+      return [
+        ...printLabeledField(style, block.label.padEnd(labelWidth), block.lines),
+        ...(block.code ?? []).map((line) => ' '.repeat(labelWidth + 2) + escapeControlCharacters(line)),
+      ]
     case 'commands':
       return commandLines(block.label, block.intro, block.commands, style)
     case 'heading':

@@ -9,9 +9,11 @@ import { ownerMarkOf } from '#policies/files/policy-fate'
 import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
+import { resolve } from '#system/paths'
 import type { OpenedNamespace } from '../policies/open-policies'
 import type { Piece } from '../policies/trace-policies'
 import { isWithin } from '../repository/boundary'
+import { gitOpsTargetsOf } from '../repository/targets'
 import { applyCommands, applySeparateCommands, type OwnPolicies, type Top } from './apply-commands'
 import { type ApplyFlags, trialOfNamespaces, underShortTrial } from './trial-commands'
 
@@ -34,20 +36,26 @@ export function describeDeployment(
   const needsPipeline = view.pieces.some((piece) => piece.values?.given && piece.policies.length > 0)
   const sources = tops.filter(({ piece }) => piece.policies.length > 0).map(({ directory }) => directory)
   // Nothing in the repository deploys Portolan's own directory.
-  const separate = view.pieces.find(
+  const undeployed = view.pieces.filter(
     ({ isOwn, entry }) => isOwn && own.some(({ origin }) => isWithin(entry, origin.file)),
-  )?.entry
+  )
+  const separate = undeployed.at(-1)?.entry
+  const isHomeSeparate = separate === view.pieces.findLast(({ isOwn }) => isOwn)?.entry
+  const deployer = isHomeSeparate ? view.deployer : undefined
   const isBaselineFirst = rollout?.everyPod === 'first'
   const isOnTrial = rollout?.everyPod === 'on-trial'
   const applying = { namespace, view, policies, flags, isBaselineFirst }
   const isByHand = by.length === 0 && !needsPipeline && !isRender && own.length > 0
   const steps = [
     ...(isByHand ? applyCommands(applying, tops) : []),
-    ...(separate === undefined ? [] : applySeparateCommands(applying, separate)),
+    ...undeployed.toReversed().flatMap(({ entry }) => applySeparateCommands(applying, entry)),
   ]
   const closesEarly = by.length === 0 && tops.some(({ kind }) => kind === 'chart') && helmClosesEarly(policies)
+  // A repair keeps its commands, because it cannot wait for a new deployer.
+  const isLeftToGit =
+    deployer !== undefined && undeployed.length === 1 && (!isByHand || tops.length === 0) && rollout?.isClosing === true
   return {
-    steps,
+    steps: isLeftToGit ? [] : steps,
     deployment: {
       ...(closesEarly && { closesEarly }),
       unapplied,
@@ -56,6 +64,7 @@ export function describeDeployment(
       ...(needsPipeline && by.length === 0 && { pipeline: [...new Set(sources)] }),
       ...(isRender && { isRender }),
       ...(separate !== undefined && { separate }),
+      ...(deployer && { deployer }),
       apply: isOnTrial ? underShortTrial(steps, trialOfNamespaces([namespace], flags)) : steps,
       ...(isOnTrial && { trial: { namespace, opens: rollout.protectedWorkloads } }),
       ...(isBaselineFirst && { isBaselineFirst }),
@@ -93,13 +102,19 @@ function ownersOf(
   tops: readonly Top[],
   own: readonly RawObject[],
 ): { readonly by: readonly string[]; readonly isRender: boolean } {
-  const known = view.pieces.flatMap(({ by, installed }) => (by ?? installed)?.owner ?? [])
+  const known = view.pieces.flatMap((piece) => (piece.by ?? piece.installed)?.owner ?? selfDeployersOf(piece))
   const isByKubectl =
     known.length === 0 &&
     (view.directory !== undefined || tops.length > 0) &&
     tops.every(({ kind }) => kind !== 'chart')
   const marks = [...new Set(isByKubectl ? appliedOwnersOf(cluster, own) : known)]
   return { by: marks.filter((mark) => !isHelmMark(mark)), isRender: isByKubectl && marks.some(isHelmMark) }
+}
+
+/** The root of a Flux cluster has the Kustomization that deploys its own directory. */
+function selfDeployersOf({ objects, slots: [top] }: Piece): readonly string[] {
+  const targets = top?.kind === 'kustomization' ? objects.flatMap((object) => gitOpsTargetsOf(object)) : []
+  return targets.flatMap(({ owner, path }) => (resolve(top?.directory ?? '').endsWith(`/${path}`) ? owner : []))
 }
 
 /** True for the mark of a Helm release. A mark is the kind and the name of a deployer. */

@@ -162,7 +162,7 @@ function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplySte
   ]
 }
 
-type PlanCommands = Pick<ApplyPlan, 'enforce' | 'watch' | 'others'>
+type PlanCommands = Pick<ApplyPlan, 'enforce' | 'watch' | 'endTrial' | 'others'>
 
 /** With more namespaces than this, no command lists them. */
 const maxNamespaces = 2
@@ -189,7 +189,10 @@ function commandsOfEach(setting: ApplySetting, due: readonly DueStep[]): PlanCom
   // An outage lasts until each of its repairs is applied, so a short list keeps them all.
   const repairs = byHand.filter(({ report }) => awaitingRepair(setting.review).has(report.namespace))
   const shortList = repairs.length > 0 ? repairs : byHand.slice(0, 1)
-  const listed = setting.isWide || distinct.size <= maxNamespaces ? byHand : shortList
+  const isFromGit = due.some(({ described: { deployment } }) => deployment.by.length > 0 || deployment.deployer)
+  // One merge closes every namespace, so the steps for Git leave none out.
+  const closesFromGit = isFromGit && closingOf(due).length > 0
+  const listed = setting.isWide || closesFromGit || distinct.size <= maxNamespaces ? byHand : shortList
   const others = byHand.filter((step) => !listed.includes(step))
   const offered = due.filter((step) => !others.includes(step))
   const closing = closingOf(offered)
@@ -203,6 +206,7 @@ function commandsOfEach(setting: ApplySetting, due: readonly DueStep[]): PlanCom
   return {
     enforce: needsTrial ? underShortTrial(steps, trial) : steps,
     watch: closing.length === 0 ? [] : underWeekOfTrial(steps, trial),
+    ...(closesFromGit && { endTrial: trial.end }),
     others: others.map(({ report }) => report.namespace),
   }
 }

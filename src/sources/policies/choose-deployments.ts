@@ -13,8 +13,10 @@ import {
   type Presence,
   wholeCluster,
 } from './compare-with-cluster'
+import { clustersOf } from './find-clusters'
 import { type AreRivals, appliedKeysOf, commonKeys, overlappingIn, rivalryIn, whyUnrendered } from './find-rivals'
 import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, slotsIn } from './group-pieces'
+import { ownDirectoryOf } from './trace-policies'
 
 type Entries = readonly EntryPoint[]
 type SignOfDeployment = (entry: EntryPoint, rivals: Entries) => boolean
@@ -118,10 +120,17 @@ const otherOverlaysOf = memoize((repository: GroupedRepository): ReadonlySet<Ent
 })
 
 /** Returns the entry points without examples and tests, unless the user has named their directory. */
-function withoutSamples({ entryPoints, root, directory }: GroupedRepository): Entries {
+const withoutSamples = memoize((repository: GroupedRepository): Entries => {
+  const { entryPoints, root, directory } = repository
   const isAside = isSideline(relative(root, directory))
-  return entryPoints.filter(({ isSample, isRelated }) => (isAside ? isRelated : !isSample))
-}
+  // Portolan's own directory counts with its cluster, and is not a deployment by itself.
+  const own = clustersOf(repository).map((cluster) => ownDirectoryOf(cluster.directory))
+  return entryPoints
+    .filter(
+      ({ isPlain, location }) => !isPlain || !own.some((one) => isWithin(one, location) && !isWithin(one, directory)),
+    )
+    .filter(({ isSample, isRelated }) => (isAside ? isRelated : !isSample))
+})
 
 /**
  * Returns the entry points that the reviewed directory belongs to.

@@ -9,6 +9,7 @@ import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type DeploymentSelection, isRefuted } from './choose-deployments'
 import { clusterWidePoliciesOf, isPathOfOwner, objectsIn, policiesIn } from './compare-with-cluster'
+import { clustersOf } from './find-clusters'
 import { whyUnrendered } from './find-rivals'
 import {
   type EntryPoint,
@@ -116,9 +117,14 @@ function doubtUndeclared({ repository, considered, chosen, near, holding, possib
   if (near.length === 0 && relative(root, directory) === '') return []
   if (!hasGitOps && !first?.isOmitted) return []
   // The directory of a cluster is deployed, and need not have every namespace.
-  const isCluster = considered.some(({ isDeclared, location }) => isDeclared && isWithin(directory, location))
+  const isCluster = considered.some(
+    ({ isDeclared, location, pieces }) =>
+      isDeclared &&
+      [location, ...pieces.flatMap(({ definedIn }) => definedIn ?? [])].some((one) => isWithin(directory, one)),
+  )
   const leftover = holding.find((entry) => isCluster && !entry.isDeclared && possible.flat().includes(entry))
-  if (isCluster && !scope.isOnly && near.length === 0 && leftover === undefined) return []
+  const isOneOfSeveral = clustersOf(repository).some((cluster) => relative(cluster.directory, directory) === '')
+  if (isCluster && (!scope.isOnly || isOneOfSeveral) && near.length === 0 && leftover === undefined) return []
   if (first !== undefined && isPathOfOwner(repository, first, scope))
     return [
       `nothing in the repository deploys the Kustomization or Application of ${first.name}; if you apply that by hand, list the directories that are deployed under paths in .portolan.yaml`,

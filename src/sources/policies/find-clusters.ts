@@ -9,7 +9,7 @@ import { compareText } from '#base/text'
 import { dirname, join, relative, resolve } from '#system/paths'
 import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
-import type { DeploymentSelection } from './choose-deployments'
+import { directoriesOf } from './find-decisions'
 import { exclusiveObjectsOf, keysOf } from './find-rivals'
 import { parentsOf } from './find-root'
 import { type EntryPoint, type GroupedRepository, slotsIn } from './group-pieces'
@@ -17,6 +17,9 @@ import { lineageOf } from './lineage'
 import { isFile } from './trace-policies'
 
 export type RepositoryCluster = { readonly directory: string; readonly entries: readonly EntryPoint[] }
+
+/** The entry points that deploy a namespace, and all that are deployed with them. */
+type ChosenEntries = Readonly<Record<'chosen' | 'taken', readonly EntryPoint[]>>
 
 /** Returns nothing for a repository with one cluster. If Flux or Argo CD deploys anything, only their entry points count. */
 export const clustersOf = memoize((repository: GroupedRepository): readonly RepositoryCluster[] => {
@@ -38,19 +41,19 @@ export const clustersOf = memoize((repository: GroupedRepository): readonly Repo
 })
 
 /** Returns the siblings of what deploys a namespace. Those that run in the same cluster are left out. */
-export function otherClustersOf(repository: GroupedRepository, choice: DeploymentSelection): readonly EntryPoint[] {
+export function otherClustersOf(repository: GroupedRepository, choice: ChosenEntries): readonly EntryPoint[] {
   const own = ownEntriesOf(repository, choice)
   const siblings = new Set(own.flatMap(siblingsIn(repository)))
   return [...siblings].filter((entry) => !own.includes(entry) && !choice.taken.includes(entry))
 }
 
 /** A namespace that the repository lacks belongs to the cluster whose directory is reviewed. */
-function ownEntriesOf({ entryPoints }: GroupedRepository, { chosen }: DeploymentSelection): readonly EntryPoint[] {
+function ownEntriesOf({ entryPoints }: GroupedRepository, { chosen }: ChosenEntries): readonly EntryPoint[] {
   return chosen.length > 0 ? chosen : entryPoints.filter((entry) => entry.isRelated && isRegular(entry))
 }
 
 /** Returns the cluster of a namespace, if the repository has others too. */
-export function clusterOf(repository: GroupedRepository, choice: DeploymentSelection): RepositoryCluster | undefined {
+export function clusterOf(repository: GroupedRepository, choice: ChosenEntries): RepositoryCluster | undefined {
   if (otherClustersOf(repository, choice).length === 0) return undefined
   const own = ownEntriesOf(repository, choice)
   const [only, second] = clustersOf(repository).filter(({ entries }) => entries.some((entry) => own.includes(entry)))
@@ -62,10 +65,9 @@ export function readsBelow(entry: EntryPoint, directory: string): boolean {
   return directoriesAbove(entry).has(resolve(directory))
 }
 
-const directoriesAbove = memoize((entry: EntryPoint): ReadonlySet<string> => {
-  const files = entry.pieces.flatMap(({ slots, definedIn }) => [definedIn ?? [], ...slots.map((slot) => slot.files)])
-  const own = new Set([...slotsIn(entry).map(({ directory }) => directory), ...files.flat().map((one) => dirname(one))])
-  return new Set([...own].flatMap((directory) => parentsOf(resolve(directory))))
+/** The absolute paths of the directories that an entry point reads, and of their parents. */
+export const directoriesAbove = memoize((entry: EntryPoint): ReadonlySet<string> => {
+  return new Set(entry.pieces.flatMap(directoriesOf))
 })
 
 const isRegular = ({ isSample, isOmitted, isPlain }: EntryPoint): boolean => !isSample && !isOmitted && !isPlain

@@ -44,7 +44,7 @@ type DecisionsSearch = {
 type InheritedFiles = { readonly files: readonly File[]; readonly misnamed: readonly string[] }
 
 export async function openDecisions(
-  { root, directory }: GroupedRepository,
+  { root, directory, pieces }: GroupedRepository,
   boundary: Boundary,
   isRead: (path: string) => boolean,
 ): Promise<DecisionsFinder> {
@@ -62,8 +62,16 @@ export async function openDecisions(
   const below = listed.filter(isFile)
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   const rootPath = join(directory, decisionsFile)
+  // The overlays that a cluster's directory deploys have their decisions outside it.
+  const deploysOthers = pieces.some(
+    ({ definedIn, slots }) =>
+      definedIn !== undefined &&
+      isWithin(directory, definedIn) &&
+      slots.some((slot) => !isWithin(directory, slot.directory)),
+  )
+  const fileCount = below.length + Number(deploysOthers)
   const isHome = (path: string): boolean =>
-    isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), below.length))
+    isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), fileCount))
   const drafts = new Map<string, File>()
   const listings = new Map<string, readonly string[]>()
   const listIn = (folder: string): readonly string[] =>
@@ -71,8 +79,8 @@ export async function openDecisions(
       isWithin(root, folder) ? listDecisionFiles(join(root, relative(root, folder)), boundary) : [],
     )
   return {
-    inheritedBy(pieces, foreignDirectories) {
-      const paths = [...new Set(pieces.flatMap(directoriesOf))]
+    inheritedBy(used, foreignDirectories) {
+      const paths = [...new Set(used.flatMap(directoriesOf))]
         .flatMap(listIn)
         .filter((path) => !foreignDirectories.some((one) => isWithin(one, dirname(path))))
       return { files: paths.filter(isDecisionsFile).map(read), misnamed: paths.filter(isMisnamedDecisionsFile) }
@@ -109,22 +117,26 @@ function draftFrom(shared: File, path: string): File {
   // A mistake must be reported with the path of the file that has it.
   const isValid = undefinedOnError(() => parseDecisionsOf(shared)) !== undefined
   const rows = isValid ? (shared.text ?? '').split(/\r\n?|\n/) : []
-  const lines = rows.filter((row) => {
-    const { decisions, directions } = parseDecisions(row, shared.path)
-    return directions.size > 0 || decisions.some(({ verb }) => verb !== 'deny')
-  })
+  const lines = rows.filter(isForOneCluster)
   return { path, text: lines.length === 0 ? undefined : addDecisionLines(undefined, lines) }
 }
 
+/** True for a line of a decisions file that is not inherited: an accepted risk, a retired connection or a direction. */
+export function isForOneCluster(line: string): boolean {
+  // The reader of the whole file reports a mistake, with its place.
+  const parsed = undefinedOnError(() => parseDecisions(line, decisionsFile))
+  return parsed !== undefined && (parsed.directions.size > 0 || parsed.decisions.some(({ verb }) => verb !== 'deny'))
+}
+
 /** The absolute paths of the directories that a piece reads, and of their parents. */
-const directoriesOf = memoize(({ slots, definedIn }: Piece): readonly string[] => {
+export const directoriesOf = memoize(({ slots, definedIn }: Pick<Piece, 'slots' | 'definedIn'>): readonly string[] => {
   const own = new Set(slots.flatMap(({ directory, files }) => [directory, ...files.map((file) => dirname(file))]))
   if (definedIn !== undefined) own.add(dirname(definedIn))
   return [...new Set([...own].flatMap((one) => [resolve(one), ...parentsOf(resolve(one))]))]
 })
 
 /** The decisions file of one directory, and the files that are probably meant as one. */
-function listDecisionFiles(directory: string, boundary: Boundary): readonly string[] {
+export function listDecisionFiles(directory: string, boundary: Boundary): readonly string[] {
   if (!boundary.contains(directory) || !isDirectory(directory)) return []
   return readdirSync(directory)
     .filter((name) => isDecisionsFile(name) || (isMisnamedDecisionsFile(name) && !/\.(?:ya?ml|json)$/i.test(name)))

@@ -276,7 +276,10 @@ export function place(
 }
 
 /** The namespaces to which the repository deploys anything, whether the cluster has them or not. */
-export function namespacesOfRepository({ pieces, ownPieces }: GroupedRepository): readonly string[] {
-  const names = [...pieces, ...ownPieces].flatMap((piece) => [...namespacesIn(piece), piece.by?.namespace ?? unplaced])
+export function namespacesOfRepository({ root, pieces, ownPiecesIn }: GroupedRepository): readonly string[] {
+  const names = [...pieces, ...ownPiecesIn(root)].flatMap((piece) => [
+    ...namespacesIn(piece),
+    piece.by?.namespace ?? unplaced,
+  ])
   return [...new Set(names)].filter((name) => name !== unplaced && /^[a-z\d-]+$/.test(name))
 }

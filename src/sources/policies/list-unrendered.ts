@@ -3,17 +3,15 @@
  * Their text cannot show what they do. So each counts for every namespace, unless it names all of its namespaces literally.
  */
 
-import { readdirSync } from 'node:fs'
-import { undefinedOnError } from '#base/failure'
 import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { isClusterWide, keyOfObject, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { UnreadSource } from '#policies/files/rendering'
 import { join, relative } from '#system/paths'
-import { isDirectory } from '../optional-files'
 import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
+import { manifestsBeside } from '../repository/inspect-unrendered'
 import type { DeploymentSelection } from './choose-deployments'
 import { type GroupedRepository, holds, type NamespaceScope, place, searchableTextOf } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
@@ -76,19 +74,11 @@ export function isLocalFailure({ by }: Piece, { file, isRemote }: RenderFailure)
   return !isRemote && (by === undefined || (by.path !== undefined && by.blocker === undefined))
 }
 
-/** True if a failed source has a policy in its own files, or can have one in a subchart that needs no download. */
+/** True if a failed source can have a policy. For a single file or a remote source, only the text in the repository counts. */
 export function mayHidePolicyFiles(repository: GroupedRepository, source: FailedSource): boolean {
-  const hasSubcharts = ({ kind, directory, spec }: Slot): boolean =>
-    kind === 'chart'
-      ? isDirectory(join(directory, 'charts')) ||
-        /^dependencies:(?! *\[\])/m.test(searchableTextOf(repository, join(directory, 'Chart.yaml')))
-      : spec?.helmCharts !== undefined
-  return (
-    policyTextsOf(repository, source).length > 0 ||
-    (source.failure.file === undefined &&
-      isLocalFailure(source.piece, source.failure) &&
-      source.piece.slots.some(hasSubcharts))
-  )
+  const { piece, failure } = source
+  if (failure.file === undefined && isLocalFailure(piece, failure)) return failure.mayHavePolicies === true
+  return policyTextsOf(repository, source).length > 0
 }
 
 type PolicyText = { readonly text: string; readonly slot?: Slot }
@@ -98,26 +88,18 @@ function policyTextsOf(repository: GroupedRepository, { piece, failure }: Failed
   return [{ text: searchableTextOf(repository, failure.file) }].filter(({ text }) => mayHavePolicy(text))
 }
 
-/** The fault of a kustomization can be in its list of files, so the unlisted files below it count too. */
 const policyTextsIn = memoize((repository: GroupedRepository) =>
   memoize(({ slots }: Piece): readonly PolicyText[] =>
     slots.flatMap((slot) =>
-      [...slot.files, ...(slot.kustomization === undefined ? [] : manifestsBeside(repository, slot))]
+      [
+        ...slot.files,
+        ...(slot.kustomization && repository.layout ? manifestsBeside(slot.directory, repository.layout) : []),
+      ]
         .map((file) => ({ text: searchableTextOf(repository, file), slot }))
         .filter(({ text }) => mayHavePolicy(text)),
     ),
   ),
 )
-
-function manifestsBeside({ separateFiles, isExcluded }: GroupedRepository, { directory }: Slot): readonly string[] {
-  const names = undefinedOnError(() => readdirSync(directory)) ?? []
-  return [
-    ...names
-      .map((name) => join(directory, name))
-      .filter((file) => /\.(?:ya?ml|json)$/i.test(file) && !isExcluded(file)),
-    ...separateFiles.filter((file) => isWithin(directory, file)),
-  ]
-}
 
 function policiesWithVariables(
   repository: GroupedRepository,

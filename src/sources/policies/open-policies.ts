@@ -12,6 +12,7 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
+import type { DeployerDraft } from '#policies/review/apply-plan'
 import { dirname, isAbsolute, join, relative, resolve } from '#system/paths'
 import {
   readPolicyFiles,
@@ -33,6 +34,7 @@ import { withoutPruned } from './drop-pruned'
 import { type DecisionsFinder, openDecisions } from './find-decisions'
 import { findRoot, isUntrusted } from './find-root'
 import { type GroupedRepository, groupPieces, holds, type NamespaceScope } from './group-pieces'
+import { lineageOf } from './lineage'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
 import { renderNamespace } from './render-namespace'
@@ -44,6 +46,8 @@ export type OpenedNamespace = NamespaceInput & {
   readonly directory: string | undefined
   readonly rendering: Rendering | PlainDirectory
   readonly pieces: readonly Piece[]
+  /** What could deploy the directory of its new policies, if nothing does. */
+  readonly deployer?: DeployerDraft | undefined
   /** Set if a plain directory has files that the settings exclude. */
   readonly hasExcluded?: boolean
   readonly obstacle: string | undefined
@@ -194,10 +198,11 @@ function readView(
   const { parse } = opened.options
   const { obstacle, isShared } = found
   const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
+  const hasOneCluster =
+    !isShared(repository.directory) && !found.foreignDirectories.some((one) => isWithin(repository.directory, one))
   const withRoot = (decisions: NamespaceInput['decisions']): Pick<NamespaceInput, 'decisions' | 'rootDecisions'> => ({
     decisions,
-    rootDecisions:
-      found.foreignDirectories.length === 0 && !isShared(repository.directory) ? opened.decisions.atRoot() : undefined,
+    rootDecisions: hasOneCluster ? opened.decisions.atRoot() : undefined,
   })
   if ('rendering' in found) {
     const stored = withRoot(opened.decisions.nearest({ places: found.places, limit: repository.root, isShared }))
@@ -205,7 +210,8 @@ function readView(
     const holding = repository.entryPoints
       .filter(({ isRelated, isSample }) => isRelated && !isSample)
       .flatMap(({ pieces }) => pieces.filter((piece) => holds(repository, piece, scope)))
-    const inherited = opened.decisions.inheritedBy([...found.pieces, ...holding], found.foreignDirectories)
+    const deploying = [...found.pieces, ...holding].flatMap((piece) => lineageOf(repository.pieces, piece))
+    const inherited = opened.decisions.inheritedBy(deploying, found.foreignDirectories)
     return {
       ...common,
       inheritedDecisions: inherited.files,
@@ -214,6 +220,7 @@ function readView(
       ...stored,
       allDecisions: opened.decisions.all(found.foreignDirectories),
       pieces: found.pieces,
+      deployer: found.deployer,
       rendering: { ...found.rendering, parse },
       directory: undefined,
       isOutside: obstacle !== undefined || !isWithin(repository.directory, homes.workloads.directory || '.'),

@@ -16,17 +16,20 @@ import {
   type RenderedPolicy,
   type Rendering,
 } from '#policies/files/rendering'
+import type { DeployerDraft } from '#policies/review/apply-plan'
 import { dirname, join, relative } from '#system/paths'
 import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { markOfPiece, prunes } from './applied-marks'
 import { chooseDeployments, type DeploymentSelection } from './choose-deployments'
-import { chooseSlot, fittingSlots, homeOf } from './choose-home'
+import { fittingSlots } from './choose-home'
+import { choosePlace } from './choose-place'
 import { objectsIn } from './compare-with-cluster'
 import { deployedBy, validCluster } from './deployed-objects'
 import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
-import { otherClustersOf, readsBelow } from './find-clusters'
+import { draftDeployer } from './draft-deployer'
+import { clusterOf, clustersOf, otherClustersOf, readsBelow } from './find-clusters'
 import { commonKeys } from './find-rivals'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
@@ -35,12 +38,13 @@ import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
 import { listUnread, listUnreadClusterWide, sourceOfFailure } from './list-unread'
 import { describeVariable, type FailedSource, listUnrendered } from './list-unrendered'
-import { ownDirectoryOf, ownPieceOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
+import { ownDirectoryOf, type Piece, type Slot, type TracedPolicy } from './trace-policies'
 
 /** `places` are the directories that can have the decisions, the usual one first. `pieces` deploy the namespace's policies. */
 type RenderedNamespace = {
   readonly rendering: Rendering
   readonly places: readonly string[]
+  readonly deployer: DeployerDraft | undefined
   readonly pieces: readonly Piece[]
 }
 
@@ -65,8 +69,11 @@ export function renderNamespace(
   const others = otherClustersOf(repository, choice)
   const limits = {
     ...ofChoice,
-    foreignDirectories: foreignDirectoriesOf(choice),
-    isShared: (directory: string) => others.some((entry) => readsBelow(entry, directory)),
+    foreignDirectories: foreignDirectoriesOf(repository, choice),
+    isShared: (directory: string) =>
+      others.some((entry) => readsBelow(entry, directory)) ||
+      (clusterOf(repository, choice) !== undefined &&
+        repository.ownPiecesIn(repository.root).some(({ entry }) => isWithin(entry, directory))),
   }
   const isHolding = (piece: Piece): boolean => holds(repository, piece, scope)
   const pieces = taken.flatMap((entry) => entry.pieces)
@@ -99,14 +106,10 @@ export function renderNamespace(
 }
 
 /** The directories that only other versions of the namespace use, such as the overlay of another cluster. */
-function foreignDirectoriesOf({
-  holding,
-  taken,
-  beside,
-  candidates,
-  presenceOf,
-  outvoted,
-}: DeploymentSelection): readonly string[] {
+function foreignDirectoriesOf(
+  repository: GroupedRepository,
+  { holding, taken, beside, candidates, presenceOf, outvoted }: DeploymentSelection,
+): readonly string[] {
   const used = [...taken, ...beside]
   const isOtherVersion = (entry: EntryPoint): boolean =>
     outvoted.includes(entry) ||
@@ -114,7 +117,10 @@ function foreignDirectoriesOf({
     presenceOf(entry) === 'foreign' ||
     used.some((other) => commonKeys(entry, other).length > 0)
   const directoriesOf = (entries: readonly EntryPoint[]): readonly string[] =>
-    entries.flatMap(slotsIn).map(({ directory }) => directory)
+    [
+      ...entries.flatMap(slotsIn),
+      ...clustersOf(repository).filter((cluster) => cluster.entries.some((entry) => entries.includes(entry))),
+    ].map(({ directory }) => directory)
   const own = directoriesOf(used)
   return directoriesOf(holding.filter((entry) => !used.includes(entry) && isOtherVersion(entry))).filter(
     (directory) => !own.some((one) => isWithin(directory, one)),
@@ -128,25 +134,29 @@ function renderPieces(
   scope: NamespaceScope,
   common: PlainDirectory,
 ): RenderedNamespace {
-  const sharerOf: SharerOf = (path) => findSharer(repository, path, choice.chosen[0])
+  const cluster = clusterOf(repository, choice)
+  const atRoot = repository.ownPiecesIn(repository.root)
+  const isForEveryCluster = (path: string): boolean =>
+    cluster !== undefined && atRoot.some(({ entry }) => isWithin(entry, path))
+  const sharerOf: SharerOf = (path) =>
+    isForEveryCluster(path) ? 'every cluster' : findSharer(repository, path, choice.chosen[0])
   const strays = findStrays(repository, choice.taken, scope)
-  const pieces = [...choice.taken.flatMap((entry) => entry.pieces), ...repository.ownPieces, ...strays.pieces]
+  const ownPieces = [...atRoot, ...(cluster ? repository.ownPiecesIn(cluster.directory) : [])]
+  const pieces = [...choice.taken.flatMap((entry) => entry.pieces), ...ownPieces, ...strays.pieces]
   const { policies, doubts } = collectPolicies(repository, pieces, scope, sharerOf)
   const ours = policies.filter(({ object, piece }) => namespaceOf(object) === scope.namespace && !piece.isStray)
   const skipped = policies.flatMap((policy) => doubtPlainFile(policy, scope) ?? [])
   const contents = { pieces: writablePieces(repository, choice, scope), policies: ours }
   const slots = fittingSlots(repository, contents, scope).filter((one) => !sharerOf(one.kustomization ?? one.directory))
-  const existing = repository.ownPieces.find(({ slots: [top] }) => top.namespace === scope.namespace)
-  const ownPiece = existing ?? ownPieceOf(repository.root, scope.namespace)
-  const slot = existing?.slots[0] ?? chooseSlot(repository, slots, contents, scope) ?? ownPiece.slots[0]
-  const home = homeOf(repository, slot, ours)
+  const { slot, home, pieces: withHome } = choosePlace(repository, { cluster, slots, contents }, scope)
   const files = new Map<string, string>()
   for (const path of [...policies.map(({ object }) => object.origin.file), slot.kustomization ?? []].flat()) {
     const text = repository.textOf(path)
     if (text !== undefined) files.set(path, text)
   }
   const editable = ours.filter((policy) => policy.slot?.kind !== 'chart' && !sharerOf(policy.object.origin.file))
-  const withHome = [...contents.pieces, ownPiece].filter((piece) => piece.slots.includes(slot))
+  const undeployed = withHome.find(({ isOwn }) => isOwn)?.entry
+  const deployers = (cluster?.entries ?? choice.taken).flatMap((entry) => entry.pieces)
   return {
     rendering: {
       ...common,
@@ -156,10 +166,15 @@ function renderPieces(
       doubts: [...new Set([...common.doubts, ...doubts, ...skipped])],
       unread: [...(common.unread ?? []), ...strays.unread],
     },
+    deployer:
+      undeployed === undefined
+        ? undefined
+        : draftDeployer(repository, { directory: undeployed, cluster, pieces: deployers }, scope),
     places: [
       slot.kind === 'chart' ? slot.directory : home.directory,
       ...slots.map(({ directory }) => directory),
       ...editable.map(({ object }) => dirname(object.origin.file)),
+      ...atRoot.flatMap(({ slots: [top] }) => (top.namespace === scope.namespace ? top.directory : [])),
     ],
     pieces: [...new Set([...ours.map(({ piece }) => piece), ...withHome])],
   }

@@ -2,6 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { directoryNamesOf, namespaceOfDirectory, portableNameOf } from '#base/portable-name'
 import { parseManifestText } from '#objects/manifests/parse-text'
@@ -23,12 +24,12 @@ import type { InstalledRelease, ReadOptions } from '../read-text'
 import { isWithin } from '../repository/boundary'
 import type { Delivery, RepositoryLayout, SkippedUnit, TracedRepository } from '../repository/find-units'
 import { isAtOrBelow } from '../repository/glob'
+import { inspectUnrendered, needsDownload } from '../repository/inspect-unrendered'
 import { type BaseSettings, openRepository } from '../repository/open-repository'
 import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
 import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
-import { needsDownload } from '../repository/unrendered-gaps'
 import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
 
@@ -61,6 +62,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
     readonly file?: string | undefined
     readonly hint?: string | undefined
     readonly isRemote?: boolean
+    /** Set for a kustomization or a chart whose sources can have a policy. */
+    readonly mayHavePolicies?: boolean
     readonly digest?: string | undefined
   }[]
   /** The remote bases and chart dependencies that it was rendered without. */
@@ -90,7 +93,8 @@ export type Traced = Pick<TracedRepository, 'writtenTargets'> & {
   readonly pieces: readonly Piece[]
   /** Set if `pieces` leaves out owners whose files remain, because a change prunes them. */
   readonly hasPruned?: true
-  readonly ownPieces: readonly OwnPiece[]
+  /** The policies that nothing deploys in Portolan's own directory, below the root or below the directory of a cluster. */
+  readonly ownPiecesIn: (parent: string) => readonly OwnPiece[]
   readonly excludedUsers: ReadonlyMap<string, string>
   readonly textOf: (file: string) => string | undefined
   readonly isExcluded: (path: string) => boolean
@@ -104,13 +108,15 @@ export const ownDirectoryOf = (root: string): string => join(root, ownDirectoryN
 
 type Tracer = Pick<Traced, 'textOf'> & {
   readonly layout: RepositoryLayout
+  /** The unrendered parts that can have a policy. */
+  readonly withPolicies: ReadonlySet<SkippedUnit>
   readonly valueFilesOf: ReturnType<typeof findValueFiles>
   readonly parse: ReadOptions['parse']
 }
 
 const nothing: Traced = {
   pieces: [],
-  ownPieces: [],
+  ownPiecesIn: () => [],
   writtenTargets: [],
   separateFiles: [],
   templateFiles: [],
@@ -122,7 +128,7 @@ const nothing: Traced = {
 export async function tracePolicies(root: string, options: TraceOptions): Promise<Traced> {
   if (!existsSync(root)) return nothing
   const reader = await openRepository(root, { ...options, namespace: unplaced }, options.baseSettings)
-  const repository = await reader.read(root, options.without)
+  const repository = await reader.readRoot(root, options.without)
   const { layout, deliveries } = repository
   const texts = new Map<string, string | undefined>()
   const textOf = (file: string): string | undefined => {
@@ -135,10 +141,18 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
   }
   const settings = options.baseSettings?.settings ?? (await readSettings(root))
   const valueFilesOf = findValueFiles(repository, settings, options.values ?? [], textOf)
-  const tracer = { layout, textOf, valueFilesOf, parse: options.parse }
+  const withPolicies = new Set<SkippedUnit>()
+  for (const delivery of deliveries)
+    for (const part of delivery.parts)
+      if ('reason' in part && (await inspectUnrendered(part, delivery, layout)) === 'policies') withPolicies.add(part)
+  const tracer = { layout, withPolicies, textOf, valueFilesOf, parse: options.parse }
   const pieces = deliveries.flatMap((delivery) => piecesOf(delivery, tracer))
   const slots = pieces.flatMap((piece) => piece.slots)
   const used = new Set(slots.flatMap(({ files, kustomization }) => [kustomization, ...files]))
+  const deployed = new Set(
+    pieces.flatMap((piece) => piece.slots.flatMap(({ kind, files }) => (piece.by || kind !== 'plain' ? files : []))),
+  )
+  const ownPieces = new Map([[root, readOwnPieces(root, deployed, tracer)]])
   return {
     pieces,
     textOf,
@@ -146,7 +160,7 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
     layout,
     separateFiles: [...layout.plainFiles, ...layout.looseFiles],
     templateFiles: await readTemplateFiles(layout),
-    ownPieces: readOwnPieces(root, used, tracer),
+    ownPiecesIn: (parent) => getOrAdd(ownPieces, parent, () => readOwnPieces(parent, deployed, tracer)),
     excludedUsers: await findExcludedUsers(root, settings, used, textOf),
     isExcluded: (path) => isAtOrBelow(settings.exclude, layout.boundary.nameOf(path)),
   }
@@ -181,7 +195,14 @@ function pieceOf(
       ),
   )
   const unrendered = parts.flatMap((part) =>
-    'reason' in part ? { reason: part.reason, digest: part.digest, isRemote: needsDownload(part) } : [],
+    'reason' in part
+      ? {
+          reason: part.reason,
+          digest: part.digest,
+          isRemote: needsDownload(part),
+          mayHavePolicies: tracer.withPolicies.has(part),
+        }
+      : [],
   )
   const unreadable = units
     .flatMap(({ text }) => text.findings)
@@ -252,7 +273,7 @@ export function ownPieceOf(root: string, namespace: string, objects: readonly Ra
 export const isFile = (path: string): boolean =>
   undefinedOnError(() => statSync(path, { throwIfNoEntry: false })?.isFile()) === true
 
-function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Slot[] {
+export function slotsOf({ by, paths }: Delivery, layout: RepositoryLayout): readonly Slot[] {
   const { boundary } = layout
   const overlay = by?.overlays?.findLast(({ fields }) => 'namespace' in fields)?.fields.namespace
   const namespace = by?.isFluxKustomization ? by.namespace : overlay === undefined ? undefined : String(overlay)

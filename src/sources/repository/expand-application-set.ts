@@ -24,7 +24,9 @@ export function expandApplicationSet(set: RawObject, directories: readonly strin
         return value === undefined ? whole : JSON.stringify(value).slice(1, -1)
       })
       const targets = gitOpsTargetsOf({ ...set, kind: 'Application', value: JSON.parse(text) })
-      return JSON.stringify(targets.map(({ definition: _definition, ...used }) => used)).includes('{{')
+      return JSON.stringify(
+        targets.map(({ definition: _definition, application: _application, ...used }) => used),
+      ).includes('{{')
         ? skip('its template uses a function or an unknown parameter')
         : targets
     })

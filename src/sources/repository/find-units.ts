@@ -76,6 +76,7 @@ export type TracedRepository = Repository & {
 
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
   readonly boundary: Boundary
+  readonly isExcluded: (path: string) => boolean
   readonly roots: readonly RenderRoot[]
   /** The file of every kustomization, even if another one includes it. */
   readonly kustomizations: readonly string[]
@@ -117,8 +118,8 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
     return isInside
   })
   const prefix = pathIn(directory, '_').length - 1
-  const isOwn = (file: string): boolean =>
-    !vendored.test(file.slice(prefix)) && !isAtOrBelow(exclude, boundary.nameOf(file))
+  const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
+  const isOwn = (file: string): boolean => !vendored.test(file.slice(prefix)) && !isExcluded(file)
   const markers = [...files, ...ignored].filter((file) => isRenderRoot(file) && isOwn(file))
   const charts = markers.filter((file) => basename(file) === 'Chart.yaml')
   const isInChart = (file: string): boolean => charts.some((chart) => chart !== file && isInDirectoryOf(chart, file))
@@ -154,6 +155,7 @@ export async function findUnits(directory: string, exclude: readonly string[] = 
   return {
     ...graph,
     boundary,
+    isExcluded,
     roots,
     kustomizations,
     helmfiles: [...files, ...ignored].filter((file) => helmfile.test(file) && isOwn(file) && !isInChart(file)),

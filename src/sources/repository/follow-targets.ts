@@ -20,6 +20,7 @@ import {
 } from './find-units'
 import { matchesGlob } from './glob'
 import { networkValues } from './network-values'
+import { splitDeployers } from './split-deployers'
 import { type GitOpsTarget, gitOpsTargetsOf, type ObjectsOfKind, ownerName } from './targets'
 
 export type RepositoryParts = {
@@ -38,6 +39,10 @@ export type RepositoryParts = {
   readonly directories: readonly string[]
   /** The targets of the objects that stand for Helmfile releases. */
   readonly helmfileTargets: ReadonlyMap<RawObject, GitOpsTarget>
+  /** Set if only the cluster with this directory is read. */
+  readonly entryDirectory: string | undefined
+  /** False for a path outside that directory. */
+  readonly isInEntry: (name: string) => boolean
   /** Whether the settings allow a file or directory as an entry point. */
   readonly isSelected: (name: string) => boolean
   /** The path of the settings file in a directory, if it has one. `origin` is that path as messages print it. */
@@ -72,7 +77,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
     )
   const targeted = new Set<UnitOrSkipped>()
   const reached = new Set<UnitOrSkipped>()
-  const deployers = new Set(all)
+  const deployers = new Set(all.filter(({ name }) => parts.isInEntry(name)))
   for (const part of deployers) {
     for (const target of targetsIn(part)) {
       for (const one of partsAt(parts, target)) {
@@ -208,7 +213,18 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
   // Files that lead to two definitions of one Kustomization or Application belong to different clusters.
   const roots = regular.filter((file) => ownersBelow(file).some((owner) => (definers.get(owner)?.length ?? 0) > 1))
   for (const root of roots) await follow(root)
-  for (const entry of combineFiles(regular.filter((one) => !roots.includes(one)))) await follow(entry, filesOf(entry))
+  const deployedBy = (deployer: UnitOrSkipped): readonly { target: GitOpsTarget; part: UnitOrSkipped }[] =>
+    targetsIn(deployer).flatMap((target) =>
+      partsAt(parts, target).flatMap((part) => (isDeployed(parts, target, part) ? { target, part } : [])),
+    )
+  for (const combined of combineFiles(
+    regular.filter((one) => !roots.includes(one)),
+    parts.entryDirectory,
+  )) {
+    const names = new Set(filesOf(combined))
+    const members = regular.filter(({ name }) => names.has(name))
+    for (const entry of splitDeployers(combined, members, deployedBy)) await follow(entry, filesOf(entry))
+  }
   for (const [directory, own] of groupBy(files.filter(isApart), ({ name }) => sidelineOf(name)))
     for (const entry of combineFiles(own, directory)) await follow(entry, filesOf(entry))
   for (const entry of parts.rendered.filter(isEntry))

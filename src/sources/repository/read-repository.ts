@@ -31,11 +31,15 @@ type Reader = ManifestReader &
     /** If set, a chart that no release deploys is also rendered with its other values. */
     readonly settings?: Settings
     readonly rootName?: string
+    /** The directory of one cluster, relative to the repository. Only what it deploys is read. */
+    readonly entryDirectory?: string | undefined
   }
 
 export async function readRepository(layout: RepositoryLayout, given: Reader): Promise<TracedRepository> {
   const { directory, nameOf, describe } = layout.boundary
-  const { settings = defaultSettings, progress } = given
+  const { settings = defaultSettings, progress, entryDirectory } = given
+  const isInEntry = (name: string): boolean =>
+    entryDirectory === undefined || `${name}/`.startsWith(`${entryDirectory}/`)
   const remote = await createRemoteInputs(given, progress)
   const reader: Renderer = { ...given, layout, remote, apiVersions: settings.apiVersions, sources: new Map(), depth: 0 }
   const isChart = ({ file }: RenderRoot): boolean => basename(file) === 'Chart.yaml'
@@ -65,6 +69,10 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     const result = await render(root)
     if ('text' in result) results.push(result)
   }
+  // A kustomization outside the cluster's directory can include that directory, such as to bootstrap it.
+  const included = entryDirectory === undefined ? undefined : layout.kustomizationAt(pathIn(directory, entryDirectory))
+  if (included !== undefined && !results.some(({ name }) => name === entryDirectory))
+    results.push(await render(included))
   const files = await readFiles(layout.plainFiles, reader)
   const helmfiles = await Promise.all(layout.helmfiles.map((file) => readHelmfile(file, layout.boundary)))
   const deployer = { ...reader, apiVersions: [...settings.apiVersions, ...servedApis([...results, ...files])] }
@@ -98,7 +106,9 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     renderOverlays: (unit, target) => renderOverlays(unit, target, layout),
     renderWithComponents: (target) => renderWithTargetComponents(target, reader),
     isDirectory: (path) => isDirectory(path, layout),
-    isSelected: (name) => settings.paths.length === 0 || isAtOrBelow(settings.paths, name),
+    isInEntry,
+    entryDirectory,
+    isSelected: (name) => isInEntry(name) && (settings.paths.length === 0 || isAtOrBelow(settings.paths, name)),
     settingsIn: (path) => {
       const file = pathIn(directory, path, settingsFileName)
       return isDirectory(path, layout) && existsSync(file) ? { name: nameOf(file), origin: file } : undefined
@@ -116,12 +126,15 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
       return file === undefined ? [part] : renderVariants(part, file, settings, reader)
     },
   })
-  const links = layout.outerLinks.map((link) => ({ name: nameOf(link), reason: describe(link) }))
+  const targets = traced.deliveries.flatMap(({ by }) => by?.path ?? [])
+  const isReached = (path: string): boolean =>
+    isInEntry(nameOf(path)) || targets.some((target) => nameOf(path).startsWith(`${target}/`))
+  const links = layout.outerLinks.filter(isReached).map((link) => ({ name: nameOf(link), reason: describe(link) }))
   const omitted = units.flatMap((unit) => unit.omitted ?? [])
   return {
     units: units.map(withoutTemplates),
     skipped: mergeSkipped([...skipped, ...omitted, ...links]),
-    layout,
+    layout: { ...layout, templateFiles: layout.templateFiles.filter(isReached) },
     ...traced,
   }
 }

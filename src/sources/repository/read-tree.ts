@@ -6,7 +6,6 @@ import type { RepositoryTree } from '#diagnosis/checks/repository-coverage'
 import { createContext, type QueryOptions } from '#diagnosis/context/context'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { ParsedText } from '#objects/manifests/parse-text'
-import { dirname } from '#system/paths'
 import { pathIn } from '../path-spelling'
 import { objectSourceAt } from '../read-from'
 import { kindOfPath, progressFromOptions, type ReadOptions } from '../read-text'
@@ -42,14 +41,12 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
   const namespaces = new Map<string, string | undefined>()
   const read = async (root: string): Promise<RepositoryTree> => {
     const isFolder = root !== '-' && (await kindOfPath(root)) === 'folder'
-    const repository =
-      isFolder || (isRenderRoot(root) && existsSync(root))
-        ? await reader.read(root)
-        : {
-            units: [{ name: '.', text: await objectSourceAt(root, reading)(progressFromOptions(reading)) }],
-            skipped: [],
-          }
-    const directory = isFolder || isRenderRoot(root) ? pathIn(isFolder ? root : dirname(root), '_').slice(0, -1) : root
+    const traced = isFolder || (isRenderRoot(root) && existsSync(root)) ? await reader.read(root) : undefined
+    const repository = traced ?? {
+      units: [{ name: '.', text: await objectSourceAt(root, reading)(progressFromOptions(reading)) }],
+      skipped: [],
+    }
+    const directory = traced === undefined ? root : pathIn(traced.layout.boundary.directory, '_').slice(0, -1)
     return { ...toTree(repository, options.query, namespaces), directory }
   }
   return { ...(base !== undefined && { base: await read(base) }), tree: await read(path), ignore: reader.ignore }

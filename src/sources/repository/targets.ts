@@ -31,6 +31,8 @@ export type GitOpsTarget = {
   readonly files?: { readonly include: string | undefined; readonly exclude: string | undefined }
   /** The definition of the target, to detect a change to one that cannot be rendered. */
   readonly definition?: unknown
+  /** The fields of an Application that another one for the same namespace would need. */
+  readonly application?: Readonly<Record<'project' | 'destination' | 'automated', unknown>>
   readonly assumptions?: readonly string[]
   readonly isRecursive: boolean
   /** The Helm settings. The paths of value files are relative to the repository. */
@@ -321,6 +323,11 @@ function application({ owner, name, spec, origin }: TargetSource): readonly GitO
       overlays: overlaysOf(valueAtPath(source, 'kustomize'), path ?? '.'),
       files: { include: textAt(source, 'directory', 'include'), exclude: textAt(source, 'directory', 'exclude') },
       definition: source,
+      application: {
+        project: textAt(spec, 'project'),
+        destination: valueAtPath(spec, 'destination'),
+        automated,
+      },
       prunes: valueAtPath(automated, 'prune') === true && valueAtPath(automated, 'enabled') !== false,
       isFluxKustomization: false,
       isRecursive: valueAtPath(source, 'directory', 'recurse') === true,

@@ -18,7 +18,10 @@ export function BlockList({ blocks }: { readonly blocks: readonly Block[] }): Re
           {block.label !== '' && <dt>{block.label}</dt>}
           <dd>
             {block.kind === 'field' ? (
-              <Lines lines={block.lines} limit={maxLines} />
+              <>
+<Lines lines={block.lines} limit={maxLines} />
+{block.code && <pre>{block.code.join('\n')}</pre>}
+</>
             ) : (
               <>
                 {block.intro}

@@ -1,0 +1,214 @@
+/** Judges a change for one cluster: reads both sides of a change, and the record only if they differ. */
+
+import { badArgument, Failure } from '#base/failure'
+import type { Finding } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
+import { joinWithLimit } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
+import { badRequest } from '#diagnosis/context/query-error'
+import { isCaptureGap } from '#flows/capture-gaps'
+import { type Directory, joinDirectories } from '#flows/directory'
+import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
+import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
+import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { policiesByName } from '#policies/files/deployed-state'
+import { createPolicyParser } from '#policies/files/policy-parser'
+import { reviewFinding } from '#policies/findings/review-findings'
+import type { Choices } from '#policies/plans/choose-items'
+import type { ReviewOptions } from '#policies/review/close-namespaces'
+import { objectNotes } from '#policies/review/review-notes'
+import { entriesOutside } from '#sources/policies/compare-clusters'
+import { clustersOf } from '#sources/policies/find-clusters'
+import { type GroupedRepository, namespacesOfRepository } from '#sources/policies/group-pieces'
+import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
+import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
+import { join, relative, resolve } from '#system/paths'
+import type { openFlowSource } from '../input/flow-source'
+import { candidatesIn, queryEach, rejectDisagreement } from './judge-candidates'
+import { gapsOfBase, withPossibleDeletions } from './repairing-change'
+import { changedInputs, changedSettings, changedTemplateFiles, unjudgedChanges } from './unjudged-changes'
+
+export type ChangeSetting = {
+  readonly base: string
+  readonly directory: string
+  readonly namespace: string | undefined
+  /** Repeats the review without its base and its decisions. */
+  readonly command: string
+  readonly choices: Choices
+  readonly isUnrecorded: boolean
+  readonly context: Context
+  readonly reading: OpenOptions
+  readonly openRecord: () => Promise<{
+    readonly source: Awaited<ReturnType<typeof openFlowSource>>
+    readonly request: ReviewOptions
+  }>
+}
+
+export type OpenedChange = {
+  readonly trees: TreePair
+  readonly stores: readonly [base: PolicyStore, head: PolicyStore]
+}
+
+/** `warnings` are the problems of the record. */
+export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command'> & {
+  readonly review: ChangeReview
+  readonly warnings: readonly Finding[]
+  readonly written: readonly string[]
+}
+
+export async function openChange(setting: ChangeSetting): Promise<OpenedChange> {
+  const trees = await pairTrees(setting.base, setting.directory)
+  return { trees, stores: await openSides(trees, setting) }
+}
+
+/** `judgedApart` has the directories of the clusters with a review of their own, relative to the repository. */
+export async function judgeChange(
+  setting: ChangeSetting,
+  { trees, stores }: OpenedChange,
+  judgedApart: readonly string[] = [],
+): Promise<JudgedChange> {
+  const { context, namespace, isUnrecorded, directory, command } = setting
+  const place = { directory, command, base: setting.base }
+  const [base, head] = stores
+  const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
+    const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
+    const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))
+    const all = [...new Set([...running, ...written])].sort()
+    if (namespace === undefined) return all
+    return all.includes(namespace) ? [namespace] : []
+  }
+  const errors = new Set<string>()
+  const differences = new Map<string, Difference>()
+  const compare = (names: readonly string[], candidate: number): Difference =>
+    getOrAdd(differences, `${candidate} ${names}`, () => {
+      const before = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
+      const after = sideOf(filesOf(head, candidate), names)
+      const gaps = gapsOfBase(before, after, context.cluster)
+      const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
+      if (gaps.length > 0) errors.add(`it does not render ${joinWithLimit(unrendered, 5)}`)
+      return compareSides(before, withPossibleDeletions(after, before, gaps, context.cluster))
+    })
+  const compareEach = (names: readonly string[]): readonly Difference[] =>
+    candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
+  const ofTemplates = await changedTemplateFiles(base.repository, head.repository)
+  const leftOutIn = (names: readonly string[]): readonly Finding[] =>
+    unjudgedChanges(without(base, judgedApart), without(head, judgedApart), compareEach(names), namespace)
+  const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
+    ...(errors.size > 0 ? [] : leftOutIn(names)),
+    ...ofTemplates,
+    ...changedSettings(trees),
+    ...changedInputs(base.repository, head.repository),
+  ]
+  // Without a record, nothing shows that a change which was left out is for another cluster.
+  const statusOf = ({ status }: ChangeReview, names: readonly string[]): ChangeReview['status'] =>
+    status === 'ready' && isUnrecorded && leftOutIn(names).length + ofTemplates.length > 0 ? 'unknown' : status
+  const ofObjects = directoryOfCluster(context.cluster)
+  const listed = context.hasObjects ? namesIn(ofObjects) : []
+  if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)
+    return {
+      ...place,
+      review: {
+        ...noChange,
+        status: statusOf(noChange, listed),
+        ...(isUnrecorded && { isUnrecorded }),
+        findings: [...(isUnrecorded ? objectNotes(context) : []), ...unjudgedIn(listed)],
+      },
+      warnings: [],
+      written: [],
+    }
+
+  const { source, request } = await setting.openRecord()
+  const known = joinDirectories(ofObjects, source.directory)
+  const names = namesIn(known)
+  if (names.length === 0)
+    throw badArgument(
+      `neither the files nor the cluster have ${namespace === undefined ? 'a namespace' : `the namespace ${namespace}`}`,
+    )
+  const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
+  const candidates = candidatesIn(stores, names)
+  const query = queryEach(candidates, (candidate) => {
+    const difference = compare(names, candidate)
+    return queryChange(
+      context,
+      difference,
+      {
+        ...request,
+        ...setting.choices,
+        namespace,
+        isBaseUnknown: errors.size > 0 && !hasApplied,
+      },
+      known,
+    )
+  })
+  const ofFlows = await source.read(query.add)
+  const reviews = query.finish(ofFlows)
+  rejectDisagreement(
+    candidates,
+    reviews.map((one) => one.result.items.map(({ id }) => id)),
+  )
+  const [{ edited }] = reviews
+  const { result } = reviews.find((one) => one.result.policies.length > 0) ?? reviews[0]
+  if (edited !== undefined) await head.write(edited)
+  const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisions.path))]
+  const consequence = hasApplied
+    ? 'the change is compared with the applied policies'
+    : 'a deleted policy is not noticed unless --context or --from supplies the applied policies'
+  const ofBase = [...errors].map((error) =>
+    reviewFinding('review.not-read', {
+      message: `the base is incomplete, so ${consequence}: ${error}`,
+    }),
+  )
+  const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
+  const findings = [...ofBase, ...result.findings, ...unjudgedIn(names)]
+  return { ...place, review: { ...result, status: statusOf(result, names), findings }, warnings, written }
+}
+
+function without({ repository }: PolicyStore, clusterNames: readonly string[]): GroupedRepository {
+  const clusters = clustersOf(repository).filter(({ directory }) =>
+    clusterNames.includes(relative(repository.root, directory)),
+  )
+  return { ...repository, entryPoints: entriesOutside(repository, clusters) }
+}
+
+async function openSides(
+  trees: TreePair,
+  { directory, reading, namespace }: ChangeSetting,
+): Promise<readonly [PolicyStore, PolicyStore]> {
+  // The head has most files of the base.
+  const common = { ...reading, parse: createPolicyParser(() => true), baseSettings: trees.baseSettings }
+  const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
+    pathsInBase(paths, trees.base, trees.head)
+  const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
+  const before = await openPolicies(trees.base.directory, ofBase, namespace)
+  const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
+  // Once they are merged, invalid settings would stop every review.
+  if (trees.baseSettings !== undefined)
+    await openPolicies(
+      directory,
+      { ...common, tree: trees.head, baseSettings: undefined, download: undefined },
+      namespace,
+    )
+  return [before, after]
+}
+
+/** The author of a change cannot repair its base, so an unreadable file there is tolerated like an invalid one. */
+function filesOfBase(base: PolicyStore, candidate: number): SideFiles {
+  const files = filesOf(base, candidate)
+  const inputOf: SideFiles['inputOf'] = (namespace) => {
+    try {
+      return files.inputOf(namespace)
+    } catch (error) {
+      throw error instanceof Failure && error.code === 'input.unreadable' ? badRequest(error.message) : error
+    }
+  }
+  return { ...files, inputOf }
+}
+
+function filesOf({ candidateOf, repository: { root, textOf } }: PolicyStore, candidate: number): SideFiles {
+  return {
+    inputOf: (namespace) => candidateOf(namespace, candidate),
+    prefixes: [join(resolve(root), '/'), join(root, '/')],
+    textOf: (path) => textOf(join(root, path)),
+  }
+}

@@ -1,0 +1,98 @@
+/** Drafts the Application or Flux Kustomization for a directory of policies that nothing deploys yet. */
+
+import { stringify } from 'yaml'
+import { recordOf } from '#base/json'
+import type { DeployerDraft } from '#policies/review/apply-plan'
+import { basename, dirname, join, relative } from '#system/paths'
+import { isWithin } from '../repository/boundary'
+import type { GitOpsTarget } from '../repository/targets'
+import type { RepositoryCluster } from './find-clusters'
+import { type GroupedRepository, holds, type NamespaceScope } from './group-pieces'
+import { lineageOf } from './lineage'
+import type { Piece } from './trace-policies'
+
+type UndeployedDirectory = {
+  readonly directory: string
+  readonly cluster: RepositoryCluster | undefined
+  /** Everything that the repository deploys to this cluster. */
+  readonly pieces: readonly Piece[]
+}
+
+/** The draft copies the source and the destination of the cluster's other deployers. Without any, there is no draft. */
+export function draftDeployer(
+  repository: GroupedRepository,
+  { directory, cluster, pieces }: UndeployedDirectory,
+  scope: NamespaceScope,
+): DeployerDraft | undefined {
+  const { root, layout } = repository
+  const near = pieces.filter((piece) => holds(repository, piece, scope)).flatMap((piece) => lineageOf(pieces, piece))
+  // The root of a cluster comes first among its pieces, and is the least typical.
+  const deployers = [...near, ...pieces.toReversed()].filter(
+    ({ by }) => by?.isFluxKustomization || by?.owner.startsWith('Application '),
+  )
+  const local = deployers.find(({ by, objects }) => by?.path !== undefined && objects.length > 0)
+  if (local?.by === undefined) return undefined
+  const model = local.by
+  const [, modelName = ''] = model.owner.split(' ')
+  // One Argo CD can have the Applications of several clusters.
+  const words = [scope.namespace, 'policies', ...(cluster ? [basename(cluster.directory)] : [])]
+  const name = words
+    .join('-')
+    .toLowerCase()
+    .replaceAll(/[^a-z\d]+/g, '-')
+    .slice(0, 63)
+    .replace(/-$/, '')
+  const metadata = { name, namespace: modelName.includes('/') ? dirname(modelName) : undefined }
+  const path = relative(root, directory)
+  const nearest = deployers.find(({ by }) => !by?.isFluxKustomization)?.by ?? model
+  const { apiVersion, kind, spec } = model.isFluxKustomization
+    ? kustomizationOf(model, path)
+    : applicationOf(model, nearest, path, scope.namespace)
+  const beside = dirname(local.definedIn ?? directory)
+  const folder = cluster === undefined || isWithin(cluster.directory, beside) ? beside : cluster.directory
+  const kustomization = layout?.fileAt(folder)
+  // An ApplicationSet or a chart can generate the other Applications.
+  const isFolderDeployed = local.definedIn !== undefined && !local.definedIn.includes('/templates/')
+  return {
+    kind,
+    text: stringify({ apiVersion, kind, metadata, spec }, { lineWidth: 0 }),
+    ...(isFolderDeployed && { file: join(folder, `${scope.namespace}-policies.yaml`) }),
+    ...(isFolderDeployed && kustomization !== undefined && { kustomization }),
+  }
+}
+
+type DeployerParts = Pick<DeployerDraft, 'kind'> & { readonly apiVersion: string; readonly spec: unknown }
+
+function kustomizationOf({ definition }: GitOpsTarget, path: string): DeployerParts {
+  const { interval = '10m', sourceRef, serviceAccountName, kubeConfig } = recordOf(definition)
+  return {
+    apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+    kind: 'Kustomization',
+    spec: { interval, path: `./${path}`, prune: true, sourceRef, serviceAccountName, kubeConfig },
+  }
+}
+
+/** `local` has its source in this repository. `nearest` deploys the namespace, so its project may do that. */
+function applicationOf(local: GitOpsTarget, nearest: GitOpsTarget, path: string, namespace: string): DeployerParts {
+  const { repoURL, targetRevision } = recordOf(local.definition)
+  const { project, destination, automated } = recordOf(nearest.application)
+  return {
+    apiVersion: 'argoproj.io/v1alpha1',
+    kind: 'Application',
+    spec: {
+      project,
+      source: { repoURL: typeof repoURL === 'string' ? withoutCredentials(repoURL) : undefined, targetRevision, path },
+      destination: { ...recordOf(destination), namespace },
+      // Without pruning, a deleted policy would stay open.
+      syncPolicy: automated ? { automated: { ...recordOf(automated), prune: true } } : undefined,
+    },
+  }
+}
+
+/** The user of an SSH address is part of that address, and is not a secret. */
+function withoutCredentials(url: string): string {
+  return url
+    .replace(/^(https?:\/\/)[^/]*@/i, '$1')
+    .replace(/^(\w+:\/\/[^/:@]*):[^/]*@/, '$1@')
+    .replace(/\?.*/, '')
+}

@@ -1,0 +1,214 @@
+/** `policy review` and the other commands in a repository that deploys two clusters. */
+import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { load } from 'js-yaml'
+import { describe, expect, test } from 'vitest'
+import { checkRepository } from '../../src/sources/repository/check-repository'
+import { pageWithChart, playPage } from '../docs/play-page'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+import { clusterNames, layouts, recordOf, twoClusters } from './two-clusters'
+
+const openEgress = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: debug, namespace: mail}
+spec: {podSelector: {}, policyTypes: [Egress], egress: [{}]}
+`
+
+async function closedProduction(layout?: string) {
+  const company = twoClusters(layout)
+  await company.close('production')
+  company.commit()
+  return company
+}
+
+describeLab('a repository with two clusters', () => {
+  useRenderTools()
+
+  test('the examples of the guide match the output of their commands', async () => {
+    const text = readFileSync(pageWithChart, 'utf8')
+    const played = await playPage(text)
+    if (process.env.PORTOLAN_UPDATE_CASES === '1') writeFileSync(pageWithChart, played)
+    else expect(played).toBe(text)
+  })
+
+  test.each(Object.keys(layouts))('%s: both clusters close, and neither changes the other', async (layout) => {
+    const { close, daily, review, run } = twoClusters(layout)
+    expect(await close('staging')).toMatchObject({
+      err: '',
+      status: 'ready',
+      apply: { enforce: [], endTrial: expect.any(String) },
+    })
+    const change = await review(`./repo --base ./base ${recordOf('staging')}`)
+    expect(change).toMatchObject({ code: 0, clusters: [{ change: 'none' }, { change: 'edited', status: 'ready' }] })
+    expect(change.summary.closed).toHaveLength(3)
+
+    const staging = await daily('staging')
+    expect(await close('production')).toMatchObject({ err: '', status: 'ready' })
+    expect(await daily('staging')).toEqual(staging)
+    for (const cluster of clusterNames) {
+      const { status, namespaces } = await daily(cluster)
+      expect([status, namespaces.flatMap(({ deployment }) => deployment.separate ?? [])]).toEqual(['ready', []])
+      // Only staging calls this mail server.
+      const client = `${layout.startsWith('Flux') ? `mail-${cluster}` : 'mail'}/deploy/sender`
+      const { code } = await run(`policy eval ${client} 10.70.0.5:25 --from ./repo/clusters/${cluster}`)
+      expect(code).toBe(cluster === 'staging' ? 0 : 1)
+    }
+  })
+
+  describe('the rules for the namespace of a chart', () => {
+    test('stay with their cluster before anything deploys them', async () => {
+      const { close, daily } = twoClusters()
+      const production = await daily('production', '--start', 'all')
+      const { deployers } = await close('staging', { savesDeployers: false })
+      expect(await daily('production', '--start', 'all')).toEqual(production)
+      expect((await daily('staging')).status).toBe('ready')
+      expect(load(deployers[0].text).spec).toEqual({
+        project: 'default',
+        source: {
+          repoURL: 'https://git.example.com/museum/deploy.git',
+          targetRevision: 'main',
+          path: 'clusters/staging/portolan-policies/mail',
+        },
+        destination: { server: 'https://kubernetes.default.svc', namespace: 'mail' },
+        syncPolicy: { automated: { prune: true, selfHeal: true } },
+      })
+    })
+
+    test('get a Flux Kustomization if the kustomization of the cluster would move them', async () => {
+      const { close, daily, read, write } = twoClusters('Flux with suffixes and a kustomization')
+      const file = 'repo/clusters/staging/kustomization.yaml'
+      write(file, `namespace: flux-system\n${read(file).replace('  - namespaces.yaml\n', '')}`)
+      expect((await close('staging')).deployers).toMatchObject([
+        { kind: 'Kustomization', kustomization: expect.stringContaining(file) },
+      ])
+      write(file, `${read(file)}  - mail-staging-policies.yaml\n`)
+      const { status, namespaces } = await daily('staging')
+      expect([status, namespaces.flatMap(({ deployment }) => deployment.separate ?? [])]).toEqual(['ready', []])
+    })
+
+    test('count at the root of the repository, where a review of one cluster adds none', async () => {
+      const { close, daily, path, has } = twoClusters()
+      await close('staging', { savesDeployers: false })
+      renameSync(path('repo/clusters/staging/portolan-policies'), path('repo/portolan-policies'))
+      const production = await daily('production')
+      expect((await daily('staging')).status).toBe('ready')
+      expect(await daily('staging', '--allow', 'mail/sender -> 10.70.0.9:25')).toMatchObject({
+        err: '',
+        status: 'ready',
+      })
+      expect(has('repo/clusters/staging/portolan-policies/mail')).toBe(true)
+      expect((await daily('staging')).status).toBe('ready')
+      expect(await daily('production')).toEqual(production)
+    })
+  })
+
+  test('the trial of the printed steps covers every started namespace', async () => {
+    const { close, run } = twoClusters()
+    const { watch } = (await close('staging')).apply
+    const { out } = await run(`${/^portolan (.*) \|/.exec(watch[0])?.[1]} --from ./staging.yaml -o json`)
+    const namespaces = JSON.parse(out).items.map(({ metadata }) => metadata.namespace)
+    expect(new Set(namespaces)).toEqual(new Set(['front', 'mail', 'tickets']))
+  })
+
+  test('the removal of an open rule in a base is not offered, and the advice names the whole rule', async () => {
+    const { daily } = twoClusters()
+    const { id, choices } = (await daily('staging', '--start', 'all')).items.find(({ code }) => code === 'rule-open')
+    expect(choices.map(({ verb }) => verb)).toEqual(['allow'])
+    expect((await daily('staging', '--start', 'all', '--remove', id)).err).toContain('the whole rule spec.ingress[0] ')
+  })
+
+  describe('the directory of a cluster', () => {
+    const directory = './repo/clusters/production'
+
+    test('is the same for every command, while an overlay of the other is broken', async () => {
+      const { review, run, daily, write, path } = await closedProduction()
+      write('repo/apps/tickets/overlays/staging/kustomization.yaml', 'resources: [../../base, absent.yaml]\n')
+      expect((await run(`policy review ${directory}`)).out).toContain('3 of 3 namespaces')
+      expect(await review(`${directory} --base ./base/clusters/production`)).toMatchObject({ code: 0, findings: [] })
+      expect((await daily('production')).status).toBe('ready')
+      const evaluation = `policy eval front/deploy/kiosk 9.9.9.9:443 --from ./production.yaml --from ${directory}`
+      expect((await run(evaluation)).code).toBe(1)
+      expect(await run(`check ${directory}`)).toMatchObject({ code: 0, out: expect.stringContaining('4 workloads') })
+      expect((await run(`check ${directory} --base ./base/clusters/production`)).code).toBe(0)
+      expect(JSON.stringify(await checkRepository(path(directory)))).not.toMatch(/staging|not in the repository/)
+    })
+
+    test('stores a guarantee, which holds there and for its overlays, and not in the other cluster', async () => {
+      const { review, daily, read } = await closedProduction()
+      expect(await daily('production', '--deny', '* -> tickets/db:22')).toMatchObject({ code: 0, status: 'ready' })
+      expect(read('repo/clusters/production/portolan-decisions.txt')).toContain('tickets/db:22')
+      const overlay = await review(`./repo/apps/tickets/overlays/production -n tickets ${recordOf('production')}`)
+      expect(overlay.summary.patterns.guarantees).toHaveLength(1)
+      expect((await daily('staging')).summary.patterns.guarantees).toEqual([])
+    })
+
+    test('gives policy eval the guarantees of its bases', async () => {
+      const { run, write } = await closedProduction()
+      write('repo/apps/front/base/portolan-decisions.txt', 'deny front/kiosk -> 9.9.9.9\n')
+      for (const from of [directory, './repo/apps/front/overlays/production'])
+        expect((await run(`policy eval front/deploy/kiosk 9.9.9.9:443 --from ${from}`)).out).toMatch(/on purpose/i)
+    })
+  })
+
+  describe('the root', () => {
+    test('has a first look with a command for each cluster, and the worst status', async () => {
+      const { review, run, write } = twoClusters()
+      write('repo/clusters/staging/portolan-decisions.txt', 'deny front/* -> tickets/db:5432\n')
+      const { code, clusters } = await review('./repo')
+      const codes: number[] = []
+      for (const { command } of clusters) codes.push((await run(command.replace('portolan ', ''))).code)
+      expect([code, codes]).toEqual([1, [3, 1]])
+    })
+
+    test.each([
+      ['without a record', '', 'none'],
+      ['with the record of the other', ` ${recordOf('staging')}`, 'covered'],
+    ])('fails a change that opens one cluster, %s', async (_, input, record) => {
+      const { review, write } = await closedProduction('Argo CD with other names in each cluster')
+      write('repo/clusters/production/portolan-policies/mail/debug.yaml', openEgress)
+      expect(await review(`./repo --base ./base${input}`)).toMatchObject({
+        code: 1,
+        clusters: [
+          { change: 'edited', status: 'not-ready', record: 'none' },
+          { change: 'none', record },
+        ],
+      })
+    })
+
+    test('does not take a namespace that only the files of one cluster have as a sign of that cluster', async () => {
+      const { review, write, commit } = twoClusters()
+      write('repo/clusters/staging/system.yaml', openEgress.replace('mail', 'kube-system'))
+      commit()
+      write('repo/clusters/production/debug.yaml', openEgress)
+      const { clusters } = await review(`./repo --base ./base ${recordOf('production')}`)
+      expect(clusters.map(({ record }) => record)).toEqual(['possible', 'possible'])
+    })
+
+    test('reports a change to a base for both clusters', async () => {
+      const { run, read, write } = twoClusters()
+      const file = 'repo/apps/tickets/base/networkpolicy.yaml'
+      write(file, read(file).replace('5432', '5433'))
+      const { code, out } = await run(`policy review ./repo --base ./base ${recordOf('staging')}`)
+      expect([code, out.replaceAll(/\s+/g, ' ')]).toEqual([
+        1,
+        expect.stringMatching(/production is NOT READY.*staging is NOT READY.*equally/),
+      ])
+      const piped = await run('policy review ./repo --base ./base --from ./staging.yaml --flows -')
+      expect(piped).toMatchObject({ code: 2, err: expect.stringContaining('only once') })
+    })
+
+    test('is not affected by a broken overlay that nothing deploys', async () => {
+      const { run, write } = twoClusters()
+      write('repo/apps/tickets/overlays/dev/kustomization.yaml', 'resources: [../../base, absent.yaml]\n')
+      expect((await run('policy eval tickets/deploy/api tickets/svc/db --from ./repo')).code).toBe(0)
+    })
+
+    test('names a cluster that the change adds', async () => {
+      const { review, path } = twoClusters()
+      for (const name of ['clusters/staging', 'bootstrap/staging.yaml'])
+        rmSync(path(`base/${name}`), { recursive: true })
+      const { err, clusters } = await review(`./repo --base ./base ${recordOf('production')}`)
+      expect([err, clusters]).toMatchObject(['', [{ record: 'covered' }, { change: 'added' }]])
+    })
+  })
+})
