@@ -27,6 +27,11 @@ export const reviewFindings = {
     meaning: 'A file has nearly the name of the decisions file, and is not read.',
     fix: 'Rename it to portolan-decisions.txt, or move its lines there.',
   },
+  'review.owner-label-unused': {
+    severity: 'warning',
+    meaning: 'No workload or namespace has the label that ownerLabel names, so each namespace is its own owner.',
+    fix: 'Correct ownerLabel in .portolan.yaml, or add the label.',
+  },
   'review.objects-incomplete': {
     severity: 'warning',
     meaning: 'You may not read some or all of the cluster’s objects, or the broker’s copy of them is old.',

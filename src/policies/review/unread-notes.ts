@@ -1,4 +1,4 @@
-/** What the review says about the sources that it has not read. */
+/** What the review says about the sources that it has not read, and about a setting that has no effect. */
 
 import { type Finding, printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
@@ -8,12 +8,14 @@ import { type Assessed, hasDefaultDeny, ownDirections } from '#policies/assessme
 import { decisionsFile } from '#policies/decisions/decisions'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { allowingRules } from '#policies/items/rule-parts'
+import type { TeamSources } from '#policies/items/teams'
 import { needTitle } from '#policies/needs/need'
 import { directions } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
+import { ownerLabelNote } from './owner-label-note'
 
 export function unreadNotes(
-  assessed: NamespacePolicies & NamespaceFiles & Pick<Assessed, 'needs' | 'verdictOf'>,
+  assessed: NamespacePolicies & NamespaceFiles & TeamSources & Pick<Assessed, 'needs' | 'verdictOf'>,
 ): readonly Finding[] {
   const {
     unread: sources = [],
@@ -45,6 +47,7 @@ export function unreadNotes(
         message: `${path} is not read, so its decisions do not apply; name it ${decisionsFile}`,
       }),
     ),
+    ...ownerLabelNote(assessed),
     ...messages.flatMap((message) => (message ? reviewFinding('review.not-read', { message }) : [])),
   ]
 }

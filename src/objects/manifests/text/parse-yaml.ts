@@ -191,6 +191,14 @@ function hasTooManyValues(text: string): boolean {
 }
 
 function explain(document: YamlDocument, error: unknown): YamlProblem {
+  const conflict = document.text.search(/^(?:<{7}|>{7})(?:\s|$)/m)
+  if (conflict >= 0)
+    return {
+      line: document.line + document.text.slice(0, conflict).split('\n').length - 1,
+      text: document.text,
+      reason: 'it has an unresolved merge conflict',
+      hint: 'resolve the conflict, and delete its marker lines',
+    }
   const mark = error instanceof YAMLException ? error.mark : undefined
   const line = mark === undefined ? document.contentLine : document.line + mark.line
   const text = mark === undefined ? '' : lineAt(document.text, mark.position)
