@@ -1,7 +1,9 @@
 /** Reads a directory of policy files, and writes files to it, all or none. */
 
 import {
+  accessSync,
   chmodSync,
+  constants,
   existsSync,
   lstatSync,
   readdirSync,
@@ -145,6 +147,26 @@ function isRunning(pid: number): boolean {
   }
 }
 
+/** Throws if the permissions show that `writeFiles` would fail for one of these paths. */
+export function rejectReadOnly(paths: Iterable<string>): void {
+  for (const path of paths) {
+    const exists = existsSync(path)
+    if (exists && isReadOnlyFile(path)) throw badArgument(`${path} is read-only; make it writable`)
+    let parent = dirname(exists ? resolveLinks(path) : path)
+    while (!existsSync(parent) && dirname(parent) !== parent) parent = dirname(parent)
+    if (!statSync(parent).isDirectory()) throw badArgument(`${path} cannot be written, because ${parent} is a file`)
+    try {
+      accessSync(parent, constants.W_OK)
+    } catch (error) {
+      throw badArgument(`${path} cannot be written: ${errorMessageOf(error)}`)
+    }
+  }
+}
+
+function isReadOnlyFile(path: string): boolean {
+  return (statSync(path).mode & 0o222) === 0
+}
+
 /** Keeps the mode of a file, and writes through a symbolic link. A file with the text `deletedFile` is deleted last. */
 export function writeFiles(directory: string, files: ReadonlyMap<string, string>): void {
   if (files.size === 0) return
@@ -156,7 +178,7 @@ export function writeFiles(directory: string, files: ReadonlyMap<string, string>
       const path = exists ? resolveLinks(join(directory, name)) : join(directory, name)
       const temporary = join(dirname(path), `.${basename(path).slice(0, 200)}.${process.pid}.part`)
       plans.push({ path, temporary, old: exists ? readFileSync(path) : undefined })
-      if (exists && (statSync(path).mode & 0o222) === 0) throw new RangeError(`${name} is read-only`)
+      if (exists && isReadOnlyFile(path)) throw new RangeError(`${name} is read-only`)
       makeDirectories(dirname(path))
       writeFileSync(temporary, text)
       if (exists) chmodSync(temporary, statSync(path).mode)

@@ -57,6 +57,8 @@ const savedAnswers = Type.Array(
     title: Type.String(),
     text: Type.String(),
     step: Type.Optional(Type.String()),
+    savedAt: Type.Optional(nullableText('Null if the time is unknown')),
+    scope: Type.Optional(Type.String()),
   }),
 )
 
@@ -223,6 +225,7 @@ const Screen = Type.Object({
   }),
   workloads: texts,
   changedFiles: Type.Integer(),
+  writeProblem: Type.Optional(Type.String({ description: 'Why the files of a checkout cannot be written' })),
 })
 
 export const ReviewScreenRecord = Type.Object({

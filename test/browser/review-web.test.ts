@@ -1,7 +1,7 @@
 /** `policy review --web` in Chromium, for a small untidy company with five intrusions. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,7 +28,7 @@ afterAll(() => {
 
 async function serve(directory: string, ...words: string[]) {
   const isPiped = !words.includes('--flows')
-  const input = ['--from', objects, ...(isPiped ? ['--flows', '-'] : [])]
+  const input = [...(words.includes('--from') ? [] : ['--from', objects]), ...(isPiped ? ['--flows', '-'] : [])]
   const child = spawn(process.execPath, ['bin/portolan.js', 'policy', 'review', directory, '--web', ...input, ...words])
   const closed = once(child, 'close')
   const stop = async () => {
@@ -203,6 +203,79 @@ test('answers belong to the directory, and pass between the browser and the term
   await button(other, 'Discard them').click()
   await progress(other).toMatch(/^0 answered/)
   await progress((await open(second.review)).page).toMatch(/^0 answered/)
+})
+
+const shop = ['-n', 'shop', '--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
+const savedAnswers = (page: Page) => page.getByRole('region', { name: 'Saved answers' })
+
+test('saved answers are listed with their date, and each one that the files contradict is asked again', async () => {
+  const directory = newDirectory()
+  const first = await serve(directory, ...shop)
+  const before = (await open(first.review)).page
+  await Promise.all([before.waitForResponse(/answers\/change$/), answer(before, /^Block/).click()])
+  await first.stop()
+  const pulled = ['--allow', 'febf6d34', '--ask', '548c4bc7', '--allow', 'usual']
+  await runWords(['policy', 'review', directory, ...shop, ...pulled])
+
+  const { review } = await serve(directory, ...shop)
+  const { page } = await open(review)
+  await textOf(savedAnswers(page)).toMatch(/\d{4}-\d\d-\d\d\s+shop\/web → shop\/db:5432\s+Your answer: Block/)
+  expect(await allViolations(page)).toEqual([])
+  await button(page, 'Continue').click()
+  const question = page.getByRole('region', { name: 'Contradicted answer' })
+  await textOf(question).toMatch(/shop\/db:5432.*The files now allow it\./s)
+  await button(page, 'Use my answer').click()
+  await textOf(question).toMatch(/files\.example\.net.*until its owner answers/s)
+  await button(page, 'Keep the files as they are').click()
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
+  const lines = readTree(directory)['portolan-decisions.txt'].match(/^(deny|wait) \w+/gm)
+  expect(lines.sort()).toEqual(['deny febf6d34', 'wait 548c4bc7'])
+  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
+})
+
+test('the answers that 0.9.0 kept in the browser are resumed, unless they allow an address', async () => {
+  const directory = newDirectory()
+  const { url, review } = await serve(directory, ...shop)
+  // The digests are those that 0.9.0 computes for this input.
+  const decisions = [
+    ['deny', 'febf6d34', 'ec474f23c9a9'],
+    ['allow', '548c4bc7', '51e4d138f73d'],
+    ['allow', 'usual', '6becbc897d9a'],
+  ].map(([verb, id, digest]) => ({ verb, id, saw: { id, digest }, round: 0, title: id, text: verb }))
+  const keyOf = (path: string) => `portolan-cluster-review:${path} portolan policy review ${path} ${shop.join(' ')}`
+  const value = JSON.stringify({ decisions, checkedRounds: 0, skipped: [], refused: [], generation: 0 })
+  const localStorage = [directory, `${directory} 2`].map((path) => ({ name: keyOf(path), value }))
+  const { page } = await open(review, {
+    storageState: { cookies: [], origins: [{ origin: url.origin, localStorage }] },
+  })
+  await textOf(savedAnswers(page)).toMatch(/3 decisions.*Undated/s)
+  expect(await page.evaluate('Object.keys(localStorage).filter((key) => key.includes("review:"))')).toEqual([
+    keyOf(`${directory} 2`),
+  ])
+  await button(page, 'Continue').click()
+  await textOf(page.locator('.notice.info')).toContain('1 saved decision was not resumed')
+  await answerAll(page)
+  await button(page, 'Write files').click()
+  await textOf(summary(page)).toMatch(/^READY.*Wrote/s)
+  expect(readTree(directory)['portolan-decisions.txt']).toMatch(/^deny febf6d34/m)
+  await textOf(summary((await open(review)).page)).toMatch(/^READY.*No file changes/s)
+})
+
+test('files that cannot be written are not READY until that is repaired', async () => {
+  const directory = newDirectory()
+  const decisions = join(directory, 'portolan-decisions.txt')
+  mkdirSync(directory)
+  writeFileSync(decisions, '', { mode: 0o444 })
+  const { page } = await open((await serve(directory, ...shop)).review)
+  await answerAll(page)
+  await textOf(summary(page)).toMatch(
+    /^NOT READY The files .* cannot be written.*portolan-decisions\.txt is read-only/s,
+  )
+  expect(await summary(page).textContent()).not.toContain('kubectl')
+  chmodSync(decisions, 0o644)
+  await button(summary(page).locator('.notice.bad'), 'Read again').click()
+  await textOf(summary(page)).toMatch(/^READY/)
 })
 
 test('an answer that cannot be saved is reported, and is saved with the next one', async () => {

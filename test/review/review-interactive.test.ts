@@ -1,5 +1,15 @@
 /** `policy review -i` with typed lines. test/package/interactive.test.ts runs it in a real terminal. */
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
@@ -20,11 +30,11 @@ beforeEach(() => {
 })
 
 /** A function among the lines runs while the review waits for the next one. */
-function type(words: readonly string[], ...lines: (string | (() => void))[]) {
+function type(words: readonly string[], ...lines: (string | (() => unknown))[]) {
   const stdin = (async function* () {
     for (const line of lines)
       if (typeof line === 'string') yield new TextEncoder().encode(`${line}\n`)
-      else line()
+      else await line()
   })()
   return runWords(['policy', 'review', ...words, '-i'], {
     stdin,
@@ -132,9 +142,7 @@ test.each([
   [['n', 'o', 'a', ''], '--ask'],
 ])('after an interruption, %j continues or discards the answers', async (keys, flag) => {
   const directory = newDirectory()
-  await type([directory, ...record], 'b', () => {
-    throw new Error('the terminal was closed')
-  })
+  await type([directory, ...record], 'b', hangUp)
   expect(existsSync(directory)).toBe(false)
   expect((await type([directory, ...record], ...keys)).out).toContain(`${flag} febf6d34 ${flag} 548c4bc7 --allow usual`)
 })
@@ -143,4 +151,100 @@ test('answers that cannot be saved are printed at once', async () => {
   writeFileSync(process.env.XDG_STATE_HOME, '')
   const { out } = await type([newDirectory(), ...record], 'b', 'q')
   expect(out).toMatch(/Not saved .*--deny febf6d34.*2 of 2/s)
+})
+
+function hangUp(): never {
+  throw new Error('the terminal was closed')
+}
+
+const pull = (directory: string, flags: string) =>
+  runWords(['policy', 'review', directory, ...record, ...flags.split(' ')])
+
+function answersFile(): string {
+  const directory = join(process.env.XDG_STATE_HOME, 'portolan/answers')
+  return join(directory, readdirSync(directory)[0])
+}
+
+const readSaved = () => JSON.parse(readFileSync(answersFile(), 'utf8')).answers
+const savedFlags = () => readSaved().map(({ verb, id }) => `--${verb} ${id}`)
+
+test('lists the saved answers with their date, and the end of the input writes none of them', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', 'a', hangUp)
+  const day = readSaved()[0].savedAt.slice(0, 10)
+  const { out } = await type([directory, ...record])
+  expect(out).toMatch(new RegExp(`^${day}  shop/web → shop/db:5432\n +Your answer  Block.*Enter continues`, 'ms'))
+  expect(existsSync(directory)).toBe(false)
+  expect(savedFlags()).toEqual(['--deny febf6d34', '--deny 548c4bc7', '--allow usual'])
+})
+
+test('resumes the answers of 0.10.0, which keep the date of their file', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', hangUp)
+  cpSync('test/recordings/0.10.0/answers.json', answersFile())
+  utimesSync(answersFile(), new Date('2026-12-20'), new Date('2026-12-20'))
+  await type([directory, ...record], '', 'a', hangUp)
+  const { code, out } = await type([directory, ...record], '')
+  expect(out).toMatch(/^2026-12-20 +shop\/web → shop\/db:5432.*--deny febf6d34 --deny 548c4bc7 --allow usual$/ms)
+  expect(code).toBe(0)
+})
+
+test.each([
+  ['--allow', 'allow it.', 'm', 1],
+  ['--allow', 'allow it.', 'f', 0],
+  ['--ask', 'allow it until its owner answers.', 'm', 1],
+])('asks again about a saved denial if a pull brings %s (%s), and follows %s', async (flag, effect, key, status) => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', hangUp)
+  await pull(directory, `${flag} febf6d34 --deny 548c4bc7 --allow usual`)
+  // Enter alone does not answer that question.
+  const { out } = await type([directory, ...record], '', '', key)
+  expect(out).toContain(`The files now ${effect}`)
+  expect(out).toMatch(/files\.example\.net:443\n.*\n.*The files already block it/)
+  const from = ['--from', 'samples/review/cluster.yaml', '--from', directory]
+  expect((await runWords(['policy', 'eval', 'shop/web', 'shop/db:5432', ...from])).code).toBe(status)
+  expect((await type([directory, ...record])).out).not.toContain('An earlier review')
+})
+
+test('a saved answer does not lift a denial that a pull brings', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'e', '1', 'a', hangUp)
+  await pull(directory, '--deny febf6d34 --deny 548c4bc7 --allow usual')
+  const before = filesIn(directory)
+  const { out } = await type([directory, ...record], '', 'm')
+  expect(out).toMatch(/The files now block it.*^Refused/ms)
+  expect(filesIn(directory)).toEqual(before)
+})
+
+test('names a saved answer whose question has changed, and asks it again', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 's', 'a', hangUp)
+  await pull(directory, '--deny cd313370')
+  const { out } = await type([directory, ...record], '', 'b', 'a', '')
+  expect(out).toMatch(/Its question has changed.*2 of 2: Usual/s)
+  expect((await type([directory, ...record])).out).not.toContain('An earlier review')
+})
+
+test('two reviews at once keep the answers of both', async () => {
+  const words = [newDirectory(), ...record]
+  await type(words, () => type(words, 'b', hangUp), 's', 'a', hangUp)
+  expect(savedFlags()).toEqual(['--deny febf6d34', '--deny 548c4bc7', '--allow usual'])
+})
+
+test('the review of another namespace keeps these answers, also that about the usual connections', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', 'a', hangUp)
+  const { out } = await type([directory, ...record.with(1, 'edge')], '', 't', 't', 't', '')
+  expect(out).toMatch(/It stays saved for -n shop.*^Same as .* --allow usual/ms)
+  expect(savedFlags()).toEqual(['--deny febf6d34', '--deny 548c4bc7', '--allow usual'])
+})
+
+test('does not say READY if the files cannot be written, and keeps the answers', async () => {
+  const directory = newDirectory()
+  mkdirSync(directory)
+  writeFileSync(join(directory, 'portolan-decisions.txt'), '', { mode: 0o444 })
+  const { code, out, err } = await type([directory, ...record], 'b', 'a', '')
+  expect({ code, err }).toMatchObject({ code: 2, err: expect.stringContaining('read-only') })
+  expect(out).not.toContain('READY')
+  expect(savedFlags()).toHaveLength(3)
 })

@@ -1,68 +1,74 @@
-/** Keeps the answers of `--web` in the store that `-i` uses. A page sends only its changes, so it erases none of another page. */
+/** Lets the pages of `--web` list, resume and change the answers in the store that `-i` uses. */
 
-import { groupBy } from '#base/group-by'
-import { QueryError } from '#diagnosis/context/query-error'
-import { looksLikePattern } from '#policies/patterns/parse-pattern'
-import { digestsOf, type SessionDecision, type SessionScope } from '#query/inbox/prove-session'
-import type { AnswerStore, SavedAnswer } from '#sources/policies/saved-answers'
+import {
+  fittingOf,
+  type JudgedAnswer,
+  judgeSavedAnswers,
+  outdatedOf,
+  type SavedAnswer,
+} from '#query/inbox/judge-saved-answers'
+import type { SessionDecision, SessionScope } from '#query/inbox/prove-session'
+import { type ListedAnswer, listSavedAnswers } from '#query/inbox/word-saved-answers'
+import { type AnswerStore, subjectOfAnswer } from '#sources/policies/saved-answers'
 import type { Inbox } from './open-inbox'
 
 /** Each function that changes the store returns the reason if it cannot. */
-export type AnswerKeeper = {
+export type AnswerKeeper = Pick<AnswerStore, 'change'> & {
   readonly count: () => number
-  readonly change: (added: readonly SavedAnswer[], removed: readonly SavedAnswer[]) => string | undefined
+  readonly list: (scope: SessionScope) => Promise<readonly ListedAnswer[]>
+  /** Adds the answers that a browser has kept for release 0.9.0, unless their items have newer ones. */
+  readonly adopt: (answers: readonly SavedAnswer[]) => string | undefined
   readonly discard: () => string | undefined
-  /** Drops every answer about the items of these decisions, once the files have them. */
+  /** Drops every answer about the items of these decisions, once the files have them, and those that were shown as outdated. */
   readonly settle: (written: readonly SessionDecision[]) => string | undefined
-  /** Returns the answers whose items are as the user saw them, and counts the others, which stay saved. */
-  readonly resume: (scope: SessionScope) => Promise<{ readonly answers: SavedAnswer[]; readonly leftOut: number }>
+  readonly resume: (scope: SessionScope) => Promise<ResumedAnswers>
+}
+
+/** The answers that do not fit stay saved. `unfit` lists them, and `leftOut` counts their decisions. */
+type ResumedAnswers = {
+  readonly answers: readonly SavedAnswer[]
+  readonly unfit: readonly ListedAnswer[]
+  readonly leftOut: number
 }
 
 export function createAnswerKeeper(store: AnswerStore, readInbox: () => Promise<Inbox>): AnswerKeeper {
+  let outdated: readonly SavedAnswer[] = []
+  const judge = async (scope: SessionScope): Promise<readonly JudgedAnswer[]> => {
+    const saved = store.read()
+    if (saved.length === 0) return []
+    const inbox = await readInbox()
+    return judgeSavedAnswers(saved, store.scope, (rounds) =>
+      inbox.review({ ...scope, rounds: rounds.map((round) => round.map(decisionOf)) }),
+    )
+  }
   return {
+    change: store.change,
     count: () => store.read().length,
-    change(added, removed) {
-      const keyOf = (answer: SavedAnswer): string => `${answer.round} ${subjectOf(answer)}`
-      const replaced = new Set([...added, ...removed].map(keyOf))
-      return store.save([...store.read().filter((answer) => !replaced.has(keyOf(answer))), ...added])
+    list: async (scope) => listSavedAnswers(await judge(scope)),
+    adopt(answers) {
+      const answered = new Set(store.read().map(subjectOfAnswer))
+      const added = answers.flatMap((one) => (answered.has(subjectOfAnswer(one)) ? [] : { ...one, savedAt: null }))
+      return store.change(added, [])
     },
-    discard: () => store.save([]),
+    discard: () => store.change([], store.read()),
     settle(written) {
-      const settled = new Set(written.map(subjectOf))
-      return store.save(store.read().filter((answer) => !settled.has(subjectOf(answer))))
+      const settled = new Set(written.map(subjectOfAnswer))
+      return store.change([], [...outdated, ...store.read().filter((answer) => settled.has(subjectOfAnswer(answer)))])
     },
     async resume(scope) {
-      const saved = store.read()
-      const answers = resumableOf(saved, await readInbox(), scope)
-      return { answers, leftOut: saved.length - answers.length }
+      const judged = await judge(scope)
+      const answers = fittingOf(judged)
+      const replaced = judged.flatMap(({ saved, fit }) => (fit.kind === 'fits' ? saved : []))
+      const unfit = judged.filter(({ fit }) => fit.kind !== 'fits')
+      // The page saves these answers again, and reports if that fails.
+      store.change(answers, replaced)
+      outdated = outdatedOf(judged)
+      return { answers, unfit: listSavedAnswers(unfit), leftOut: unfit.length }
     },
   }
 }
 
-/**
- * Returns the key of an answer: its pattern, or else the id of its item.
- * An item has one answer, and can have several patterns.
- */
-function subjectOf({ id, saw }: SessionDecision): string {
-  return saw === undefined || looksLikePattern(id) ? id : saw.id
-}
-
-function resumableOf(saved: readonly SavedAnswer[], inbox: Inbox, scope: SessionScope): SavedAnswer[] {
-  const taken: SavedAnswer[][] = []
-  const inOrder = saved.toSorted((a, b) => a.round - b.round)
-  for (const [round, answers] of groupBy(inOrder, (answer) => answer.round)) {
-    const rounds = taken.map((own) =>
-      own.map(({ verb, id, reason, except, saw }) => ({ verb, id, reason, except, saw })),
-    )
-    try {
-      const digests = digestsOf(inbox.review({ ...scope, rounds }))
-      const unchanged = answers.filter(({ saw }) => saw === undefined || digests.get(saw.id) === saw.digest)
-      if (unchanged.length > 0) taken.push(unchanged)
-    } catch (error) {
-      if (!(error instanceof QueryError)) throw error
-      // The page gets the same refusal, asks that question again, and then has the later rounds checked.
-      return [...taken.flat(), ...inOrder.filter((answer) => answer.round >= round)]
-    }
-  }
-  return taken.flat()
+/** Returns the fields that a page sends, so that its request finds this proof in the cache. */
+function decisionOf({ verb, id, reason, except, saw }: SavedAnswer): SessionDecision {
+  return { verb, id, reason, except, saw }
 }

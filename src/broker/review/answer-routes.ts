@@ -13,5 +13,9 @@ export function addAnswerRoutes(app: App, keeper: AnswerKeeper): void {
   app.post(`${path}/change`, { config, schema: { body: AnswerChanges } }, ({ body }) => ({
     problem: keeper.change(body.added, body.removed),
   }))
+  app.post(`${path}/adopt`, { config, schema: { body: AnswerChanges } }, ({ body }) => ({
+    problem: keeper.adopt(body.added),
+  }))
+  app.post(`${path}/list`, { config, schema: { body: ClusterReviewRequest } }, ({ body }) => keeper.list(body))
   app.post(`${path}/resume`, { config, schema: { body: ClusterReviewRequest } }, ({ body }) => keeper.resume(body))
 }

@@ -2,7 +2,6 @@
 
 import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
-import { shellCommand } from '#base/shell-command'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { Cluster } from '#objects/model/cluster'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -16,6 +15,7 @@ import {
   createProver,
   type Decide,
   type Proven,
+  printScope,
   type Refusal,
   type Session,
 } from '#query/inbox/prove-session'
@@ -114,9 +114,4 @@ export function openInbox(sources: InboxSources): Inbox {
 function distinct(changes: readonly ChangedFile[]): ReviewFiles['changes'] {
   const byPath = new Map(changes.map(({ namespace: _, ...change }) => [change.path, change]))
   return [...byPath.values()].filter(({ before, after }) => before !== after)
-}
-
-export function printScope({ start = [], direction }: ClosingScope): string {
-  const starts = start.map((name) => shellCommand` --start ${name}`)
-  return starts.join('') + (direction === undefined ? '' : ` --direction ${direction}`)
 }

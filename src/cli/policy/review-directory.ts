@@ -31,14 +31,14 @@ export async function reviewDirectory(
   const { findings, ...reviewer } = await openReviewer(io, context, flags, store)
   const decide = (decisions: readonly GivenDecision[], earlier?: Reviews): Reviews =>
     reviewer.decide(choicesOf(decisions), earlier)
-  const answers = flags.interactive && files ? openAnswerStore(files.directory) : undefined
+  const answers = flags.interactive && files ? openAnswerStore(files.directory, flags) : undefined
   const failsOnUnused = flags.failOn?.includes('unused') === true
   const interaction = answers && (await reviewInteractively(io, decide, { given, failsOnUnused, answers }))
   const review = interaction?.review ?? decide(given)[0]
   // The write can fail, and these commands then repeat the answers.
   if (interaction !== undefined) printEquivalent(io, interaction, setting.command)
   await store?.write(review)
-  if (interaction !== undefined) answers?.save(interaction.unused)
+  if (interaction !== undefined) answers?.change([], interaction.settled)
   if (review.isCluster && given.length > 0 && review.paths.size === 0)
     io.err(`no file was changed, because ${whyUnchanged(review)}\n`)
   return printReview(io, review, { ...setting, cluster: context.cluster, findings })

@@ -1,12 +1,16 @@
 /** `policy review --web`: serves the review on loopback, and writes the user's decisions to the checkout. */
 
 import { badArgument, Failure } from '#base/failure'
+import { memoize } from '#base/memoize'
 import { pluralize } from '#base/text'
 import { openLog } from '#broker/log'
 import { type AnswerKeeper, createAnswerKeeper } from '#broker/review/answer-keeper'
-import { type Inbox, openInbox, printScope } from '#broker/review/open-inbox'
+import { type Inbox, openInbox } from '#broker/review/open-inbox'
 import type { ReviewDesk } from '#broker/review/review-desk'
 import { startReviewServer } from '#broker/review/start-review-server'
+import type { ClusterReview } from '#policies/review/review-cluster'
+import { printScope } from '#query/inbox/prove-session'
+import { asUnwritable } from '#query/inbox/unwritable-screen'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { openAnswerStore } from '#sources/policies/saved-answers'
 import { resolve } from '#system/paths'
@@ -21,6 +25,8 @@ import { openReviewInput, type ReviewFlags } from './review-input'
 type OpenedInbox = {
   readonly inbox: Inbox
   readonly store: PolicyStore
+  /** Returns why the files of a review cannot be written, if that is known before the attempt. */
+  readonly findWriteProblem: (review: ClusterReview) => Promise<string | undefined>
   readonly hasObjects: boolean
   readonly readAt: string
   /** Reads only the files again, and keeps the record. */
@@ -36,7 +42,7 @@ export async function reviewInBrowser(
 ): Promise<ExitCode> {
   const replaying = { ...io, stdin: replayable(io.stdin) }
   const open = (): Promise<OpenedInbox> => openCheckout(replaying, directory, flags, command)
-  const saved = openAnswerStore(directory)
+  const saved = openAnswerStore(directory, flags)
   // A damaged file ends the command here, as it does with -i.
   saved.read()
   const first = await open()
@@ -79,13 +85,26 @@ async function openCheckout(io: Io, directory: string, flags: ReviewFlags, comma
     const inbox = openInbox({ decide, scope, cluster, files: { store, directory }, base, flags, command, findings })
     // A mistake in the input ends the command here, as it does without a browser.
     inbox.review({ rounds: [] })
-    return { inbox, store, hasObjects, readAt, reopen }
+    return { inbox, store, findWriteProblem: createWriteCheck(store), hasObjects, readAt, reopen }
   }
   const reopen = async (): Promise<OpenedInbox> => {
     store = await openPolicies(directory, reading, flags.namespace)
     return review()
   }
   return review()
+}
+
+/** The check can render the repository, so it runs once for each review. */
+function createWriteCheck(store: PolicyStore): OpenedInbox['findWriteProblem'] {
+  return memoize(async (review: ClusterReview) => {
+    try {
+      if (review.paths.size > 0) await store.rehearseWrite(review)
+      return undefined
+    } catch (error) {
+      if (error instanceof Failure) return error.message
+      throw error
+    }
+  })
 }
 
 type Checkout = {
@@ -124,10 +143,19 @@ function keepCheckout(open: () => Promise<OpenedInbox>, first: OpenedInbox): Che
 function openDesk(io: Io, { read, forgetFiles }: Checkout, answers: AnswerKeeper): ReviewDesk {
   return {
     async screen(request) {
-      const { inbox, readAt } = await read(request)
-      return { ...inbox.screen(request, request.listsUsual === true), readAt }
+      const { inbox, readAt, findWriteProblem } = await read(request)
+      const result = inbox.screen(request, request.listsUsual === true)
+      if ('refusal' in result || result.screen.status !== 'ready') return { ...result, readAt }
+      const problem = await findWriteProblem(inbox.review(request))
+      return { screen: problem === undefined ? result.screen : asUnwritable(result.screen, problem), readAt }
     },
-    files: async (request) => (await read(request)).inbox.files(request),
+    async files(request) {
+      const { inbox, findWriteProblem } = await read(request)
+      // The text of a pull request has a status too.
+      const problem = request.omitsPullRequest ? undefined : await findWriteProblem(inbox.review(request))
+      if (problem !== undefined) throw badArgument(problem)
+      return inbox.files(request)
+    },
     access: async (request, question) => (await read(request)).inbox.access(request, question),
     async write(request) {
       const { inbox, store } = await read(request)

@@ -1,18 +1,21 @@
 /** `policy review -i`: collects decisions, proves them in one batch, and asks again about what they leave or uncover. */
 
-import { pluralize } from '#base/text'
+import { withoutEqual } from '#base/without-equal'
 import { joinPaths } from '#policies/plans/edit-workspace'
 import { itemsOf, type Question, usualId } from '#policies/review/questions/question'
 import { questionOfItem, withoutItems } from '#policies/review/questions/split-question'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
+import { fittingOf, inRounds, judgeAnswer, judgeSavedAnswers, type SavedAnswer } from '#query/inbox/judge-saved-answers'
 import { digestsOf, type Reviews } from '#query/inbox/prove-session'
+import { listSavedAnswers } from '#query/inbox/word-saved-answers'
 import { type GivenDecision, printDecisionFlags, proveBatch } from '#query/review/given-decisions'
-import type { AnswerStore, SavedAnswer } from '#sources/policies/saved-answers'
+import type { AnswerStore } from '#sources/policies/saved-answers'
 import { isBlocking } from '#wire/review-sections'
 import type { Io } from '../io'
 import { askQuestions, type Dialog, say, type Terminal, type TypedDecision } from './ask-questions'
-import { openLineReader, type ReadLine } from './line-reader'
+import { openLineReader } from './line-reader'
+import { printSavedAnswer, resumeAnswers } from './resume-answers'
 
 /** Applies decisions to the files, or to those of an `earlier` round. It writes nothing, and throws if it refuses one. */
 type DecideRound = (decisions: readonly GivenDecision[], earlier?: Reviews) => Reviews
@@ -22,8 +25,8 @@ export type Interaction = {
   readonly review: ClusterReview
   /** Each round is one command, because its ids exist only after the round before. */
   readonly rounds: readonly (readonly GivenDecision[])[]
-  /** The saved answers about items that this review does not have, such as those of another namespace. */
-  readonly unused: readonly SavedAnswer[]
+  /** The saved answers that have no further use once the files are written. */
+  readonly settled: readonly SavedAnswer[]
 }
 
 type InteractiveSetting = {
@@ -48,14 +51,15 @@ export async function reviewInteractively(
   const proven: SavedAnswer[] = []
   const { readLine, close } = openLineReader(io)
   try {
-    let saved = await offerSavedAnswers(io, readLine, answers)
+    const judged = judgeSavedAnswers(answers.read(), answers.scope, (earlier) => replay(decide, reviews, earlier))
+    const saved = await resumeAnswers(io, readLine, answers, judged)
+    const savedRounds = inRounds(saved.resumed)
+    const save = createSaver(io, answers, saved.resumed)
     for (let number = 0, hasQuit = false; !hasQuit; number++) {
       const questions = openQuestions(reviews[0], asksOptional, seen)
       const digests = digestsOf(reviews[0])
-      const resumed = resumableOf(saved, digests, number)
-      saved = saved.filter(({ saw, round }) =>
-        saw === undefined ? round > number : !digests.has(saw.id) || round > number,
-      )
+      const [own = [], ...later] = savedRounds.slice(number)
+      const resumed = (number === 0 ? own : stillFitting(io, reviews[0], answers.scope, own)).map(toTyped)
       if (questions.length + resumed.length === 0) break
       if (number > 0) io.out('\nYour decisions hold, and they raise further questions.\n')
       const toSaved = ({ item, ...decision }: TypedDecision): SavedAnswer => ({
@@ -63,11 +67,11 @@ export async function reviewInteractively(
         round: number,
         saw: item === undefined ? undefined : { id: item, digest: digests.get(item) ?? '' },
       })
-      const keep: Terminal['keep'] = (decisions) =>
-        saveAnswers(io, answers, [...proven, ...decisions.map(toSaved), ...saved])
+      const keep: Terminal['keep'] = (decisions) => save([...proven, ...decisions.map(toSaved), ...later.flat()])
       const earlier = reviews
       const round = await playRound({ io, readLine, keep }, questions, resumed, (some) => decide(some, earlier))
       for (const { id } of questions.flatMap(itemsOf)) seen.add(id)
+      keep(round.dialog.decisions)
       hasQuit = round.dialog.hasQuit
       if (round.reviews === undefined) break
       rounds.push(round.dialog.decisions)
@@ -75,7 +79,7 @@ export async function reviewInteractively(
       reviews = round.reviews
       paths = joinPaths(paths, reviews[0].paths)
     }
-    return { review: { ...reviews[0], paths }, rounds, unused: saved }
+    return { review: { ...reviews[0], paths }, rounds, settled: [...proven, ...saved.outdated] }
   } finally {
     await close()
   }
@@ -91,33 +95,45 @@ function openQuestions(review: ClusterReview, asksOptional: boolean, seen: Reado
     })
 }
 
-async function offerSavedAnswers(io: Io, readLine: ReadLine, answers: AnswerStore): Promise<readonly SavedAnswer[]> {
-  const saved = answers.read()
-  if (saved.length === 0) return saved
-  say(io, `An earlier review of this directory left ${pluralize(saved.length, 'decision')} that no file has yet.`, '')
-  const line = await readLine('Enter continues with them, and asks again about what has changed. n discards them: ')
-  if (!/^no?$/i.test(line?.trim() ?? '')) return saved
-  saveAnswers(io, answers, [])
-  return []
+function replay(decide: DecideRound, start: Reviews, rounds: Interaction['rounds']): ClusterReview {
+  return rounds.reduce((earlier, decisions) => decide(decisions, earlier), start)[0]
 }
 
-/** Returns the saved answers of this round whose items are as the user saw them. */
-function resumableOf(
-  saved: readonly SavedAnswer[],
-  digests: ReadonlyMap<string, string>,
-  number: number,
-): readonly TypedDecision[] {
-  return saved
-    .filter(({ saw, round }) => round <= number && (saw === undefined || digests.get(saw.id) === saw.digest))
-    .map(({ saw, round: _, ...decision }) => ({ ...decision, item: saw?.id }))
+/** Returns the resumed answers of a later round, and prints those that the new answers of earlier rounds have outdated. */
+function stillFitting(
+  io: Io,
+  review: ClusterReview,
+  scope: string,
+  resumed: readonly SavedAnswer[],
+): readonly SavedAnswer[] {
+  const judged = resumed.map((answer) => judgeAnswer(review, scope, answer))
+  const unfit = judged.filter(({ fit }) => fit.kind !== 'fits')
+  for (const answer of listSavedAnswers(unfit)) printSavedAnswer(io, answer)
+  return fittingOf(judged)
 }
 
-/** Saves the answers. If that fails, as on a full disk, it prints flags that repeat them. */
-function saveAnswers(io: Io, answers: AnswerStore, all: readonly SavedAnswer[]): void {
-  const problem = answers.save(all)
-  if (problem === undefined || all.length === 0) return
-  say(io, `${problem}. These flags repeat your decisions so far:`, 'Not saved  ')
-  io.out(`${printDecisionFlags(all)}\n`)
+function toTyped({ saw, round: _, ...decision }: SavedAnswer): TypedDecision {
+  return { ...decision, item: saw?.id }
+}
+
+/**
+ * Returns a function that takes all answers of this review, and saves what has changed.
+ * If that fails, as on a full disk, it prints flags that repeat them.
+ */
+function createSaver(
+  io: Io,
+  store: AnswerStore,
+  resumed: readonly SavedAnswer[],
+): (all: readonly SavedAnswer[]) => void {
+  let saved = resumed
+  return (all) => {
+    const problem = store.change(withoutEqual(all, saved), withoutEqual(saved, all))
+    if (problem === undefined) saved = all
+    else if (all.length > 0) {
+      say(io, `${problem}. These flags repeat your decisions so far:`, 'Not saved  ')
+      io.out(`${printDecisionFlags(all)}\n`)
+    }
+  }
 }
 
 type Round = { readonly dialog: Dialog; readonly reviews?: Reviews }

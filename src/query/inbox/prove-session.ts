@@ -1,6 +1,7 @@
 /** Replays the decisions of a browser, one round after the other. Each request has all of them. */
 
 import { groupBy } from '#base/group-by'
+import { shellCommand } from '#base/shell-command'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { digestOf } from '#policies/decisions/ids'
@@ -80,6 +81,11 @@ export function createProver(decide: Decide, given: ClosingScope): (session: Ses
     const start = chosen ?? defaultStart
     return stateOf({ start, direction: direction === 'both' ? findOpenDirection(start) : direction }, rounds)
   }
+}
+
+export function printScope({ start = [], direction }: ClosingScope): string {
+  const starts = start.map((name) => shellCommand` --start ${name}`)
+  return starts.join('') + (direction === undefined ? '' : ` --direction ${direction}`)
 }
 
 /** Returns the direction if the review closes only that one in some namespace. */

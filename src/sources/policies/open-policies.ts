@@ -18,6 +18,7 @@ import {
   readPolicyFiles,
   rejectChangedFiles,
   rejectExcessiveFiles,
+  rejectReadOnly,
   rejectUnreachable,
   removeLeftovers,
   writeFiles,
@@ -61,6 +62,8 @@ export type PolicyStore = {
   /** The same for another of the deployments between which no evidence decides. */
   readonly candidateOf: (namespace: string, candidate: number) => OpenedNamespace
   readonly ambiguityOf: (namespace: string) => Ambiguity | undefined
+  /** Throws if `write` would refuse these edits. It changes no file. */
+  readonly rehearseWrite: (edited: Edited) => Promise<void>
   readonly write: (edited: Edited) => Promise<void>
 }
 
@@ -125,16 +128,21 @@ export async function openPolicies(
       readView(opened, scopeOf(namespace, candidate), render(namespace, candidate)),
     )
   const filesOf = (namespace: string): OpenedNamespace => viewOf(namespace, 0)
+  const prepareWrite = async (edited: Edited): Promise<Record<'edits' | 'read', PolicyFiles>> => {
+    const edits = await checkEdits(opened, edited, filesOf)
+    const read = textsOf([...views.values()], opened.decisions)
+    if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
+    await opened.rejectChanges(read)
+    return { edits, read }
+  }
   return {
     repository: opened.repository,
     filesOf,
     ambiguityOf,
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
+    rehearseWrite: async (edited) => rejectReadOnly((await prepareWrite(edited)).edits.keys()),
     async write(edited) {
-      const edits = await checkEdits(opened, edited, filesOf)
-      const read = textsOf([...views.values()], opened.decisions)
-      if (edits.size > 0) rejectChangedFiles(opened.repository.root, read, [...edits.keys()])
-      await opened.rejectChanges(read)
+      const { edits, read } = await prepareWrite(edited)
       if (edits.size === 0) return
       writeFiles(given, new Map([...edits].map(([path, text]) => [relative(given, path), text])))
       removeLeftovers([...read.keys()].map((path) => dirname(path)).filter(opened.boundary.contains))

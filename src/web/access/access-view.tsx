@@ -1,7 +1,7 @@
 /** One workload between everything that can call it and everything that it can call. */
 import { Plus } from 'lucide-react'
 import { type ReactNode, useState } from 'react'
-import type { Access, AccessEdge, AccessQuestion } from '#query/inbox/describe-access'
+import type { AccessEdge, AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import { useServer } from '../api/use-server'
 import { Completion } from '../parts/completion'
 import { SegmentedControl } from '../parts/controls'
@@ -118,7 +118,7 @@ function AccessPage({ screen, workload }: { readonly screen: Screen; readonly wo
 }
 
 type FanProps = {
-  readonly access: Access
+  readonly access: OpenAccess
   readonly selected: AccessEdge | undefined
   readonly select: (edge: AccessEdge) => void
 }

@@ -1,6 +1,8 @@
 /** Sends each change of the decisions to `policy review --web`, which saves them for the directory. */
-import { errorMessageOf } from '#base/failure'
+import { errorMessageOf, undefinedOnError } from '#base/failure'
+import { withoutEqual } from '#base/without-equal'
 import type { SessionScope } from '#query/inbox/prove-session'
+import type { ListedAnswer } from '#query/inbox/word-saved-answers'
 import { ApiError, postUntyped } from '../api/client'
 import type { MadeDecision } from './session'
 
@@ -8,19 +10,32 @@ const path = '/api/v1/cluster-review/answers'
 
 type MadeDecisions = readonly MadeDecision[]
 
-export async function countSavedAnswers(): Promise<number> {
-  return (await postUntyped<{ count: number }>(`${path}/count`, {})).count
+export function fetchSavedAnswers({ start, direction }: SessionScope): Promise<readonly ListedAnswer[]> {
+  return postUntyped(`${path}/list`, { start, direction, rounds: [] })
+}
+
+/** Moves the answers that release 0.9.0 kept in this browser to the server. That release had a key for each directory and command. */
+export async function adoptBrowserAnswers(directory: string): Promise<void> {
+  const prefix = `portolan-cluster-review:${directory} portolan policy review `
+  const keys = undefinedOnError(() => Object.keys(localStorage)) ?? []
+  for (const key of keys.filter((one) => one.startsWith(prefix))) {
+    const added: unknown = undefinedOnError(() => JSON.parse(localStorage.getItem(key) ?? '').decisions)
+    if (!Array.isArray(added)) continue
+    await changeStore('adopt', { added, removed: [] })
+    localStorage.removeItem(key)
+  }
 }
 
 export function resumeAnswers({
   start,
   direction,
-}: SessionScope): Promise<{ answers: MadeDecisions; leftOut: number }> {
+}: SessionScope): Promise<{ answers: MadeDecisions; unfit: readonly ListedAnswer[] }> {
   return postUntyped(`${path}/resume`, { start, direction, rounds: [] })
 }
 
-export function discardAnswers(): Promise<void> {
-  return changeStore('discard', {})
+export function discardAnswers(answers: readonly ListedAnswer[]): Promise<void> {
+  const removed = answers.flatMap(({ decisions }) => decisions).map(({ saved }) => saved)
+  return changeStore('change', { added: [], removed })
 }
 
 async function changeStore(route: string, body: object): Promise<void> {
@@ -39,7 +54,7 @@ export function createAnswerSaver(
   let saved = known
   let queue = Promise.resolve()
   const send = async (decisions: MadeDecisions): Promise<void> => {
-    const [added, removed] = [without(decisions, saved), without(saved, decisions)]
+    const [added, removed] = [withoutEqual(decisions, saved), withoutEqual(saved, decisions)]
     try {
       if (added.length + removed.length > 0) await changeStore('change', { added, removed })
       saved = decisions
@@ -51,9 +66,4 @@ export function createAnswerSaver(
   return (decisions) => {
     queue = queue.then(() => send(decisions))
   }
-}
-
-function without(decisions: MadeDecisions, others: MadeDecisions): MadeDecisions {
-  const texts = new Set(others.map((one) => JSON.stringify(one)))
-  return decisions.filter((one) => !texts.has(JSON.stringify(one)))
 }

@@ -6,7 +6,7 @@ import { useServer } from '../api/use-server'
 import { printTime, timeZone } from '../parts/format'
 import { ErrorState, Notice } from '../parts/states'
 import { FileLoader } from './file-loader'
-import { ResumeOffer, SavingNotice } from './saved-answers'
+import { ContradictionQuestion, ResumeOffer, SavingNotice } from './saved-answers'
 import { pendingOf, stepsOf, withAllChecked, withoutDecisions } from './session'
 import { useSession } from './session-store'
 import { type Screen, useRefresh, useScreen } from './use-review'
@@ -24,6 +24,8 @@ export function ReviewFrame({
   const [session, store] = useSession()
   const hasObjects = useServer().data?.hasObjects === true
   if (!session.hasBegun) return <ResumeOffer />
+  const contradicted = session.unfit?.find(({ isContradicted }) => isContradicted)
+  if (contradicted !== undefined) return <ContradictionQuestion answer={contradicted} />
   if (data !== undefined)
     return (
       <>

@@ -4,6 +4,7 @@ import { looksLikePattern } from '#policies/patterns/parse-pattern'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
 import type { Refusal, SessionDecision, SessionScope } from '#query/inbox/prove-session'
+import type { ListedAnswer } from '#query/inbox/word-saved-answers'
 
 /** `title` and `text` are the words of its question and its choice. The decisions of one answer have the same `step`. */
 export type WordedDecision = SessionDecision & { readonly title: string; readonly text: string; readonly step?: string }
@@ -19,8 +20,8 @@ export type BrowserSession = SessionScope & {
   readonly refused: readonly RefusedDecision[]
   /** Unset until the user has continued with the saved answers of a checkout, or has discarded them. */
   readonly hasBegun?: boolean
-  /** The number of saved answers that did not fit this review. */
-  readonly leftOut?: number
+  /** The saved answers that did not fit this review. */
+  readonly unfit?: readonly ListedAnswer[]
   /** Why the server could not save the latest answers. */
   readonly saveProblem?: string | undefined
   /** Why the record could not be read again. */
@@ -99,9 +100,9 @@ export function withRowToggled(
 export function withResumed(
   session: BrowserSession,
   decisions: readonly MadeDecision[],
-  leftOut: number,
+  unfit: readonly ListedAnswer[],
 ): BrowserSession {
-  return { ...session, decisions, leftOut, checkedRounds: decisions.at(-1)?.round ?? 0, hasBegun: true }
+  return { ...session, decisions, unfit, checkedRounds: decisions.at(-1)?.round ?? 0, hasBegun: true }
 }
 
 function isAboutSame(a: WordedDecision, b: WordedDecision): boolean {

@@ -117,11 +117,12 @@ type ActionProps = {
   readonly isLoading: boolean
 }
 
-function Actions({ screen: { changedFiles, readAt, status }, files, isLoading }: ActionProps): ReactNode {
+function Actions({ screen: { changedFiles, readAt, status, writeProblem }, files, isLoading }: ActionProps): ReactNode {
   const [{ written }] = useSession()
   const { review, source } = useServer().data ?? {}
   const [showsText, setShowsText] = useState(false)
   const write = useWrite(files?.commands ?? [])
+  const problem = write.error?.message ?? writeProblem
   const count = pluralize(changedFiles, 'file')
   const nextStep =
     status === 'ready' ? 'Commit them, and then apply them.' : 'Do not apply them until the review is READY.'
@@ -164,9 +165,9 @@ function Actions({ screen: { changedFiles, readAt, status }, files, isLoading }:
         </span>
       </div>
       {showsText && <PullRequestDialog onClose={() => setShowsText(false)} />}
-      {write.error && (
+      {problem !== undefined && (
         <Notice tone="bad">
-          <span className="fix">{write.error.message}</span>. Your decisions are kept. <RefreshButton readAt={readAt} />
+          <span className="fix">{problem}</span>. Your decisions are kept. <RefreshButton readAt={readAt} />
         </Notice>
       )}
     </>

@@ -6,9 +6,9 @@ import {
   useMutation,
   useQuery,
 } from '@tanstack/react-query'
-import type { Access, AccessQuestion } from '#query/inbox/describe-access'
-import type { ReviewScreen } from '#query/inbox/describe-screen'
+import type { AccessQuestion, OpenAccess } from '#query/inbox/describe-access'
 import type { Refusal, SessionDecision } from '#query/inbox/prove-session'
+import type { CheckoutScreen } from '#query/inbox/unwritable-screen'
 import type { ClusterReviewRequest, ReviewFilesRecord, WrittenFiles } from '#wire/cluster-review-record'
 import { ApiError, api, bodyOf } from '../api/client'
 import type { TimeRange } from '../shell/use-url'
@@ -16,7 +16,7 @@ import type { LoadedFiles } from './load-files'
 import { type BrowserSession, checkedOf, stepsOf, withoutDecisions, withRefusal } from './session'
 import { type SessionStore, useSession } from './session-store'
 
-export type Screen = ReviewScreen & { readonly readAt: string }
+export type Screen = CheckoutScreen & { readonly readAt: string }
 
 type Rounds = readonly (readonly SessionDecision[])[]
 
@@ -106,14 +106,14 @@ export function usePullRequest(): UseQueryResult<Pick<ReviewFilesRecord, 'pullRe
 export function useAccess(
   { workload, hops, under }: AccessQuestion,
   range: TimeRange | undefined,
-): UseQueryResult<Access> {
+): UseQueryResult<OpenAccess> {
   const [session, store] = useSession()
   const query = { ...range, workload, under, hops: hops === 2 ? '2' : '1' } as const
   return useQuery({
     queryKey: ['review-access', keyOf(session), query],
     async queryFn() {
       const body = requestOf(store, session)
-      return (await bodyOf(api.POST('/api/v1/cluster-review/access', { params: { query }, body }))) as Access
+      return (await bodyOf(api.POST('/api/v1/cluster-review/access', { params: { query }, body }))) as OpenAccess
     },
     placeholderData: keepPreviousData,
     staleTime,
