@@ -315,7 +315,10 @@ test('a guarantee about labels needs an exception for the waypoint, and one for 
   const exceptions = items.flatMap(({ facts }) => facts.flatMap(({ exception }) => exception ?? []))
   expect(exceptions).toContain('shop/web -> shop/waypoint:1-65535')
   await review('--deny', guarantee, ...exceptions.flatMap((one) => ['--except', one]))
-  expect((await review('--allow', 'usual')).err).toContain('a new pod in shop with app=api,tier=secret')
+  const facts = (await review('--allow', 'usual')).items.flatMap((item) => item.facts)
+  expect(facts.find(({ kind }) => kind === 'rule-against-guarantee').server).toMatch(
+    /^a new pod in shop with app=\w+,tier=secret/,
+  )
   await review('--deny', guarantee, ...['api', 'db', 'web'].flatMap((name) => ['--except', `shop/web -> shop/${name}`]))
   await review('--allow', 'usual')
   expect(shop.calls.filter((one) => !works(one))).toEqual([])

@@ -36,7 +36,10 @@ describe('a usual connection that a policy cut', () => {
 
   test('is repaired by one policy that closes nothing, and does not start the namespace', async () => {
     const { review, evaluate, root, flows, from } = open('outages/outage')
-    expect((await review('--allow', id)).written).toEqual([join(root, 'shop.cache-deployment.networkpolicy.yaml')])
+    expect((await review('--allow', id)).written).toEqual([
+      join(root, 'portolan-access.txt'),
+      join(root, 'shop.cache-deployment.networkpolicy.yaml'),
+    ])
     expect([await evaluate('shop/web', 'shop/cache:6379'), await evaluate('internet', 'shop/web:8080')]).toEqual([0, 0])
     const { code, out } = await runWords(['policy', 'review', root, '-A', '--flows', flows, ...from])
     expect([code, out]).toEqual([

@@ -45,9 +45,9 @@ test('no default output has the words of the implementation', async () => {
 
 describe('--reason', () => {
   const reasons = (): readonly string[] =>
-    readdirSync(path('shop')).flatMap(
-      (file) => readFileSync(path(`shop/${file}`), 'utf8').match(/^.*reason[=:].*$/gm) ?? [],
-    )
+    readdirSync(path('shop'))
+      .filter((file) => file !== 'portolan-access.txt')
+      .flatMap((file) => readFileSync(path(`shop/${file}`), 'utf8').match(/^.*reason[=:].*$/gm) ?? [])
 
   test('belongs to the decisions since the previous one, and not to usual beside an id', async () => {
     await print('--allow', 'usual', '--deny', upload, '--reason', 'upload', '--deny', theft, '--reason', 'theft')

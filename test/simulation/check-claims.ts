@@ -12,6 +12,9 @@ import { type Connection, connectionOf, type End, existsOn, hasNameRules, podOf 
 const printedConnection = /\S+ → \S+:\d+(?:\/UDP)?/
 
 export function checkClaims(session: Session): void {
+  // The simulated user never edits a policy of Portolan's.
+  const exceeding = session.review.items.find(({ code }) => code === 'rule-exceeds')
+  if (exceeding !== undefined) throw new Violation('rule-without-stored-access', exceeding.title)
   const { review, probes, world } = session
   const allows = session.access()
   for (const guarantee of review.summary.patterns.guarantees)

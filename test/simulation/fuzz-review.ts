@@ -11,12 +11,20 @@ delete process.env.PORTOLAN_BROKER
 
 const { values, positionals } = parseArgs({
   allowPositionals: true,
-  options: { keep: { type: 'string' }, examples: { type: 'string', default: '1' } },
+  options: {
+    keep: { type: 'string' },
+    examples: { type: 'string', default: '1' },
+    'every-choice': { type: 'boolean' },
+  },
 })
 const seeds = (positionals.length > 0 ? positionals : ['1-2000']).flatMap(parseSeeds)
 const byKind = new Map<string, { seed: number; failure: Failure }[]>()
 for (const seed of seeds) {
-  const failure = await simulate(scenarioOf(seed))
+  const scenario = scenarioOf(seed)
+  const steps = scenario.steps.map((step) =>
+    values['every-choice'] && step.kind === 'try-offers' ? { ...step, kind: 'try-choices' as const } : step,
+  )
+  const failure = await simulate({ ...scenario, steps })
   if (failure === undefined) continue
   console.log(`seed ${seed}: ${failure.kind} on ${failure.scenario.platform}: ${failure.detail.split('\n')[0]}`)
   byKind.set(failure.kind, [...(byKind.get(failure.kind) ?? []), { seed, failure }])

@@ -18,7 +18,7 @@ import {
 /** `pick` seeds whatever depends on the review's output, such as the item to decide. */
 export type Step = { readonly pick: number } & (
   | { readonly kind: 'choose' | 'allow-usual' | 'answer' | 'remove' | 'retype' | 'apply' | 'compare' | 'finish' }
-  | { readonly kind: 'try-offers' | 'group' | 'ungroup' }
+  | { readonly kind: 'try-offers' | 'try-choices' | 'group' | 'ungroup' | 'forget' | 'rename' }
   | { readonly kind: 'wait' | 'choose-late'; readonly days: number }
   | { readonly kind: 'state'; readonly pattern: string }
   | { readonly kind: 'guarantee'; readonly pattern: string; readonly exception?: string; readonly isTyped: boolean }
@@ -86,6 +86,8 @@ export function scenarioOf(seed: number, possible = variations): Scenario {
       ...maybe('ungroup'),
       offers,
       finish,
+      { kind: 'forget', pick: seed },
+      { kind: 'rename', pick: seed },
     ],
   }
 }

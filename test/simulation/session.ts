@@ -90,7 +90,8 @@ export class Session {
   }
 
   editDecisions(edit: (text: string) => string): void {
-    for (const { name, text } of this.files()) if (name.endsWith('.txt')) this.write(`policies/${name}`, edit(text))
+    for (const { name, text } of this.files())
+      if (name.endsWith('decisions.txt')) this.write(`policies/${name}`, edit(text))
   }
 
   policies(directory = 'policies'): Policy[] {

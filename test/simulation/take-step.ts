@@ -5,11 +5,12 @@ import { type Random, randomOf } from '../random/random'
 import { type Decision, decisionsOf, differenceOf, makeDecisions, statedMatcherOf } from './check-choices'
 import { checkReport, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
+import { forgetFlows, renameWorkloads } from './check-lasting'
 import { finishReview } from './finish-review'
 import { forEachMember, groupsOf, hasMember } from './groups'
 import { isLookup, matcherOf, packetMatcherOf } from './patterns'
 import { openPullRequest } from './pull-request'
-import { proposalOf } from './review-output'
+import { isNamedBy, proposalOf } from './review-output'
 import type { Step } from './scenario'
 import { refute, type Session, Violation } from './session'
 
@@ -24,6 +25,12 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
       return decideListed(session, decisionsOf(session.review, ['--allow', 'usual']), ['--allow', 'usual'])
     case 'try-offers':
       return tryOffers(session)
+    case 'try-choices':
+      return tryChoices(session)
+    case 'forget':
+      return forgetFlows(session)
+    case 'rename':
+      return renameWorkloads(session)
     case 'answer':
       return answerQuestion(session, random)
     case 'state':
@@ -75,6 +82,19 @@ async function tryOffers(session: Session): Promise<void> {
   )
   const oneOfEachKind = new Map(offers.map((offer) => [`${offer.item.code} ${offer.choice.effect.kind}`, offer]))
   for (const offer of oneOfEachKind.values()) await session.undoAfter(() => decideListed(session, [offer]))
+}
+
+/** Runs each listed choice alone, and undoes it. Each must be accepted, and change a file or end its item. */
+async function tryChoices(session: Session): Promise<void> {
+  const before = JSON.stringify(session.files())
+  for (const { id, code, choices } of session.review.items)
+    for (const { args, effect } of choices)
+      await session.undoAfter(async () => {
+        const refusal = await session.decide(...args)
+        if (refusal !== undefined) throw new Violation('listed-choice-refused', `${code} ${effect.kind}: ${refusal}`)
+        if (JSON.stringify(session.files()) === before && session.review.items.some((item) => item.id === id))
+          throw new Violation('listed-choice-does-nothing', `${code} ${effect.kind}`)
+      })
 }
 
 async function decideListed(session: Session, decisions: readonly Decision[], args?: readonly string[]): Promise<void> {
@@ -136,11 +156,19 @@ async function removeGroup(session: Session, random: Random): Promise<void> {
   const pods = random.pickFrom(groupsOf(session.review))
   if (pods === undefined) return
   const before = session.closedAccess()
+  const undecided = session.review.items.filter(({ code }) => code === 'connection-undecided')
   const refusal = await session.decide('--remove', pods)
   if (refusal !== undefined) throw new Violation('ungrouping-refused', refusal)
   const after = session.closedAccess()
   const { opened, closed } = differenceOf(session, before, after)
   const isStated = statedMatcherOf(session)
+  const isStillListed = ({ id }: { id: string }): boolean => session.review.items.some((item) => item.id === id)
+  const unlisted = undecided.filter((item) => !isStillListed(item)).flatMap(({ connections }) => connections)
+  refute(
+    'ungrouping-allows-undecided',
+    pods,
+    session.attempts.find((one) => after(one) && !isStated(one) && unlisted.some((listed) => isNamedBy(listed, one))),
+  )
   refute(
     'ungrouping-opens',
     pods,

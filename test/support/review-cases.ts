@@ -40,6 +40,7 @@ export function open(name: string) {
     review,
     text: () =>
       readdirSync(root)
+        .filter((file) => file !== 'portolan-access.txt')
         .map((file) => readFileSync(join(root, file), 'utf8'))
         .join('\n'),
     /** Allows every item by its id. */

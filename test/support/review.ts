@@ -112,5 +112,12 @@ export function reviewer(setting: Setting) {
     if (item === undefined) throw new RangeError(`no item "${text}" among ${list(request).join('; ')}`)
     return item.id
   }
-  return { setting, files, run, list, id, text: () => [...files.values()].join('---\n') }
+  return {
+    setting,
+    files,
+    run,
+    list,
+    id,
+    text: () => [...files].flatMap(([name, text]) => (name === 'portolan-access.txt' ? [] : text)).join('---\n'),
+  }
 }

@@ -1,10 +1,20 @@
 /** The text of access, such as `shop/app=web -> shop/app=db on 5432`. Equal access has equal text, and it can be read back. */
 
+import { cacheRecent } from '#base/cache-recent'
 import { memoize } from '#base/memoize'
 import { printPortRange } from '#base/port-range'
-import { printPrefix } from '#base/prefix'
+import { parsePrefixOrIp, printPrefix } from '#base/prefix'
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
-import type { Access, AccessEnd, AccessPort, AccessSet } from './access'
+import {
+  type Access,
+  type AccessEnd,
+  type AccessPort,
+  type AccessSet,
+  accessPort,
+  allPorts,
+  podsIn,
+  selectAll,
+} from './access'
 
 export function printAccess({ client, server, ports }: Access): string {
   return printAccessSet({ clients: [client], servers: [server], ports })
@@ -62,4 +72,60 @@ function printPort(port: AccessPort): string {
   if (port.kind === 'all') return '*'
   const text = port.kind === 'named' ? port.name : printPortRange(port, '-')
   return port.protocol === 'TCP' ? text : `${text}/${port.protocol}`
+}
+
+/** Reads the text of `printAccessSet`. It returns undefined if any part has a mistake. */
+export function parseAccessSet(text: string): AccessSet | undefined {
+  const [, ofClients = '', ofServers = '', ofPorts = ''] =
+    /^(.+?) -> (.+) on (\S+)$/.exec(text.trim().replaceAll(/\s+/g, ' ')) ?? []
+  const clients = parseAll(ofClients.split(' or '), parseEnd)
+  const servers = parseAll(ofServers.split(' or '), parseEnd)
+  const ports = parseAll(ofPorts.split(','), parseAccessPort)
+  return clients && servers && ports && { clients, servers, ports }
+}
+
+function parseAll<Value>(
+  texts: readonly string[],
+  parse: (text: string) => Value | undefined,
+): readonly Value[] | undefined {
+  const values = texts.map((text) => parse(text)).filter((value) => value !== undefined)
+  return values.length === texts.length ? values : undefined
+}
+
+/** A workload is at an end of many lines. */
+const parseEnd = cacheRecent(10_000, (text: string): AccessEnd | undefined => {
+  if (text === 'everyone' || text === 'internet') return { kind: text }
+  const [, kind, name = ''] = /^(name|entity|other):(\S*)$/.exec(text) ?? []
+  if (kind === 'name' || kind === 'entity') return { kind, name }
+  if (kind === 'other') return { kind, digest: name }
+  const [cidr, ...except] = parseAll(text.split(',!'), parsePrefixOrIp) ?? []
+  if (cidr !== undefined) return { kind: 'range', cidr, except }
+  const [, namespace, ofNamespaces = '', ofPods = ''] = /^(?:([a-z\d-]+|\*)|\{(\S+)\})\/(\S+)$/.exec(text) ?? []
+  const namespaces = namespace === undefined ? parseRequirements(ofNamespaces) : podsIn(namespace).namespaces
+  const pods = parseRequirements(ofPods)
+  return namespaces && pods && { kind: 'pods', namespaces, pods }
+})
+
+function parseRequirements(text: string): LabelSelector | undefined {
+  if (text === '*') return selectAll
+  const matchExpressions = parseAll(text.split(','), parseRequirement)
+  return matchExpressions && { matchLabels: {}, matchExpressions }
+}
+
+function parseRequirement(text: string): SelectorExpression | undefined {
+  if (/^![^!=]+$/.test(text)) return { key: text.slice(1), operator: 'DoesNotExist', values: [] }
+  const [, key, negation, values = ''] = /^([^!=]+)(!?)=(.*)$/.exec(text) ?? []
+  if (key === undefined) return undefined
+  if (values === '*' && negation === '') return { key, operator: 'Exists', values: [] }
+  return { key, operator: negation === '' ? 'In' : 'NotIn', values: values.split('+') }
+}
+
+function parseAccessPort(text: string): AccessPort | undefined {
+  if (text === '*') return allPorts
+  const [, port, protocol = 'TCP'] = /^([\w-]+)(?:\/([A-Z]\w+))?$/.exec(text) ?? []
+  if (port === undefined) return undefined
+  if (/[a-z]/i.test(port)) return accessPort(protocol, port)
+  const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(port) ?? []
+  const [from, to] = [Number(first), Number(last)]
+  return from <= to && to <= 65535 ? { kind: 'numbers', protocol, from, to } : undefined
 }

@@ -61,7 +61,12 @@ export function podsIn(namespace: string, pods: LabelSelector = selectAll): Sele
 
 /** Returns the namespace of an end whose pods are all in one. */
 export function namespaceOfEnd(end: AccessEnd): string | undefined {
-  return end.kind === 'pods' ? end.namespaces.matchLabels[namespaceNameLabel] : undefined
+  if (end.kind !== 'pods') return undefined
+  const { matchLabels, matchExpressions } = end.namespaces
+  const single = matchExpressions.find(
+    ({ key, operator, values }) => key === namespaceNameLabel && operator === 'In' && values.length === 1,
+  )
+  return matchLabels[namespaceNameLabel] ?? single?.values[0]
 }
 
 /** Returns an end for each address or CIDR. Other strings have none. */

@@ -11,9 +11,21 @@ import { indexAccess } from './index-access'
 
 /** Returns those of `inner` that `outer` is not certain to contain. Several of `outer` can share its ports, or its addresses. */
 export function beyond<Inner extends Access>(inner: readonly Inner[], outer: readonly Access[]): readonly Inner[] {
-  if (inner.length === 0) return inner
+  return inner.length === 0 ? inner : compareWith(outer)(inner)
+}
+
+/** Returns `beyond` for one `outer`, which many comparisons can share. */
+export function compareWith(
+  outer: readonly Access[],
+): <Inner extends Access>(inner: readonly Inner[]) => readonly Inner[] {
   const candidatesOf = indexAccess(outer)
-  return inner.filter((access) => !isContained(access, candidatesOf(access)))
+  return (inner) => inner.filter((access) => !isContained(access, candidatesOf(access)))
+}
+
+/** Returns those of `inner` that `outer` contains. */
+export function within<Inner extends Access>(inner: readonly Inner[], outer: readonly Access[]): readonly Inner[] {
+  const outside = new Set(beyond(inner, outer))
+  return inner.filter((access) => !outside.has(access))
 }
 
 function isContained(inner: Access, candidates: readonly Access[]): boolean {

@@ -131,7 +131,7 @@ function compile(
   }
   // Only the files may show the network plugin, so the needs cannot be built before their first version is read.
   const applied = withPolicyEngineOf(evidence.context, context)
-  const hasWrittenRule = findWrittenRules(workspace, policies)
+  const hasWrittenRule = findWrittenRules(workspace)
   const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence, hasWrittenRule)
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
   const policiesOf = (state: Cluster): PolicyIndex => reviewedPoliciesOf({ ...context, cluster: state })

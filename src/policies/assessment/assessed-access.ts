@@ -1,34 +1,21 @@
-/** Reads access from an assessment: that of a namespace's files, and that which its platform needs. */
+/** Relates access to the pods and the platform of an assessment. */
 
-import { memoize } from '#base/memoize'
 import { backendsOf } from '#flows/service-backends'
 import { serviceAccountLabelKey } from '#network/cilium/identities/label'
 import { dnsServiceKeys } from '#network/dns/cluster-nameservers'
 import { firstNameserverOf } from '#network/dns/own-nameservers'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
-import type { Cluster } from '#objects/model/cluster'
 import { matchesSelector } from '#objects/model/selector'
 import { type AccessEnd, type AccessSet, namespaceNameLabel, podsIn } from '#policies/access/access'
-import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
 import { distinctEnds } from '#policies/access/access-text'
 import { clusterDnsAccess, nameserverAccess, type PlatformFacts } from '#policies/access/platform-access'
 import { endsOfOwner } from '#policies/decisions/owner-ends'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
-import { withoutTrials } from '#policies/trial/list-trials'
-import { parseInput, type Workspace } from './workspace'
 
 export function platformFactsOf({ inventory, policyIndex }: Pick<Judging, 'inventory' | 'policyIndex'>): PlatformFacts {
   return { index: inventory.index, isSeen: inventory.isSeen, view: policyIndex.semantics.view }
 }
-
-/** Returns the policies of a namespace that its files have. A trial is temporary, and so is left out. */
-export function policiesInFiles(workspace: Workspace, namespace: string): readonly EditablePolicy[] {
-  const input = workspace.get(namespace)
-  return input === undefined ? [] : editablePoliciesIn(lastingPolicies(parseInput(namespace, input).cluster), namespace)
-}
-
-const lastingPolicies = memoize((cluster: Cluster) => withoutTrials(cluster))
 
 /** Returns the queries that the pods of a namespace need, whatever the user decides. */
 export function dnsAccessOf(judging: Judging, namespace: string): readonly AccessSet[] {

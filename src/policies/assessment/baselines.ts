@@ -7,9 +7,9 @@ import { hopsOfPair } from '#network/policy/audit/explain-pair'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { ownersByTitle } from '#policies/decisions/decided-needs'
 import type { DecidedConnection } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
+import { ownersByTitle } from '#policies/decisions/stored-ends'
 import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
@@ -33,7 +33,7 @@ export function connectionOfBaseline({ direction, peer, port, protocol }: Baseli
   return { source, target, port, protocol, addresses: [] }
 }
 
-export function isBaselineConnection({ source, target }: DecidedConnection): boolean {
+function isBaselineConnection({ source, target }: DecidedConnection): boolean {
   return source === everyPod || target === everyPod
 }
 

@@ -2,11 +2,15 @@
 
 import { memoize } from '#base/memoize'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { containsEnd } from '#policies/access/beyond'
 import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
-import { type Deciding, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
+import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import { endsOfGroups, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { patternsWith, type Stating } from '#policies/decisions/stated-patterns'
+import { type Deciding, linesWithId, ownersByTitle } from '#policies/decisions/stored-ends'
 import { waitOf } from '#policies/decisions/waits'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
 import { trafficOfMember } from '#policies/needs/group-calls'
@@ -19,6 +23,8 @@ import {
   type Need,
   namespacesOf,
   ownersOf,
+  type Side,
+  sides,
 } from '#policies/needs/need'
 import { findIrregularity, lacksExplanation } from '#policies/needs/routine'
 import { parsePattern } from '#policies/patterns/parse-pattern'
@@ -56,7 +62,9 @@ export function withGroups(evidence: Evidence, stated: readonly PodGroup[]): Evi
 export function createGroupRules(sources: GroupRuleSources): GroupRules {
   const isForbidden = memoize(
     (call: GroupCall) =>
-      call.needs.some((need) => isDeniedByUser(sources, need) && !isInRange(need)) || breaksGuarantee(sources, call),
+      call.needs.some((need) => isDeniedByUser(sources, need) && !isInRange(need)) ||
+      admitsDenial(sources, call) ||
+      breaksGuarantee(sources, call),
   )
   const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
     const { groupCall } = need
@@ -65,7 +73,7 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
     if (groupCall.isCommon) return undefined
     const recorded = need.follows ?? need
     if (sources.decisions.acceptances.has(idOfMemberRule(recorded))) return 'decided'
-    return waitOf(sources.decisions, recorded) || isUnexplainedCall(sources, recorded) ? 'own' : undefined
+    return waitOf(sources, recorded) || isUnexplainedCall(sources, recorded) ? 'own' : undefined
   }
   return {
     whyMemberOnly,
@@ -127,4 +135,24 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
     pair: { ...pair, source: nextMember(pair.source, groups.source), target: nextMember(pair.target, groups.target) },
   }))
   return judgeNeed(judging, need, uses)
+}
+
+/** True if the group's rule would admit a stored denial, whether or not the record still has its flows. */
+function admitsDenial({ decisions, inventory }: GroupRuleSources, { needs: [need], groups }: GroupCall): boolean {
+  if (need === undefined || isInRange(need)) return false
+  const isAt = (denial: Denial, side: Side): boolean => {
+    const group = groups[side]
+    if (group === undefined) return denial[side] === need[side].title
+    const stored = linesWithId(decisions, denial.id).flatMap(({ clients, servers }) =>
+      side === 'source' ? clients : servers,
+    )
+    return (
+      (ownersByTitle(inventory).get(denial[side]) ?? []).some((owner) => isMember(group, owner)) ||
+      stored.some((end) => containsEnd(endOfLabeledPods(group), end))
+    )
+  }
+  return decisions.denials.some(
+    (denial) =>
+      denial.port === need.port && denial.protocol === need.protocol && sides.every((side) => isAt(denial, side)),
+  )
 }

@@ -3,7 +3,13 @@
 import { undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import { decisionsFile, isDecisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
+import {
+  accessPathOf,
+  decisionsFile,
+  decisionsPathOf,
+  isMisnamedDecisionsFile,
+  isReviewFile,
+} from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
@@ -15,15 +21,24 @@ type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | '
 export function inputsInMemory(texts: PolicyFiles, directory: string | undefined): InputOf {
   const root = rootOf({ directory })
   const misnamed = [...texts.keys()].filter((key) => isMisnamedDecisionsFile(key) && !/\.(?:ya?ml|json)$/i.test(key))
-  const files = new Map([...texts].filter(([key]) => key !== decisionsFile && !misnamed.includes(key)))
+  const files = new Map(
+    [...texts].filter(([key]) => key !== decisionsFile && key !== accessPathOf(key) && !misnamed.includes(key)),
+  )
   const opened = new Map<string, NamespaceInput['decisions']>()
   const open = (key: string): NamespaceInput['decisions'] =>
-    getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key) }))
-  const allDecisions = [...texts.keys()].filter(isDecisionsFile).map((key) => ({ file: open(key), isForeign: false }))
+    getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key), access: texts.get(accessPathOf(key)) }))
+  const allDecisions = [...new Set([...texts.keys()].filter(isReviewFile).map(decisionsPathOf))].map((key) => ({
+    file: open(key),
+    isForeign: false,
+  }))
   const misnamedDecisions = misnamed.map((key) => root + key)
   const rootDecisions = open(decisionsFile)
   const isHome = (key: string): boolean =>
-    texts.has(key) && !(key === decisionsFile && isOnlyShared(rootDecisions, allDecisions.length))
+    texts.has(key) &&
+    !(
+      key === decisionsFile &&
+      isOnlyShared(rootDecisions, allDecisions.filter(({ file }) => file.text !== undefined).length)
+    )
   return (namespace, reading) => {
     const input = { files, directory, ...reading }
     const { home, fallbacks } = placesOfDecisions(namespace, input)

@@ -1,15 +1,30 @@
 /** The files of each namespace that a review reads and may edit. */
 
+import { cacheRecent } from '#base/cache-recent'
 import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { AccessLine } from '#policies/access/access-line'
+import type { Cluster } from '#objects/model/cluster'
+import { type AccessLine, accessFile } from '#policies/access/access-line'
+import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
+import { parseAccessFile } from '#policies/decisions/access-file'
 import { closedCluster } from '#policies/decisions/closed-cluster'
-import { type Decisions, decisionsFile, indexDecisions, rootDecisionsKey } from '#policies/decisions/decisions'
+import {
+  accessPathOf,
+  type Decisions,
+  decisionsFile,
+  indexDecisions,
+  rootDecisionsKey,
+  type Wait,
+} from '#policies/decisions/decisions'
 import { type DecisionsFile, parseDecisions } from '#policies/decisions/decisions-text'
+import { unansweredWaits } from '#policies/decisions/waits'
+import { findMarkedAccess, linesOfMarks, type MarkedAccess } from '#policies/files/older-rules'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
+import { withoutTrials } from '#policies/trial/list-trials'
 
 export type NamespaceInput = {
   /** Namespaces in one plain directory share this map. */
@@ -18,8 +33,8 @@ export type NamespaceInput = {
   readonly rendering?: Rendering | PlainDirectory | undefined
   /** Names the directory in messages. */
   readonly directory?: string | undefined
-  /** Namespaces can share this file too. `text` is undefined if it does not exist yet. */
-  readonly decisions: { readonly path: string; readonly text: string | undefined }
+  /** Namespaces can share this file too. `text` is undefined if it does not exist yet. `access` is the text of the stored access beside it. */
+  readonly decisions: { readonly path: string; readonly text: string | undefined; readonly access?: string | undefined }
   /** The file for decisions about several namespaces. A directory with the overlays of several clusters has none. */
   readonly rootDecisions?: NamespaceInput['decisions'] | undefined
   /** The decisions files below the directory, wherever the policies are. Those of another cluster's overlay are `isForeign`. */
@@ -59,11 +74,28 @@ export function parseInput(namespace: string, input: Omit<NamespaceInput, 'decis
   )
 }
 
-/** Returns the decisions file for which the key of an edited file stands, or undefined for a file of policies. */
+const accessKeyPrefix = `${accessFile}:/`
+
+/** Returns the key of the stored access beside a decisions file, among the edited files. */
+export function accessKeyOf({ path }: NamespaceInput['decisions']): string {
+  return accessKeyPrefix + accessPathOf(path)
+}
+
+const parsedAccess = cacheRecent(500, (path: string) => cacheRecent(2, (text: string) => parseAccessFile(text, path)))
+
+export const parseAccessOf = memoize(({ path, access = '' }: NamespaceInput['decisions']) =>
+  parsedAccess(accessPathOf(path))(access),
+)
+
+/** Returns the decisions file or the stored access for which the key of an edited file stands, or undefined for a file of policies. */
 export function decisionsAtKey(
-  input: Pick<NamespaceInput, 'decisions' | 'rootDecisions'>,
+  input: Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>,
   key: string,
 ): NamespaceInput['decisions'] | undefined {
+  if (key.startsWith(accessKeyPrefix)) {
+    const beside = decisionFilesOf([input]).find((file) => accessKeyOf(file) === key)
+    return beside && { path: accessPathOf(beside.path), text: beside.access }
+  }
   if (key === rootDecisionsKey) return input.rootDecisions
   return key === decisionsFile ? input.decisions : undefined
 }
@@ -76,11 +108,68 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   const inputs = [...workspace.values()]
   const own = decisionFilesOf(inputs)
   const ownPaths = new Set(own.map(({ path }) => path))
-  const inherited = [...new Set(inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions))]
-    .filter(({ path }) => !ownPaths.has(path))
-    .map((file) => forEveryCluster(parseDecisionsOf(file)))
-  return joinDecisions([...inherited, ...own.map(parseDecisionsOf)])
+  const inherited = [...new Set(inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions))].filter(
+    ({ path }) => !ownPaths.has(path),
+  )
+
+  const decisions = joinDecisions([
+    ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
+    ...own.map(parseDecisionsOf),
+  ])
+  const lines = [
+    ...[...inherited, ...own].flatMap((file) => parseAccessOf(file).lines),
+    ...new Set(inputs.flatMap(({ chosen = [] }) => chosen)),
+  ]
+  const waits = unansweredWaits(decisions.waits, lines)
+  const namespaces = own.flatMap((file) => parseAccessOf(file).namespaces)
+  return {
+    ...decisions,
+    waits,
+    access: { namespaces, lines: [...lines, ...linesOfOlderWaits(workspace, waits, lines)] },
+  }
 }
+
+/** Returns the access of the waits that have none stored, from the comments of their rules. */
+function linesOfOlderWaits(
+  workspace: Workspace,
+  waits: readonly Wait[],
+  stored: readonly AccessLine[],
+): readonly AccessLine[] {
+  if (waits.length === 0) return []
+  const known = new Set(stored.flatMap(({ verb, id, waitId = id }) => (verb === 'wait' ? waitId : [])))
+  const ids = waits.map(({ id }) => id).filter((id) => !known.has(id))
+  if (ids.length === 0) return []
+  const marked = [...workspace.keys()].flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
+  const marksByAccess = groupBy(marked, ({ access }) => access)
+  const shared = new Set(
+    marked.filter(({ id, access }) => marksByAccess.get(access)?.some((other) => other.id !== id)).map(({ id }) => id),
+  )
+  return linesOfMarks(marked.filter(({ id }) => ids.includes(id))).map((line) => ({
+    ...line,
+    verb: 'wait',
+    hasSharedLabels: shared.has(line.id),
+  }))
+}
+
+/** Returns the access that the comments in a namespace's files mark. With `ids`, it reads only the files that have one of them. */
+export function markedAccessIn(
+  workspace: Workspace,
+  namespace: string,
+  ids?: readonly string[],
+): readonly MarkedAccess[] {
+  const input = workspace.get(namespace)
+  if (input === undefined || input.isApplied) return []
+  const policies = policiesInFiles(workspace, namespace)
+  return findMarkedAccess({ files: input.files, parsed: parseInput(namespace, input), policies }, ids)
+}
+
+/** Returns the policies of a namespace that its files have. A trial is temporary, and so is left out. */
+export function policiesInFiles(workspace: Workspace, namespace: string): readonly EditablePolicy[] {
+  const input = workspace.get(namespace)
+  return input === undefined ? [] : editablePoliciesIn(lastingPolicies(parseInput(namespace, input).cluster), namespace)
+}
+
+const lastingPolicies = memoize((cluster: Cluster) => withoutTrials(cluster))
 
 /**
  * Returns the decisions of a shared file that hold in every cluster.
@@ -111,7 +200,9 @@ export function rememberedDirections(namespace: string, input: NamespaceInput): 
 }
 
 /** Returns each decisions file of the inputs once. A namespace's own file comes last, because it has the edits. */
-function decisionFilesOf(inputs: readonly NamespaceInput[]): readonly NamespaceInput['decisions'][] {
+export function decisionFilesOf(
+  inputs: readonly Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>[],
+): readonly NamespaceInput['decisions'][] {
   const found = [...new Set(inputs.map(({ allDecisions }) => allDecisions))].flatMap((all) => all ?? [])
   const foreign = new Set(found.flatMap(({ file, isForeign }) => (isForeign ? file.path : [])))
   const files = [

@@ -1,42 +1,106 @@
-/** The id in the comment of a written rule shows which connection the rule is for, also after its server has moved. */
+/** Finds what was allowed under an id, and the rules that were written for it. */
 
-import { printRef } from '#base/finding'
-import { groupBy } from '#base/group-by'
-import { printIp } from '#base/ip'
-import { addressBitsOf } from '#base/prefix'
-import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import type { PeerMatch } from '#network/policy/rules/policy-rule'
-import { idsOfNeed } from '#policies/decisions/ids'
-import { commentsAbove, findPolicyPlace } from '#policies/files/policy-files'
-import { type HasWrittenRule, homeOf } from '#policies/needs/need'
-import { parseInput, type Workspace } from './workspace'
+import { memoize } from '#base/memoize'
+import { type Access, accessIn, rangeEnds } from '#policies/access/access'
+import { type AccessLine, allowedBy, namespacesOfLine } from '#policies/access/access-line'
+import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
+import { compareWith, containsEnd, within } from '#policies/access/beyond'
+import { indexServingRules } from '#policies/access/join-access'
+import type { Decisions } from '#policies/decisions/decisions'
+import { idOfAccess, idOfInternetOffer, idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
+import { linesWithId } from '#policies/decisions/stored-ends'
+import { linesOfMarks } from '#policies/files/older-rules'
+import { type HasWrittenRule, homeOf, type Need, namespacesOf } from '#policies/needs/need'
+import { decisionsOfWorkspace, markedAccessIn, policiesInFiles, type Workspace } from './workspace'
 
-export function findWrittenRules(workspace: Workspace, { policies }: PolicyIndex): HasWrittenRule {
-  const byNamespace = groupBy(
-    policies.filter(({ direction }) => direction === 'egress'),
-    ({ source }) => source.object.namespace,
-  )
+type DecidedFiles = { readonly workspace: Workspace; readonly decisions: Decisions }
+
+/** Returns the allowed access with any of these ids. The comments of rules count only if none is stored. */
+export function allowedLinesOf(
+  { workspace, decisions }: DecidedFiles,
+  namespaces: readonly string[],
+  ids: readonly string[],
+): readonly AccessLine[] {
+  const stored = ids.flatMap((id) => linesWithId(decisions, id)).filter(({ verb }) => verb !== 'deny')
+  if (stored.length > 0) return stored
+  const marked = namespaces.flatMap((namespace) => markedAccessIn(workspace, namespace, ids))
+  return linesOfMarks(marked.filter(({ id }) => ids.includes(id)))
+}
+
+/** Returns the access that the user has allowed for a need. A need that only passes through the rule of another has none. */
+export function allowedLinesOfNeed(files: DecidedFiles, need: Need): readonly AccessLine[] {
+  const { group } = need
+  // The comment of a wider rule has the id of its offer.
+  const ofOffers = [
+    idOfInternetOffer(idOfNeed(need)),
+    ...(group?.widening ? [itemId('denied', homeOf(need.standIn ?? need), group.key)] : []),
+  ]
+  return allowedLinesOf(files, namespacesOf(need), [
+    ...new Set([...idsOfNeed(need), idOfAccess(need, group?.widening), ...ofOffers]),
+  ])
+}
+
+/** Returns a test for the connections that were allowed, which also holds after their server has moved. */
+export function findWrittenRules(workspace: Workspace): HasWrittenRule {
+  const decisionsOnce = memoize(decisionsOfWorkspace)
   return (need, address) => {
     const namespace = homeOf(need)
-    const input = workspace.get(namespace)
-    if (input === undefined || input.isApplied) return false
-    const { files } = input
-    const parsed = parseInput(namespace, input)
-    const marks = idsOfNeed(need).map((id) => `[review ${id}]`)
-    const isMarked = (text: string): boolean => marks.some((mark) => text.includes(mark))
-    return (byNamespace.get(namespace) ?? []).some(({ source: { object }, rules }) => {
-      const file = parsed.manifests.get(printRef(object))?.origin.file
-      if (file === undefined || !isMarked(files.get(file) ?? '')) return false
-      if (address === undefined) return true
-      const place = findPolicyPlace(files, parsed, object)
-      const naming = rules.filter(({ peers }) => peers !== 'any' && peers.some((peer) => isAddress(peer, address)))
-      return place !== undefined && naming.some(({ path }) => commentsAbove(files, place, path).some(isMarked))
-    })
+    const lines = allowedLinesOf({ workspace, decisions: decisionsOnce(workspace) }, [namespace], idsOfNeed(need))
+    if (lines.length === 0) return false
+    const [wanted] = rangeEnds([address ?? ''])
+    const hasAddress = ({ server }: Access): boolean => wanted === undefined || containsEnd(wanted, server)
+    return rulesWrittenFor(workspace, namespace, allowedBy(lines).filter(hasAddress)).some(
+      ({ direction }) => direction === 'egress',
+    )
   }
 }
 
-function isAddress(peer: PeerMatch, address: string): boolean {
-  if (peer.kind !== 'addresses') return false
-  const { ip, length } = peer.cidr
-  return length === addressBitsOf(ip.family) && printIp(ip) === address
+const servingRulesIn = memoize((policies: readonly EditablePolicy[]) => indexServingRules(accessOf(policies)))
+
+/** Returns the rules of a namespace that allow this access, or some of its addresses or ports. */
+export function rulesServingIn(
+  workspace: Workspace,
+  namespace: string,
+  access: readonly Access[],
+): readonly RuleAccess[] {
+  const servingRules = servingRulesIn(policiesInFiles(workspace, namespace))
+  return [...new Set(access.flatMap(servingRules))]
+}
+
+/** Returns the rules of a namespace that serve this access, and allow nothing else. */
+export function rulesWrittenFor(
+  workspace: Workspace,
+  namespace: string,
+  access: readonly Access[],
+): readonly RuleAccess[] {
+  return within(rulesServingIn(workspace, namespace, access), access)
+}
+
+/** Returns the access of the policies that Portolan has created in a namespace. */
+export function accessOfOwnPolicies(workspace: Workspace, namespace: string): readonly RuleAccess[] {
+  return accessOf(
+    policiesInFiles(workspace, namespace).filter(
+      ({ meta }) => meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+    ),
+  )
+}
+
+/** False for the line of a pattern, a baseline, a group or a denial that the decisions no longer have. */
+export function isStillDecided({ patterns, groups, byId }: Decisions, line: AccessLine): boolean {
+  if (line.verb === 'deny') return byId.get(line.id)?.verb === 'deny'
+  if (line.by === 'pattern') return patterns.some(({ id }) => id === line.id)
+  if (line.by === 'baseline') return byId.get(line.id)?.verb === 'accept'
+  return (line.groups ?? []).every((id) => groups.some((group) => group.id === id))
+}
+
+/** Returns a function that leaves out the access which the user has allowed. */
+export const beyondStored = memoize((decisions: Decisions) =>
+  compareWith(allowedBy(decisions.access.lines.filter((line) => isStillDecided(decisions, line)))),
+)
+
+/** True if the files have a rule for any of this access, at either end. */
+export function hasServingRule(workspace: Workspace, lines: readonly AccessLine[]): boolean {
+  return lines.some((line) =>
+    namespacesOfLine(line).some((name) => rulesServingIn(workspace, name, accessIn(line)).length > 0),
+  )
 }

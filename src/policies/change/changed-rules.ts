@@ -8,6 +8,7 @@ import { describePeer } from '#network/policy/evaluate/describe-policy'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import { coversRule, coversSelector, coversSubject } from '#network/policy/lint/covers'
 import type { CompiledPolicy, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
+import { narrowedRule, splitRules } from '#network/policy/rules/split-rules'
 import type { LabelSelector } from '#objects/model/selector'
 import { portsTitle, ruleTitle } from '#policies/items/rule-titles'
 import { demandOf } from '#policies/reach/pod-requirements'
@@ -64,13 +65,7 @@ function titleOfPeer(peer: PeerMatch | undefined): string {
 }
 
 function partsOf(policy: CompiledPolicy): readonly RuleWithPeer[] {
-  return policy.rules.flatMap((rule) => {
-    const peers = rule.peers === 'any' ? [undefined] : rule.peers.filter(({ kind }) => kind !== 'nobody')
-    const portLists = rule.ports === 'any' ? [rule.ports] : rule.ports.map((port) => [port])
-    return peers.flatMap((peer) =>
-      portLists.map((ports): RuleWithPeer => ({ peer, rule: { ...rule, peers: peer ? [peer] : 'any', ports } })),
-    )
-  })
+  return splitRules(policy).map((part) => ({ peer: part.peer, rule: narrowedRule(part) }))
 }
 
 function selectsAllOf({ subject: outer }: CompiledPolicy, { subject: inner }: CompiledPolicy): boolean {

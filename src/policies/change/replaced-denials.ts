@@ -2,7 +2,7 @@
 
 import type { Finding } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { titleOfDecision } from '#policies/decisions/decisions'
+import { type Denial, titleOfDecision } from '#policies/decisions/decisions'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Change } from './assess-change'
 import { changedWorkloads } from './changed-workloads'
@@ -17,8 +17,14 @@ export function replacedDenialNotes(change: Change): readonly Finding[] {
   // A denial still applies to a workload that changes only its kind.
   const successors = addedTitles.filter((title) => !removedTitles.includes(title))
   const gone = new Set(removedTitles.filter((title) => !addedTitles.includes(title)))
+  const stored = new Set(change.after.lasting.decisions.denials.map((subject) => titleOfDecision({ subject })))
+  const renamed = ({ source, target, ...rest }: Denial, title: string): string =>
+    titleOfDecision({
+      subject: { ...rest, source: gone.has(source) ? title : source, target: gone.has(target) ? title : target },
+    })
   const denials = change.after.lasting.decisions.denials
     .filter(({ source, target }) => gone.has(source) || gone.has(target))
+    .filter((denial) => !successors.some((title) => stored.has(renamed(denial, title))))
     .map((subject) => titleOfDecision({ subject }))
   if (denials.length === 0 || successors.length === 0) return []
   return [

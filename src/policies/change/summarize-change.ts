@@ -9,10 +9,10 @@ import { joinWithLimit } from '#base/text'
 import { classifyAddress } from '#flows/address'
 import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
-import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchPeer } from '#network/policy/evaluate/select-rules'
-import type { CompiledPolicy, PeerMatch, PolicyRule, PortMatch } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
+import { type PeerOnPort, splitRule } from '#network/policy/rules/split-rules'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, type NamespacePolicies, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { servingRulesOf } from '#policies/assessment/stated-cuts'
@@ -20,8 +20,8 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { waitOf } from '#policies/decisions/waits'
 import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules, isRarelyRecorded, pathOfRule, prefixOf } from '#policies/items/rule-parts'
-import { portMatchTitle, ruleTitle, selectorText, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
-import { type WideRule, wideRulesOf } from '#policies/items/wide-rules'
+import { ruleTitle, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
+import { wideRulesOf } from '#policies/items/wide-rules'
 import type { Need } from '#policies/needs/need'
 import { type AcceptedRisk, describeAcceptances } from '#policies/review/accepted-risks'
 import { placeOf, type RulePlace } from '#policies/review/describe-item'
@@ -34,6 +34,7 @@ import {
   type StoppingTraffic,
 } from '#policies/review/stopping-traffic'
 import { describeWideAccess, titleOfBaseline, type WideAccess } from '#policies/review/wide-access'
+import { allowedPartsOf, findWiderSelectors, keyOfAllowed } from './allowed-parts'
 import type { Change } from './assess-change'
 import { type ChangedPatterns, describeChangedPatterns } from './changed-patterns'
 import { isRetired, isWorse } from './cut-items'
@@ -54,7 +55,7 @@ export type ChangeSummary = {
   readonly answered: readonly (WaitingRow & { readonly answer: WaitAnswer })[]
   /** The suspicious connections that a new rule allows. */
   readonly suspicious: readonly RecordedConnection[]
-  /** The new rules that are not wide, and that no recorded or declared connection matches. `isPartlyUsed` marks a range or a wildcard with some. */
+  /** The new rules that are not wide, and that no recorded or declared connection matches. `isPartlyUsed` marks a range, a wildcard or a selector with some. */
   readonly unmatched: readonly { readonly title: string; readonly place: RulePlace; readonly isPartlyUsed?: true }[]
   /** The change adds a peer or a port to the allow rules. */
   readonly hasNewRules: boolean
@@ -69,9 +70,7 @@ export type ChangeExposure = { readonly applied: Exposure; readonly files: Expos
 
 /** Returns what the files now do to a connection that waited. An `unwanted` one is denied by the user, and still has a rule. */
 function answerOfWait({ before, after: { lasting } }: Change, { id }: WaitingRow): WaitAnswer {
-  const needs = [...lasting.clusterNeeds.all.values()].filter(
-    (need) => waitOf(before.lasting.decisions, need)?.id === id,
-  )
+  const needs = [...lasting.clusterNeeds.all.values()].filter((need) => waitOf(before.lasting, need)?.id === id)
   const [verdict, other] = new Set(needs.map((need) => lasting.verdictOf(need).kind))
   if (other !== undefined) return 'unknown'
   if (verdict === 'allowed') return needs.some((need) => isDeniedByUser(lasting, need)) ? 'unwanted' : 'allowed'
@@ -87,9 +86,9 @@ export function measureChange({ before, after, touched }: Change): ChangeExposur
 export function summarizeChange(change: Change): ChangeSummary {
   const { before, after, touched, addedDecisions } = change
   const views = touched.map((namespace) => viewOf(after.lasting, namespace))
-  const isNew = (grant: AllowedPeerPort, view: Pick<Assessed, 'context' | 'namespace'>): boolean =>
+  const isNew = (grant: PeerOnPort, view: Pick<Assessed, 'context' | 'namespace'>): boolean =>
     !grantsByPolicy(before.lasting.policyIndex)(viewOf(before.lasting, view.namespace), grant.policy).has(
-      textOf(view, grant),
+      keyOfAllowed(view, grant),
     )
   const examined = views.map((view) =>
     examineRules(view, viewOf(before.lasting, view.namespace), (grant) => isNew(grant, view)),
@@ -123,33 +122,6 @@ export function summarizeChange(change: Change): ChangeSummary {
   }
 }
 
-/** One peer of an allow rule on one of its ports. `undefined` is every peer, or every port. */
-type AllowedPeerPort = {
-  readonly policy: CompiledPolicy
-  readonly rule: PolicyRule
-  readonly peer: PeerMatch | undefined
-  readonly port: PortMatch | undefined
-}
-
-function grantsOf(
-  policy: CompiledPolicy,
-  rule: PolicyRule,
-  peers: readonly PeerMatch[] | 'any' = rule.peers,
-  ports: PolicyRule['ports'] = rule.ports,
-): readonly AllowedPeerPort[] {
-  if (rule.action !== 'allow') return []
-  const somePeers =
-    rule.peers === 'any' || peers === 'any' ? [undefined] : peers.filter(({ kind }) => kind !== 'nobody')
-  const somePorts = rule.ports === 'any' || ports === 'any' ? [undefined] : ports
-  return somePeers.flatMap((peer) => somePorts.map((port) => ({ policy, rule, peer, port })))
-}
-
-/** Returns a key that is equal for two versions of a policy if they allow the same, wherever the rule is. */
-function textOf({ context }: Pick<Assessed, 'context'>, { policy, peer, port }: AllowedPeerPort): string {
-  const subject = selectorText(context.cluster, policy)
-  return `${policy.direction} ${subject} ${peer && textOfPeer(peer)} ${port && portMatchTitle(port)}`
-}
-
 /** Returns a lookup of what these policies grant in the place of a policy, whatever their names are. */
 const grantsByPolicy = memoize((index: PolicyIndex) => {
   const scopeOf = ({ source: { object }, tier, orderedTier, priority }: CompiledPolicy): string =>
@@ -160,10 +132,8 @@ const grantsByPolicy = memoize((index: PolicyIndex) => {
     const scope = scopeOf(changed)
     const found = known.get(scope)
     if (found !== undefined) return found
-    const grants = (byScope.get(scope) ?? []).flatMap((policy) =>
-      policy.rules.flatMap((rule) => grantsOf(policy, rule)),
-    )
-    const texts = new Set(grants.map((grant) => textOf(view, grant)))
+    const grants = allowedPartsOf(byScope.get(scope) ?? [])
+    const texts = new Set(grants.map((grant) => keyOfAllowed(view, grant)))
     known.set(scope, texts)
     return texts
   }
@@ -173,41 +143,34 @@ type ExaminedRules = Pick<ChangeSummary, 'wide' | 'unmatched' | 'hasNewRules' | 
   readonly suspicious: readonly Need[]
 }
 
-function examineRules(
-  view: Assessed,
-  before: NamespacePolicies,
-  isNew: (grant: AllowedPeerPort) => boolean,
-): ExaminedRules {
+function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: PeerOnPort) => boolean): ExaminedRules {
   const isOwn = ({ source: { object } }: CompiledPolicy): boolean =>
     object.namespace === view.namespace || view.subjects.has(printRef(object))
-  const added = view.policies
-    .filter(isOwn)
-    .flatMap((policy) => policy.rules.flatMap((rule) => grantsOf(policy, rule)))
-    .filter(isNew)
-  const grantsOfWide = ({ policy, rule, peers }: WideRule): readonly AllowedPeerPort[] => grantsOf(policy, rule, peers)
+  const added = allowedPartsOf(view.policies.filter(isOwn)).filter(isNew)
+
   const wide = describeWideAccess(
     view,
-    (rule) => grantsOfWide(rule).some(isNew) || gainsSubject(before, view, rule.policy),
+    (rule) => splitRule(rule).some(isNew) || gainsSubject(before, view, rule.policy),
   )
   if (added.length === 0) return { wide, unmatched: [], suspicious: [], hasNewRules: false, hasOrdinaryRules: false }
   const explained = new Set(
     wideRulesOf(view)
-      .flatMap(grantsOfWide)
-      .map((grant) => textOf(view, grant)),
+      .flatMap(splitRule)
+      .map((grant) => keyOfAllowed(view, grant)),
   )
   const listed = new Set(explained)
-  for (const { policy, rule, peers, ports } of servingRulesOf(view))
-    for (const grant of grantsOf(policy, rule, peers, ports)) explained.add(textOf(view, grant))
+  for (const grant of servingRulesOf(view).flatMap(splitRule)) explained.add(keyOfAllowed(view, grant))
+  const hasWiderSelector = findWiderSelectors(view, added)
   const suspicious: Need[] = []
   const usedPorts = new Map<string, Set<number>>()
   for (const need of view.needs) {
     if (need.obsolete !== undefined) continue
     const grants = allowingRules(view, need, ownDirections(view, need), view.laterUsesOf(need))
       .flatMap(({ matched }) => matched)
-      .flatMap(({ policy, rule, peers, ports }) => grantsOf(policy, rule, peers, ports))
+      .flatMap(splitRule)
     for (const grant of grants) {
-      const ports = getOrAdd(usedPorts, textOf(view, grant), () => new Set<number>()).add(need.port)
-      if (isFullyExplained(grant, need, ports)) explained.add(textOf(view, grant))
+      const ports = getOrAdd(usedPorts, keyOfAllowed(view, grant), () => new Set<number>()).add(need.port)
+      if (isFullyExplained(grant, need, ports) && !hasWiderSelector(grant)) explained.add(keyOfAllowed(view, grant))
     }
     const isAdmitted = grants.some(isNew) && view.verdictOf(need).kind === 'allowed'
     if (
@@ -215,24 +178,24 @@ function examineRules(
       need.group?.widening === undefined &&
       !isVisitor(need) &&
       isUnexplained(view, need) &&
-      !waitOf(view.decisions, need)
+      !waitOf(view, need)
     ) {
       suspicious.push(need)
-      for (const grant of grants) listed.add(textOf(view, grant))
+      for (const grant of grants) listed.add(keyOfAllowed(view, grant))
     }
   }
   const unmatched = added.filter(
-    (grant) => !explained.has(textOf(view, grant)) && !isForClusterDns(grant) && !isOfBaseline(view, grant),
+    (grant) => !explained.has(keyOfAllowed(view, grant)) && !isForClusterDns(grant) && !isOfBaseline(view, grant),
   )
   return {
     wide,
     unmatched: [...groupBy(unmatched, ({ rule }) => rule).values()].map((same) => ({
       ...describeGrants(view, same),
-      ...(same.some((grant) => usedPorts.has(textOf(view, grant))) && { isPartlyUsed: true }),
+      ...(same.some((grant) => usedPorts.has(keyOfAllowed(view, grant))) && { isPartlyUsed: true }),
     })),
     suspicious,
     hasNewRules: true,
-    hasOrdinaryRules: added.some((grant) => !listed.has(textOf(view, grant)) && !isOfBaseline(view, grant)),
+    hasOrdinaryRules: added.some((grant) => !listed.has(keyOfAllowed(view, grant)) && !isOfBaseline(view, grant)),
   }
 }
 
@@ -240,7 +203,7 @@ function examineRules(
  * True unless a range of ports or a wildcard admits more than was used.
  * A connection that keeps changing in the record explains such a rule.
  */
-function isFullyExplained({ peer, port }: AllowedPeerPort, { group }: Need, usedPorts: ReadonlySet<number>): boolean {
+function isFullyExplained({ peer, port }: PeerOnPort, { group }: Need, usedPorts: ReadonlySet<number>): boolean {
   const hasUnusedPorts = port?.kind === 'range' && port.range.to - port.range.from >= usedPorts.size
   if (hasUnusedPorts && group?.widening?.ports === undefined) return false
   return peer === undefined || !hasWildcard(peer) || group?.widening?.peer !== undefined
@@ -256,7 +219,7 @@ function hasWildcard(peer: PeerMatch): boolean {
  * True if this part of a rule belongs to a baseline that the user took.
  * A summary lists a baseline once, and not its rule in each namespace.
  */
-function isOfBaseline(view: Assessed, { policy, peer, port }: AllowedPeerPort): boolean {
+function isOfBaseline(view: Assessed, { policy, peer, port }: PeerOnPort): boolean {
   if (peer === undefined || port?.kind !== 'range' || !selectsEveryPod(view, policy)) return false
   return takenBaselines(view.assessment).some(
     (baseline) =>
@@ -272,7 +235,7 @@ function isVisitor({ source }: Need): boolean {
 }
 
 /** True for DNS or pings to anything but a public address. Flows do not show every query and ping. */
-function isForClusterDns({ port, peer }: AllowedPeerPort): boolean {
+function isForClusterDns({ port, peer }: PeerOnPort): boolean {
   const prefix = prefixOf(peer)
   return (
     port !== undefined &&
@@ -283,7 +246,7 @@ function isForClusterDns({ port, peer }: AllowedPeerPort): boolean {
 
 function describeGrants(
   view: Assessed,
-  grants: readonly [AllowedPeerPort, ...AllowedPeerPort[]],
+  grants: readonly [PeerOnPort, ...PeerOnPort[]],
 ): ChangeSummary['unmatched'][number] {
   const [{ policy, rule, peer }] = grants
   const peers = new Set(grants.map((grant) => (grant.peer === undefined ? 'everyone' : describePeer(grant.peer))))

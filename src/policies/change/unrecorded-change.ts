@@ -3,15 +3,15 @@
 import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
-import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
+import { hasRecordedRule } from '#policies/files/older-rules'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
-import { portMatchTitle, selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { isDeclaredCall } from '#policies/review/judge-unrecorded'
+import { allowedPartsOf, keyOfAllowed } from './allowed-parts'
 import type { Change } from './assess-change'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
 import { closedDirections } from './isolation'
@@ -98,19 +98,11 @@ function onlyRenames({ base, head }: Change, namespace: string): boolean {
 }
 
 /** Maps each combination of a subject, a peer and a port that a rule allows to the name of its policy. */
-function rulesOf({ policies, context }: Assessed): ReadonlyMap<string, string> {
-  const found = new Map<string, string>()
-  for (const policy of policies) {
-    const subject = `${policy.direction} ${selectorText(context.cluster, policy)}`
-    for (const { peers, ports } of policy.rules.filter(({ action }) => action === 'allow'))
-      for (const peer of peers === 'any' ? [peers] : peers.map(textOfPeer))
-        for (const port of ports === 'any' ? [ports] : ports.map(portMatchTitle))
-          found.set(`${subject} ${peer} ${port}`, printRef(policy.source.object))
-  }
-  return found
+function rulesOf(view: Assessed): ReadonlyMap<string, string> {
+  return new Map(
+    allowedPartsOf(view.policies).map((part) => [keyOfAllowed(view, part), printRef(part.policy.source.object)]),
+  )
 }
-
-const commentOfRecordedRule = /\d connections? (?:on|from) \d{4}-\d\d-\d\d/
 
 /**
  * True if a review with a record has written some of the policies.
@@ -118,8 +110,10 @@ const commentOfRecordedRule = /\d connections? (?:on|from) \d{4}-\d\d-\d\d/
  */
 const isWrittenFromRecord = memoize(({ workspace, policies }: ChangeSide): boolean => {
   const texts = [...new Set([...workspace.values()].map(({ files }) => files))].flatMap((files) => [...files.values()])
-  if (texts.some((text) => text.includes('[review '))) return texts.some((text) => commentOfRecordedRule.test(text))
-  return [...policiesByName(policies).values()].some(
-    ({ meta }) => meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+  return (
+    hasRecordedRule(texts) ??
+    [...policiesByName(policies).values()].some(
+      ({ meta }) => meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
+    )
   )
 })

@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
-import { isGone, type Lifetimes } from '#policies/needs/lifetime'
+import { isGone } from '#policies/needs/lifetime'
 import {
   addressesOf,
   type End,
@@ -14,13 +14,12 @@ import {
   isPrediction,
   type Need,
   publicClients,
+  type Side,
 } from '#policies/needs/need'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
-import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
 import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
 import { formerProxyNeeds, type ItemKind, idsOfNeed, itemId, membersOf, mergedEnd } from './ids'
-
-export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
+import { type Deciding, hasTakenOver, linesWithId, ownersByTitle } from './stored-ends'
 
 /** Whether the user denied a need, or removed its rule after its last connection. */
 export function isDecided(deciding: Deciding, need: Need): boolean {
@@ -99,13 +98,20 @@ export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
       .length < 2
   const isTitled = (end: End, title: string): boolean =>
     (end.title === title && isUnique(title)) || mergedEnd(end)?.title === title
-  const isSource = ({ source: title }: Denial): boolean =>
+  const isRenamed = (side: Side, id: string, title: string): boolean =>
+    hasTakenOver(deciding, need, side, {
+      title,
+      lines: linesWithId(deciding.decisions, id).filter(({ verb }) => verb === 'deny'),
+    })
+  const isSource = ({ id, source: title }: Denial): boolean =>
     isTitled(source, title) ||
+    isRenamed('source', id, title) ||
     (source.kind === 'public' && (title === publicClients || (title === failedPublicClients && hasOnlyFailed(need))))
   // Many names share the addresses of a CDN.
   const isDeniedAddress = (address: string): boolean => denials.some((one) => one.target === address)
-  const isTarget = ({ target: title, addresses }: Denial): boolean =>
+  const isTarget = ({ id, target: title, addresses }: Denial): boolean =>
     isTitled(target, title) ||
+    isRenamed('target', id, title) ||
     (target.kind === 'name'
       ? !isDeclared(need) && addressesOf(need).includes(title) && addressesOf(need).every(isDeniedAddress)
       : target.owner === undefined && addresses.includes(target.title))
@@ -121,8 +127,3 @@ const indexOf = memoize(({ denials, all }: Decisions) => ({
   byPort: groupBy(denials, ({ port, protocol }) => `${port}/${protocol}`),
   hasBareDenials: all.some(({ verb, subject }) => verb === 'deny' && typeof subject === 'string'),
 }))
-
-export const ownersByTitle = memoize(
-  ({ byKey }: PodOwners): ReadonlyMap<string, readonly PodOwner[]> =>
-    groupBy(byKey.values(), ({ namespace, name }) => `${namespace}/${name}`),
-)

@@ -25,7 +25,8 @@ import {
   type Wait,
 } from './decisions'
 import { idOfGroup } from './ids'
-import { parseSubject } from './parse-subject'
+import { maxLineLength, printQuotedField, readFields } from './line-fields'
+import { isOlderDecline, parseSubject } from './parse-subject'
 import { type PatternDecision, type StatedPattern, statePattern } from './stated-patterns'
 
 export type DecisionsFile = {
@@ -39,10 +40,9 @@ export type DecisionsFile = {
   readonly groups: readonly StatedGroup[]
 }
 
-const header = '# The decisions of portolan policy review. Delete a line to review its item again.\n'
-/** No argument of a command is this long. A far longer reason would overflow the stack of a regular expression. */
-const maxLineLength = 1_000_000
-const verbs = ['allow', 'deny', 'except', 'accept', 'retire', 'ask', 'wait', 'group', 'direction']
+const releasedHeader = '# The decisions of portolan policy review. Delete a line to review its item again.'
+const header = `${releasedHeader} Deleting a wait line allows its connection.`
+const verbs = ['allow', 'deny', 'except', 'accept', 'decline', 'retire', 'ask', 'wait', 'group', 'direction']
 const undeclared = ' (not declared)'
 
 /** Parses a decisions file, and throws for a line with a mistake. `path` names the file in errors. */
@@ -85,10 +85,11 @@ export function parseDecisions(text: string, path: string): DecisionsFile {
       patterns.push(stated)
       continue
     }
-    decisions.push(parseLine(verb, rest, place))
+    const decision = parseLine(verb, rest, place)
+    decisions.push(verb === 'decline' || isOlderDecline(decision) ? { ...decision, isDecline: true } : decision)
     if (verb === 'retire') continue
     const first = getOrAdd(earlier, id, () => ({ verb, line: index + 1 }))
-    if (first.verb !== verb)
+    if ((first.verb === 'accept') !== (verb === 'accept'))
       throw badRequest(
         `${place}: "${verb} ${id}" conflicts with "${first.verb} ${id}" in line ${first.line}; delete one of them`,
       )
@@ -173,7 +174,11 @@ function parseLine(verb: string, rest: string, place: string): StoredDecision {
   const head = (fieldsAt < 0 ? rest : rest.slice(0, fieldsAt)).replace(/\s#.*/, '')
   const [id = '', ...words] = head.trim().split(/\s+/)
   const time = verb === 'retire' ? parseInstant(words.shift() ?? '') : 0
-  if ((verb !== 'deny' && verb !== 'accept' && verb !== 'retire') || !isId(id) || time === undefined)
+  if (
+    (verb !== 'deny' && verb !== 'decline' && verb !== 'accept' && verb !== 'retire') ||
+    !isId(id) ||
+    time === undefined
+  )
     throw badRequest(
       `${place}: expected "deny ID", "accept ID", "retire ID TIME", "ask ID", "allow PATTERN", "deny PATTERN" or "direction NAMESPACE ingress|egress"${didYouMean(verb, verbs) ?? ''}`,
     )
@@ -182,7 +187,7 @@ function parseLine(verb: string, rest: string, place: string): StoredDecision {
     throw badRequest(`${place}: expected a bar (|) before the fields`)
   const fields = fieldsAt < 0 ? {} : parseFields(rest.slice(fieldsAt + 1), place)
   return {
-    verb,
+    verb: verb === 'decline' ? 'deny' : verb,
     id: id.toLowerCase(),
     place,
     subject: parseSubject(verb, text, place),
@@ -196,23 +201,6 @@ function parseLine(verb: string, rest: string, place: string): StoredDecision {
 function startOfFields(text: string): number {
   const at = text.replace(/\s#.*/, '').search(/\|\s*\w+\s*=/)
   return at >= 0 ? at : text.search(/\|\s+(?:from|until|digest|reason)=/)
-}
-
-/** Only straight double quotes have escapes. Other quotes end at the next field, so that they can contain an apostrophe. */
-const keyAndValue = /^(\w+)\s*=\s*(?:"((?:[^"\\]|\\.)*)"|['‘“”„«](.*?)['’”“»"](?=\s+\w+=|\s+#|$)|([^\s"]+))\s*/
-
-/** Parses the `KEY=VALUE` fields of a line. Returns undefined if it has anything but these keys. */
-function readFields(text: string, keys: readonly string[]): ReadonlyMap<string, string> | undefined {
-  const values = new Map<string, string>()
-  let rest = text.trim()
-  while (rest !== '' && !rest.startsWith('#')) {
-    const [field, name = '', escaped, quoted, plain] = keyAndValue.exec(rest) ?? []
-    const key = name.toLowerCase()
-    if (field === undefined || !keys.includes(key) || values.has(key)) return undefined
-    values.set(key, plain ?? quoted ?? escaped?.replaceAll(/\\(["\\])/g, '$1') ?? '')
-    rest = rest.slice(field.length)
-  }
-  return values
 }
 
 function parseFields(text: string, place: string): Pick<Decision, 'period' | 'digest' | 'reason'> {
@@ -236,9 +224,9 @@ export function printDecision(decision: Decision): string {
   const fields = [
     period && `from=${printInstant(period.from)} until=${printInstant(period.until)}`,
     digest && `digest=${digest}`,
-    reason && printReason(reason),
+    reason && printQuotedField('reason', reason),
   ].filter(Boolean)
-  const words = [verb, id, ...(time === undefined ? [] : [printInstant(time)]), title]
+  const words = [decision.isDecline ? 'decline' : verb, id, ...(time === undefined ? [] : [printInstant(time)]), title]
   return escapeControlCharacters([...words, ...(fields.length === 0 ? [] : ['|', ...fields])].join(' '))
 }
 
@@ -248,14 +236,10 @@ function printSubject(subject: Decision['subject']): string {
   return addresses.length === 0 ? title : `${title} (at ${addresses.join(' ')})`
 }
 
-function printReason(reason: string): string {
-  return `reason="${reason.replaceAll(/["\\]/g, '\\$&')}"`
-}
-
 export function printPatternDecision({ verb, pattern, guarantee, reason, replaces = [] }: PatternDecision): string {
   const fields = [
     guarantee && `from="${printPattern(guarantee)}"`,
-    reason && printReason(reason),
+    reason && printQuotedField('reason', reason),
     replaces.length > 0 && `replaces=${replaces.join()}`,
   ].filter(Boolean)
   return escapeControlCharacters(
@@ -264,11 +248,11 @@ export function printPatternDecision({ verb, pattern, guarantee, reason, replace
 }
 
 export function printGroupLine(set: LabeledPods, reason: string | undefined): string {
-  return escapeControlCharacters(`group ${printGroup(set)}${reason ? ` | ${printReason(reason)}` : ''}`)
+  return escapeControlCharacters(`group ${printGroup(set)}${reason ? ` | ${printQuotedField('reason', reason)}` : ''}`)
 }
 
 export function printWait({ id, subject, since, reason }: Omit<Wait, 'place'>): string {
-  const fields = [`since=${printDay(since)}`, ...(reason ? [printReason(reason)] : [])]
+  const fields = [`since=${printDay(since)}`, ...(reason ? [printQuotedField('reason', reason)] : [])]
   return escapeControlCharacters(['wait', id, printSubject(subject), '|', ...fields].join(' '))
 }
 
@@ -295,6 +279,7 @@ export function removeQuestionLines(text: string, ids: readonly string[]): strin
 export function addDecisionLines(text: string | undefined, lines: readonly string[]): string {
   const old = text || header
   const rows = rowsOf(old).map((row) => row.replace(/\r?\n?$/, ''))
+  if (rows[0] === releasedHeader && lines.some((line) => splitVerb(line).verb === 'wait')) rows[0] = header
   for (const line of lines) {
     if (rows.includes(line)) continue
     const id = idOf(line)
@@ -325,7 +310,7 @@ function rowsOf(text: string): readonly string[] {
 function idOf(row: string): string {
   const { verb, rest } = splitVerb(row)
   if (verb === 'group') return parseGroup(rest, decisionsFile).id
-  const id = ['deny', 'accept', 'retire', 'ask', 'wait'].includes(verb)
+  const id = ['deny', 'accept', 'decline', 'retire', 'ask', 'wait'].includes(verb)
     ? /^\w+/.exec(rest)?.[0].toLowerCase()
     : undefined
   return parsePatternLine(row, decisionsFile)?.id ?? id ?? ''

@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import type { Period } from '#flows/directory'
 import type { Instant } from '#flows/instant'
+import { accessFile, type StoredAccess } from '#policies/access/access-line'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
 import { joinPatterns, type StatedPattern } from './stated-patterns'
 
@@ -17,6 +18,21 @@ const nameOfFile = (path: string): string => path.split(/[\\/]/).at(-1) ?? ''
 
 export function isDecisionsFile(path: string): boolean {
   return nameOfFile(path) === decisionsFile
+}
+
+/** True for the decisions and for the stored access. Neither is a manifest. */
+export function isReviewFile(path: string): boolean {
+  return [decisionsFile, accessFile].includes(nameOfFile(path))
+}
+
+/** Returns the path of the stored access that lies beside a decisions file. */
+export function accessPathOf(path: string): string {
+  return path.slice(0, -nameOfFile(path).length) + accessFile
+}
+
+/** Returns the path of the decisions file that lies beside a file. It need not exist. */
+export function decisionsPathOf(path: string): string {
+  return path.slice(0, -nameOfFile(path).length) + decisionsFile
 }
 
 /** True for a file that is not read, although its name is nearly that of the decisions. An editor's backup is not one. */
@@ -45,6 +61,8 @@ export type Decision = {
   readonly time?: Instant | undefined
   /** No setting declared the retired connection then. */
   readonly isUndeclared?: boolean
+  /** Set for the denial of an offer, such as a baseline or a group. It blocks no connection. */
+  readonly isDecline?: boolean
   /** The part of the record that an acceptance covers. Releases before 0.8.0 stored none. */
   readonly period?: Period | undefined
   /** A digest of the accepted rule or condition. Releases before 0.8.0 stored none. */
@@ -79,7 +97,11 @@ export type Decisions = {
   readonly waits: readonly Wait[]
   /** The widest comes first. */
   readonly groups: readonly StatedGroup[]
+  /** The stored access, with what the running command has chosen. */
+  readonly access: StoredAccess
 }
+
+const noAccess: StoredAccess = { namespaces: [], lines: [] }
 
 const precedence = { retire: 0, accept: 1, deny: 2 } as const
 
@@ -105,8 +127,9 @@ export function indexDecisions(
       all.filter(({ verb }) => verb === 'accept'),
       ({ id }) => id,
     ),
-    denials: all.flatMap(({ verb, id, subject }) =>
-      verb === 'deny' && typeof subject !== 'string' ? { ...subject, id } : [],
+    access: noAccess,
+    denials: all.flatMap(({ verb, id, subject, isDecline }) =>
+      verb === 'deny' && !isDecline && typeof subject !== 'string' ? { ...subject, id } : [],
     ),
   }
 }

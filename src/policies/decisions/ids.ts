@@ -17,6 +17,7 @@ import {
   ownersOf,
   portTitle,
   theNodes,
+  type Widening,
   workloadEnd,
 } from '#policies/needs/need'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
@@ -112,4 +113,17 @@ export function mergedEnd({ owner }: End): End | undefined {
 /** The id of a group's offer, and of its line in the decisions. */
 export function idOfGroup(set: LabeledPods): string {
   return itemId('denied', '', `group ${printGroup(set)}`)
+}
+
+export const dnsProxyId = itemId('fragile', '', 'dns proxy')
+
+/** The id under which the access of a need is stored. The addresses or ports of a range share one for each pair of workloads. */
+export function idOfAccess(need: Need, widening: Widening | undefined): string {
+  if (widening === undefined || need.group?.widening === undefined) return idOfNeed(need)
+  return itemId('denied', homeOf(need), `${need.group.key} of ${ownersOf(need).map(({ key }) => key)}`)
+}
+
+/** The id of the choice that allows the internet in place of an item's recorded addresses. */
+export function idOfInternetOffer(id: string): string {
+  return itemId('denied', '', `internet ${id}`)
 }

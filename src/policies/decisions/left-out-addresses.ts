@@ -6,8 +6,8 @@ import { type Need, workloadEnd } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
-import type { Deciding } from './decided-needs'
 import { portsOfNeed } from './pattern-of-need'
+import type { Deciding } from './stored-ends'
 
 /**
  * Returns the public addresses that the user has denied to the pattern's client on the pattern's port.

@@ -7,7 +7,7 @@ import { isSelectableKey } from '#policies/access/platform-access'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { selectorOfLabels } from '#policies/record/required-labels'
-import { type PodInventory, selectionOf } from '#policies/record/select-pods'
+import { ownersMatching, type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
 
 /**
  * Returns the pods of the workload's own `spec.selector`, without those that the review has excluded from it.
@@ -19,8 +19,9 @@ export function endsOfOwner(inventory: PodInventory, owner: PodOwner): readonly 
 
 const knownEnds = memoize((inventory: PodInventory) =>
   memoize((owner: PodOwner): readonly SelectedPods[] => {
-    const chosen = selectionOf(inventory, owner)?.selector
-    if (chosen === undefined) return []
+    const selection = selectionOf(inventory, owner)
+    if (selection === undefined || selectsUnnamedOwner(inventory, selection)) return []
+    const chosen = selection.selector
     // The object is read again, so that a fault in the choice of a selector cannot approve itself.
     const own = withKeys(owner.selector ?? selectAll, (key) => (isSelectableKey(inventory, key) ? key : undefined))
     return [
@@ -31,6 +32,11 @@ const knownEnds = memoize((inventory: PodInventory) =>
     ]
   }),
 )
+
+/** True if the selector matches another workload that the choices do not name. Nobody has then chosen that selector. */
+function selectsUnnamedOwner(inventory: PodInventory, { owner, selector, others }: PodSelection): boolean {
+  return ownersMatching(inventory, owner.namespace, selector).some((one) => one !== owner && !others.includes(one))
+}
 
 export function endOfLabeledPods({ namespace, labels }: LabeledPods): SelectedPods {
   return podsIn(namespace, selectorOfLabels(labels))

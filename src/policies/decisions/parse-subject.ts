@@ -4,12 +4,13 @@ import { parseIp } from '#base/ip'
 import { parsePort } from '#base/port-range'
 import { badRequest } from '#diagnosis/context/query-error'
 import { type DecidedConnection, type Decision, titleOfDecision } from './decisions'
+import { dnsProxyId } from './ids'
 
 /**
  * Returns the connection, or else the text, whose arrows must be plain. It throws for a denial that it cannot read,
  * because that would stop applying as soon as its connection has left the record.
  */
-export function parseSubject(verb: Decision['verb'], text: string, place: string): Decision['subject'] {
+export function parseSubject(verb: Decision['verb'] | 'decline', text: string, place: string): Decision['subject'] {
   const subject = parseConnection(text) ?? text
   // The description of an accepted rule or gap can begin like a connection.
   if (verb === 'accept') return titleOfDecision({ subject }) === text ? subject : text
@@ -48,4 +49,13 @@ function describesDeniedItem(text: string): boolean {
   const hasRange = /:\d+-\d+(?:\/\w+)?(?:$|[ ,;])/.test(server)
   const hasNoPort = !/:|[ ;]\d+$/.test(server) || parseIp(server.replace(/ \(\w+\)$/, '')) !== undefined
   return hasRange || hasNoPort
+}
+
+/** True for a declined baseline, group or DNS proxy, which releases up to 0.10.0 stored as a denial. */
+export function isOlderDecline({ verb, id, subject }: Decision): boolean {
+  if (verb !== 'deny') return false
+  if (id === dnsProxyId) return true
+  return typeof subject === 'string'
+    ? /^Group \S+$/.test(subject)
+    : [subject.source, subject.target].includes('every pod')
 }

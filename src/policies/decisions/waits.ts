@@ -1,27 +1,69 @@
 /** The connections that keep their rule while their owner is asked about them. */
 
+import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import type { Instant } from '#flows/instant'
-import { type Need, needTitle } from '#policies/needs/need'
+import { badRequest } from '#diagnosis/context/query-error'
+import { type Instant, printDay } from '#flows/instant'
+import type { AccessLine } from '#policies/access/access-line'
+import { addressesOf, isDeclared, type Need, needTitle, type Side } from '#policies/needs/need'
+import { dayMicros } from '#policies/record/traffic'
 import { type Decisions, titleOfDecision, type Wait } from './decisions'
+import { idOfNeed } from './ids'
+import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
 
 /** After this many days without an answer, a waiting connection fails the review. */
 export const waitDays = 30
 
-/** Returns the line under which a need waits. */
-export function waitOf(decisions: Decisions, need: Need): Wait | undefined {
-  return decisions.waits.length === 0 ? undefined : waitsByConnection(decisions).get(needTitle(need))
+/** Returns the line under which a need waits, also after its workload was renamed, or its address has gained a name. */
+export function waitOf(deciding: Deciding, need: Need): Wait | undefined {
+  const { decisions } = deciding
+  if (decisions.waits.length === 0) return undefined
+  const { byTitle, byPort } = indexWaits(decisions)
+  return byTitle.get(needTitle(need)) ?? byPort.get(need.port)?.find((wait) => hasSameEnds(deciding, wait, need))
 }
 
-const waitsByConnection = memoize(({ waits }: Decisions) => new Map(waits.map((wait) => [titleOfDecision(wait), wait])))
+function hasSameEnds(deciding: Deciding, { id, subject }: Wait, need: Need): boolean {
+  if (typeof subject === 'string' || subject.protocol !== need.protocol) return false
+  const lines = linesOfWait(deciding.decisions, id)
+  const isSame = (side: Side): boolean =>
+    need[side].title === subject[side] || hasTakenOver(deciding, need, side, { title: subject[side], lines })
+  if (!isSame('source')) return false
+  if (isSame('target')) return true
+  // Many names can share an address, so this excludes one that is declared or has a decision of its own.
+  return (
+    need.target.kind === 'name' &&
+    addressesOf(need).join() === subject.target &&
+    !isDeclared(need) &&
+    linesWithId(deciding.decisions, idOfNeed(need)).length === 0
+  )
+}
 
-/** The time by which a wait is dated: the clock, or the end of the record if that is later. */
-export function presentTimeOf({
-  clock = 0,
-  now,
-}: {
-  readonly clock: Instant | undefined
-  readonly now: Instant
-}): Instant {
-  return Math.max(clock, now)
+const indexWaits = memoize(({ waits }: Decisions) => ({
+  byTitle: new Map(waits.map((wait) => [titleOfDecision(wait), wait])),
+  byPort: groupBy(waits, ({ subject }) => (typeof subject === 'string' ? undefined : subject.port)),
+}))
+
+/** Returns the waits that have no stored answer. A merge can bring back an answered line, and a shared file keeps it. */
+export function unansweredWaits(waits: readonly Wait[], lines: readonly AccessLine[]): readonly Wait[] {
+  const answers = groupBy(
+    lines.filter(({ verb, by }) => verb === 'allow' && by === 'answer'),
+    ({ id, waitId = id }) => waitId,
+  )
+  const isAnswered = (wait: Wait): boolean =>
+    (answers.get(wait.id) ?? []).some(({ date }) => date === undefined || date >= printDay(wait.since))
+  return waits.filter((wait) => !isAnswered(wait))
+}
+
+/** Throws for a wait that would never be due, as after a mistyped year. One day allows for another time zone. */
+export function rejectFutureWaits({ waits }: Decisions, clock: Instant | undefined): void {
+  const future = waits.find(({ since }) => clock !== undefined && since > clock + dayMicros)
+  if (future !== undefined)
+    throw badRequest(
+      `${future.place}: since=${printDay(future.since)} is in the future; write the date on which the owner was asked`,
+    )
+}
+
+/** The time by which a decision is dated. The end of the record counts only without a clock, because a flow can have a wrong time. */
+export function presentTimeOf({ clock, now }: { readonly clock: Instant | undefined; readonly now: Instant }): Instant {
+  return clock ?? now
 }

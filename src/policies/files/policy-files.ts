@@ -148,9 +148,3 @@ export function lineOfField(files: PolicyFiles, { file, document, root }: Policy
   const { node = null, lineAt } = outlineOf(files, file)[document] ?? {}
   return lineAt?.(findNode(node, [...root, ...parseYamlPath(path)])?.range?.[0] ?? 0) ?? 1
 }
-
-/** The comment lines directly above a field. */
-export function commentsAbove(files: PolicyFiles, place: PolicyPlace, path: string): readonly string[] {
-  const above = (files.get(place.file) ?? '').split('\n', lineOfField(files, place, path) - 1)
-  return above.slice(above.findLastIndex((line) => !/^\s*#/.test(line)) + 1)
-}

@@ -4,12 +4,14 @@ import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { DecidedConnection } from '#policies/decisions/decisions'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
+import { needsOfSilentDenials } from '#policies/items/codes/connection-admitted'
 import { type Need, needTitle } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -86,7 +88,7 @@ function withDenials(assessment: ClusterAssessment, offer: Item, patterns: reado
   // A range can leave out a denied address, but not a name, whose address can change.
   const isLeftOut = ({ source, target }: Need): boolean =>
     widening?.peer?.kind === 'ranges' && [source, target].some(({ key }) => parseIp(key) !== undefined)
-  const denied = deniedNeedsOf(assessment).filter((one) => !isLeftOut(one))
+  const denied = blockedDenialsOf(assessment).filter((one) => !isLeftOut(one))
   return withAdmittedDenials(assessment, own, patterns, denied)
 }
 
@@ -104,9 +106,10 @@ export function withAdmittedDenials(
   return { ...own, isSuggested: false, risks: [{ kind: 'admits-denied', connections }, ...own.risks] }
 }
 
-/** The needs that the user has blocked, and that the files do block. */
-export const deniedNeedsOf = memoize((assessment: ClusterAssessment): readonly Need[] =>
-  [...assessment.clusterNeeds.all.values()].filter(
-    (need) => isDeniedByUser(assessment, need) && !assessment.verdictOf(need).isPartlyAllowed,
-  ),
-)
+/** Returns the connections of the stored denials that the files block, whether or not the record still has their flows. */
+export const blockedDenialsOf = memoize((assessment: ClusterAssessment): readonly Need[] => {
+  const recorded = [...assessment.clusterNeeds.all.values()].filter((need) => isDeniedByUser(assessment, need))
+  const silent = [...assessment.workspace.keys()].flatMap((name) => needsOfSilentDenials(viewOf(assessment, name)))
+  const needs = new Map([...silent, ...recorded].map((need) => [need.key, need]))
+  return [...needs.values()].filter((need) => !assessment.verdictOf(need).isPartlyAllowed)
+})

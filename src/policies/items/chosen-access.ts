@@ -24,15 +24,18 @@ import {
   podsIn,
   rangeEnds,
 } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { endOfStandardPeer } from '#policies/access/access-of'
 import { distinctEnds } from '#policies/access/access-text'
 import { endsBehind, podsWithLabels, portsBehind, tunnelEndsOf } from '#policies/access/platform-access'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
+import { idOfAccess, idOfGroup, idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
 import { theInternet } from '#policies/needs/address-ranges'
-import { type GroupEnds, homeOf, isPing, type Need, type Side, sides, type Use } from '#policies/needs/need'
+import { type GroupEnds, homeOf, isPing, type Need, nameOfNeed, type Side, sides, type Use } from '#policies/needs/need'
 import { releaseKeys } from '#policies/record/label-meanings'
+import { statedGroupOf } from '#policies/record/pod-groups'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { selectorOfLabels } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
@@ -44,6 +47,16 @@ import type { Item } from './item'
 import { isUnnamable } from './side-effects'
 
 type ChosenRule = Pick<Item, 'widening' | 'adds'> & { readonly groups: GroupEnds }
+
+/** Returns the lines that store a need as allowed. */
+export function linesOfNeed(view: Assessed, need: Need, rule: ChosenRule): readonly AccessLine[] {
+  const id = idOfAccess(need, rule.widening)
+  const { client, server, ports } = id === idOfNeed(need) || !need.group ? nameOfNeed(need) : need.group.name
+  const title = `${client ?? need.source.title} → ${server ?? need.target.title}${ports}`
+  const named = sides.flatMap((side) => (rule.groups[side] && statedGroupOf(view.inventory, need[side].owner)) ?? [])
+  const groups = [...new Set(named.map(idOfGroup))]
+  return accessOfNeed(view, need, rule).map((access) => ({ ...access, verb: 'allow', id, title, by: 'id', groups }))
+}
 
 export function accessOfNeed(view: Assessed, need: Need, { widening, adds, groups }: ChosenRule): readonly AccessSet[] {
   if (adds === 'later' && !need.isForEnrollment) return accessOfNextPods(view, need)

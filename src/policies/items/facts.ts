@@ -60,6 +60,16 @@ export type Fact =
   | { readonly kind: 'trial-against-guarantee' | 'offer-against-guarantee'; readonly guarantee: string }
   /** The wider rule that a choice writes, in the form that the user can edit. */
   | { readonly kind: 'offered-pattern'; readonly pattern: string }
+  /** A choice is not offered, because its rule would let this client reach this server. */
+  | {
+      readonly kind: 'rule-against-guarantee'
+      readonly guarantee: string
+      readonly client: string
+      readonly server: string
+      readonly ports: string
+    }
+  /** These wanted connections have the same labels at both ends, so no rule can block the item alone. */
+  | { readonly kind: 'needs-own-label'; readonly connections: readonly string[] }
   | { readonly kind: 'command'; readonly purpose: 'start-trial' | 'delete-policy'; readonly command: string }
 
 /** The latest attempts have failed under the applied policies. */

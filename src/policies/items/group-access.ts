@@ -110,7 +110,10 @@ export function chosenWidening(view: Assessed, need: Need): Widening | undefined
   if (view.verdictOf(need).kind !== 'allowed' || need.group?.isStandard) return offered
   const isOfRange = (other: Need): boolean => other.group?.key === need.group?.key
   const isTaken = (other: Need): boolean => judgeNeed(view, other).kind === 'allowed' || isDeniedByUser(view, other)
-  if (offered !== undefined && need.groupCall?.needs.filter(isOfRange).every(isTaken)) return offered
+  const near =
+    need.groupCall?.needs ??
+    view.needs.filter((other) => ownersOf(other).every((owner) => ownersOf(need).includes(owner)))
+  if (offered !== undefined && near.filter(isOfRange).every(isTaken)) return offered
   if (ownersOf(need).length === 2) return undefined
   if (need.source.owner && wideRulesAdmitting(view, need).some(({ isInternet }) => isInternet)) return theInternet
   const lasting = lastingRuleOf(view, need)

@@ -33,6 +33,8 @@ export type Item<Situation extends AnySituation = AnySituation> = DecisionScope 
   readonly takenBy?: 'usual' | 'all' | undefined
   /** Further namespaces that it blocks, besides those of its connections. */
   readonly namespaces?: readonly string[]
+  /** The teams that answer for it, if those are not the teams of its connections. */
+  readonly owners?: readonly string[]
   /** The same connections with a wider rule, under another id. */
   readonly alternative?: Item
   /** Further choices, each with its own id: a narrower rule, or patterns to store or withdraw. */
@@ -101,6 +103,7 @@ export function offersOf(item: Item): readonly Item[] {
 /** True if `--ask` takes this id: its rules are for its own connections, and not for a pattern or for every pod. */
 export function canWait({ kind, situation, connections, patterns, groups, offer }: Item): boolean {
   const isAboutConnections = kind === 'denied' || situation.kind === 'connection-undecided'
+  if (situation.kind === 'workload-replaced') return false
   return isAboutConnections && connections.length > 0 && (patterns ?? groups ?? offer) === undefined
 }
 

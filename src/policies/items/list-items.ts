@@ -7,6 +7,8 @@ import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rul
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { itemKinds } from '#policies/decisions/ids'
+import { exceedingItems, type RuleExceeds } from '#policies/items/codes/rule-exceeds'
+import { joinReplacements, type WorkloadReplaced } from '#policies/items/codes/workload-replaced'
 import { withCheckedOffers } from './check-offers'
 import { type AppliedPolicyOpen, appliedOpenItems } from './codes/applied-policy-open'
 import { type BaselineOffered, baselineItems } from './codes/baseline-offered'
@@ -58,6 +60,7 @@ export type Situation =
   | DefaultDenyMissing
   | DnsProxyOffered
   | EntranceDeclared
+  | RuleExceeds
   | RuleExcept
   | RecordContradicts
   | RecordIncomplete
@@ -76,6 +79,7 @@ export type Situation =
   | TrialConnections
   | TrialForgotten
   | WorkloadLeftOpen
+  | WorkloadReplaced
   | WorkloadUnseen
 
 /** The namespaces whose items are listed, with the directions that the review closes in each. */
@@ -95,7 +99,10 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
   // Items with one cause become one, also across namespaces.
   const ofNeeds = joinSharedServers(
     assessment,
-    joinMembers(assessment, joinMovedServers(assessment, joinEntrances(own))),
+    joinMembers(
+      assessment,
+      joinMovedServers(assessment, joinEntrances(withFiles.length === 0 ? own : joinReplacements(assessment, own))),
+    ),
   )
   return [
     ...joinUnusedEnds(joinFragilePeers(assessment, ofNeeds)).map((item) =>
@@ -134,14 +141,15 @@ function itemsOfNamespace(view: Assessed, closed: readonly Direction[]): readonl
   ]
 }
 
-/** Lists the items about the rules of a namespace. A rule is listed once: as open, or else as unused, or else as wide. */
+/** Lists the items about the rules of a namespace. A rule is listed once: as open, unused, wide or exceeding, in that order. */
 function itemsOfRules(view: Assessed, closed: readonly Direction[]): readonly Item<Situation>[] {
   const open = [...openItems(view, closed).filter(({ isAccepted }) => !isAccepted), ...admittedItems(view)]
   const unused = unusedItems(view).filter(sharesNoPartWith(open))
   const isReviewed = ({ source }: CompiledPolicy): boolean =>
     view.input.isApplied === true || view.parsed.manifests.has(printRef(source.object))
   const wideRules = wideRulesOf(view).filter(({ policy }) => closed.includes(policy.direction) && isReviewed(policy))
-  return [...open, ...unused, ...wideItems(view, wideRules).filter(sharesNoPartWith([...open, ...unused]))]
+  const listed = [...open, ...unused, ...wideItems(view, wideRules).filter(sharesNoPartWith([...open, ...unused]))]
+  return [...listed, ...exceedingItems(view).filter(sharesNoPartWith(listed))]
 }
 
 function sharesNoPartWith(items: readonly Item[]): (item: Item) => boolean {

@@ -4,9 +4,8 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { refOf } from '#objects/model/meta'
 import { accessOf, type RuleAccess } from '#policies/access/access-of'
-import { policiesInFiles } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import type { Workspace } from '#policies/assessment/workspace'
+import { policiesInFiles, type Workspace } from '#policies/assessment/workspace'
 import type { RulePart } from './item'
 
 export function accessOfParts(workspace: Workspace, parts: readonly RulePart[]): readonly RuleAccess[] {

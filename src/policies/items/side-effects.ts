@@ -8,7 +8,8 @@ import { isWaypoint } from '#network/istio/waypoints'
 import { podsByAddress } from '#network/policy/audit/pod-range'
 import type { GroupRules } from '#policies/assessment/group-rules'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
-import { type Deciding, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import type { Deciding } from '#policies/decisions/stored-ends'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
 import {
   type End,

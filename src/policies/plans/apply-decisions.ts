@@ -7,12 +7,15 @@ import type { AccessLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { takenBaselines } from '#policies/assessment/baselines'
 import { type Assessed, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
+import { openItems } from '#policies/items/codes/rule-open'
 import type { Item, ListedItem } from '#policies/items/item'
 import { listItems } from '#policies/items/list-items'
+import { directions } from '#policies/standing/judge-need'
 import { itemsOfOtherMembers } from './allow-again'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
 import { chooseRules } from './choose-rules'
+import { linesOfAccepted } from './decided-ends'
 import { decisionLines, deniedConnections } from './decision-lines'
 import { deleteEmptyPolicies } from './delete-empty-policies'
 import type { Edits } from './edit-policy'
@@ -67,8 +70,14 @@ export function decideItems(before: Listing, given: Chosen, assess: Assessor, no
     if (first === undefined) {
       const withdrawn = removeDecisions(after.workspace, withdrawnAcceptances(before.assessment, after, paths.keys()))
       const stored = editDecisions(withdrawn.workspace, [...notes, ...decisionLines(before, after, effective)])
+      const accepted = groupBy(
+        effective.allow.filter(({ adds }) => adds === undefined),
+        ({ namespace }) => namespace,
+      )
+      const acceptedIn = (namespace: string): readonly AccessLine[] =>
+        (accepted.get(namespace) ?? []).flatMap((item) => linesOfAccepted(viewOf(before.assessment, namespace), item))
       return {
-        workspace: stored.workspace,
+        workspace: withChosen(stored.workspace, acceptedIn),
         paths: joinPaths(paths, withdrawn.paths, stored.paths),
         taken: chosen.routine,
         settled: effective.settled,
@@ -199,5 +208,19 @@ export function rejectTemplates(
   const rules = [...[...edits.values()].map((documents) => documents.join('')), ...defaultDeny].join('---\n')
   throw badRequest(
     `${joinWithLimit(templated)} is a template, so no file was changed; add these rules to it:\n${rules.trimEnd()}`,
+  )
+}
+
+/** Writes the rules of items that follow from another decision, and that no review lists. */
+export function allowItems(assessment: ClusterAssessment, allow: readonly ChosenItem[], assess: Assessor): Edited {
+  const closed = new Map([...assessment.judged].map((name) => [name, directions]))
+  const items = [...closed.keys()].flatMap((namespace) =>
+    openItems(viewOf(assessment, namespace), directions).map((item) => ({ ...item, namespace })),
+  )
+  return decideItems(
+    { assessment, closed, items },
+    { allow, deny: [], remove: [], routine: [], settled: [] },
+    assess,
+    [],
   )
 }

@@ -10,6 +10,7 @@ import { type Assessed, ownDirections } from '#policies/assessment/namespace-vie
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import type { Item, RulePart } from '#policies/items/item'
+import { selectedWith } from '#policies/items/rule-ends'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import { statedCallOf } from '#policies/needs/group-calls'
 import { type End, type GroupCall, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
@@ -17,7 +18,7 @@ import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { checkEdit } from './check-edit'
-import { accessWithdrawnBy, selectedWith } from './withdrawn-access'
+import { accessWithdrawnBy } from './withdrawn-access'
 import type { Addition } from './write-rules'
 
 /** `other` is the end that the rules name. `chosen` is what the user has allowed, which they must not exceed. */

@@ -9,7 +9,7 @@ import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/c
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
 import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
-import { type ListedItem, verbsOf } from '#policies/items/item'
+import { hasId, type ListedItem, verbsOf } from '#policies/items/item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import { findAllowedItem, findDecidedItem, isDeniedGroup, type Listing, needOfId } from './find-item'
@@ -78,7 +78,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const takenInBulk = (item: ListedItem): readonly ChosenItem[] => {
     if (decided.has(item.id)) return []
     // The recorded clients of an entrance are usual, whatever the user decides about all others.
-    if (item.situation.kind === 'entrance-declared')
+    if (item.situation.kind === 'entrance-declared' || item.situation.kind === 'workload-replaced')
       return (item.members ?? []).flatMap((member) => takenInBulk({ namespace: item.namespace, ...member }))
     if (item.takenBy === 'usual' && choices.allow?.includes('usual')) return rest(item, 'usual')
     return item.takenBy !== undefined && choices.allow?.includes('all') ? rest(item, 'all') : []
@@ -142,6 +142,8 @@ function itemToDecide(review: Listing, { verb, id }: ChosenId, removesRules: boo
 /** True for a decision that was made before, and has no line under its id. */
 function isDone(review: Listing, { verb, id }: ChosenId): boolean {
   if (verb !== 'allow') return verb === 'deny' && isDeniedGroup(review, id)
+  // An earlier step of the same command has ended the item that the user saw.
+  if (review.shown?.listing.items.some((item) => hasId(item, id))) return true
   return [...review.assessment.judged].some(
     (name) => isUnseenItemId(name, id) || id === missingDefaultDeny(name, []).id,
   )
@@ -175,7 +177,12 @@ function countsAsAllowed({ situation, choices }: ListedItem, verb: ChoiceVerb, r
   return verb === 'remove' || choices.some(({ effect }) => effect.kind === 'block-connections')
 }
 
-function rejectForbidden({ title, facts, parts }: ListedItem, id: string): void {
+function rejectForbidden({ title, facts, parts, choices }: ListedItem, id: string): void {
+  const tried = facts.find((one) => one.kind === 'rule-against-guarantee')
+  if (tried !== undefined && !verbsOf({ choices }).includes('allow'))
+    throw badRequest(
+      `--allow ${id}: its rule would let ${tried.client} reach ${tried.server} on ${tried.ports}, against the guarantee '${tried.guarantee}'; an exception needs --except`,
+    )
   const fact = facts.find((one) => one.kind === 'against-guarantee' || one.kind === 'new-pod-against-guarantee')
   if (fact === undefined || parts.length > 0) return
   if (fact.kind === 'new-pod-against-guarantee')

@@ -14,8 +14,7 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
-import { bulkNote } from '#policies/files/bulk-rules'
-import { accessOfNeed } from '#policies/items/chosen-access'
+import { linesOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
 import { obstaclesOfNextMember } from '#policies/items/group-access'
@@ -43,7 +42,7 @@ import type { RuleDraftAddition, RulePeer } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
 import type { ChosenRules } from './check-plan'
 import { exceptDenied, type RunDecisions, withoutDeniedPorts } from './except-denied'
-import { describeUse } from './rule-comments'
+import { describeUse, noteOfDecision } from './rule-comments'
 import { rulesOfUses } from './rules-of-uses'
 import { selectTarget } from './write-rules'
 
@@ -54,7 +53,7 @@ export function chooseRules(
   run: RunDecisions,
   decided: Pick<AccessLine, 'by' | 'reason'>,
 ): readonly ChosenRules[] {
-  const note = `${decided.by === 'bulk' ? ` ${bulkNote}` : ''}${decided.reason === undefined ? '' : ` reason: ${decided.reason}`}`
+  const note = noteOfDecision(decided)
   const { hasCiliumPolicies, hasNameRules, namePolicyKind } = policySupportOf(assessed.context)
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
   const ofItem =
@@ -63,11 +62,9 @@ export function chooseRules(
     const groups = isDeniedToMember(need, run) ? {} : assessed.namedGroupsOf(need)
     const obstacles = obstaclesOf(assessed, item, need, groups)
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
-      (comment) => comment + note,
+      (comment) => [comment, note].filter(Boolean).join(' '),
     )
-    const chosen = accessOfNeed(assessed, need, { ...item, groups }).map(
-      (access): AccessLine => ({ ...access, ...decided, verb: 'allow', id: idOfNeed(need), title: needTitle(need) }),
-    )
+    const chosen = linesOfNeed(assessed, need, { ...item, groups }).map((line) => ({ ...line, ...decided }))
     if (item.adds === 'later' && !need.isForEnrollment)
       return rulesForNextPods(assessed, item, need, comments).map((rules) => ({ ...rules, chosen }))
     return [...groupBy(obstacles, ({ direction }) => direction)].flatMap(([direction, same]) => {

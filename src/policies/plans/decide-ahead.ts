@@ -1,4 +1,5 @@
-/** Makes the decisions that change which rules the other ones write: groups, and the ids that store patterns. */
+/** Makes the decisions that change which rules the other ones write: replaced workloads, groups, and the ids that store patterns. */
+
 import { invariant } from '#base/invariant'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfNeed } from '#policies/decisions/ids'
@@ -10,6 +11,7 @@ import { decidePatterns } from './decide-patterns'
 import { type Edited, joinPaths } from './edit-workspace'
 import type { Listing, Shown } from './find-item'
 import { releasedOffers } from './released-offers'
+import { decideReplacement } from './replace-workload'
 
 type AheadSetting = Choices & { readonly assess: Assessor; readonly shown: Shown }
 
@@ -17,7 +19,7 @@ type AheadSetting = Choices & { readonly assess: Assessor; readonly shown: Shown
 export type DecidedAhead = Edited & { readonly rest: Choices & { readonly shown: Shown } }
 
 /**
- * Applies the chosen groups, or else the chosen offers with patterns. Returns undefined if the command has neither.
+ * Applies the first of these that the command has: a replacement, its groups, or its offers with patterns.
  * `given` lacks the default deny that `listing` may assume.
  */
 export function decideAhead(
@@ -26,6 +28,8 @@ export function decideAhead(
   setting: AheadSetting,
 ): DecidedAhead | undefined {
   const { allow = [] } = setting
+  const replaced = decideReplacement(given, listing, setting)
+  if (replaced !== undefined) return { ...replaced, rest: { ...replaced.rest, shown: setting.shown } }
   const groups = chooseGroups(listing, setting)
   if (groups.stated.length + groups.removed.length > 0) return takeGroups(given, listing, groups, setting)
   const offers = listing.items.flatMap(offersOf)

@@ -1,39 +1,36 @@
 /** States and withdraws groups: stores their lines, and writes the allowed connections of the members again with the new ends. */
 
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
-import type { AccessEnd } from '#policies/access/access'
 import { accessOf } from '#policies/access/access-of'
-import { beyond } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { policiesInFiles, selectsPod } from '#policies/assessment/assessed-access'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
 import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
+import { policiesInFiles } from '#policies/assessment/workspace'
 import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/decisions/decisions-text'
 import { idOfGroup } from '#policies/decisions/ids'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { rulesOfAllowed } from '#policies/items/allowed-parts'
-import { openItems } from '#policies/items/codes/rule-open'
 import { allNeedsOfGroup, chosenWidening, needsOfGroup, viewOfNeed } from '#policies/items/group-access'
 import type { ListedItem, RulePart } from '#policies/items/item'
+import { beyondFiles } from '#policies/items/rule-ends'
 import { narrowestOf } from '#policies/items/rule-parts'
+import { isWantedForGroup, wasAllowed } from '#policies/items/was-allowed'
 import { isClusterDns } from '#policies/needs/dns-needs'
 import { statedGroupsOf } from '#policies/needs/group-calls'
 import { isPrediction, type Need, namespacesOf, needTitle, type Widening } from '#policies/needs/need'
 import { type PodsEnd, podEndsOf } from '#policies/patterns/pattern'
-import { requirementsOfSelector } from '#policies/reach/pod-requirements'
-import { includesPods, isStated, type LabeledPods, membersOfSet } from '#policies/record/pod-groups'
-import { anyNamespace, selectorOfLabels } from '#policies/record/required-labels'
+import { includesPods, isStated, type LabeledPods } from '#policies/record/pod-groups'
+import { anyNamespace } from '#policies/record/required-labels'
 import { directions } from '#policies/standing/judge-need'
 import { itemToAllowAgain } from './allow-again'
-import { decideItems } from './apply-decisions'
+import { allowItems } from './apply-decisions'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
-import { decidePatterns, rejectBrokenGuarantees, writeStoredPatterns } from './decide-patterns'
+import { decidePatterns, writeStoredPatterns } from './decide-patterns'
 import { deleteReplacedPolicies } from './delete-empty-policies'
 import {
   type Edited,
@@ -45,10 +42,10 @@ import {
 } from './edit-workspace'
 import type { Listing } from './find-item'
 import { withdrawnAcceptances } from './follow-acceptances'
-import { markedParts } from './marked-parts'
+import { rejectBrokenGuarantees } from './keep-guarantees'
+import { partsOfPattern } from './pattern-parts'
 import { removeParts } from './remove-parts'
 import { withdrawPattern } from './withdraw-pattern'
-import { selectsOnly } from './withdrawn-access'
 import { isWrittenByPortolan } from './write-rules'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
@@ -66,14 +63,22 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
         grouped.whyMemberOnly(need) === 'forbidden' &&
         judgeNextMember(grouped, need, statedGroupsOf(need)).kind === 'allowed',
     )
-  const widenings = new Map([
-    ...allowedAmong(
-      given,
-      removed.flatMap((set) => allNeedsOfGroup(given, set)),
-    ),
-    ...allowedAmong(grouped, [...stated.flatMap((set) => needsOfGroup(grouped, set)), ...forbidden]),
+  const ofRemoved = removed.flatMap((set) => allNeedsOfGroup(given, set))
+  const ofStated = stated.flatMap((set) => needsOfGroup(grouped, set))
+  const passing = new Map([
+    ...wideningsOfPassing(given, ofRemoved),
+    ...wideningsOfPassing(grouped, [...ofStated, ...forbidden]),
   ])
-  const replacing = replaceRules(grouped, widenings, coveredPatterns(grouped, stated), assess)
+  // The offer of a group has listed what its rules admit. Any other call that only passes today becomes a question.
+  const wanted = new Set(
+    [
+      ...ofRemoved.filter((need) => wasAllowed(given, need)),
+      ...forbidden.filter((need) => wasAllowed(grouped, need)),
+      ...ofStated.filter((need) => isWantedForGroup(grouped, need)),
+    ].map(({ key }) => key),
+  )
+  const widenings = new Map([...passing].filter(([key]) => wanted.has(key)))
+  const replacing = replaceRules(grouped, { passing, allowed: widenings }, coveredPatterns(grouped, stated), assess)
   // A rule that also serves something else stays beside that of the group.
   const isSafe =
     removed.length + forbidden.length > 0 ||
@@ -126,10 +131,10 @@ function coveredPatterns(assessment: ClusterAssessment, sets: readonly LabeledPo
   )
 }
 
-/** The wider rule that each allowed need has, if any, by the key of the need. */
+/** The wider rule that each of some needs has, if any, by the key of the need. */
 type Allowed = ReadonlyMap<string, Widening | undefined>
 
-function allowedAmong(assessment: ClusterAssessment, needs: readonly Need[]): Allowed {
+function wideningsOfPassing(assessment: ClusterAssessment, needs: readonly Need[]): Allowed {
   return new Map(
     needs.flatMap((need) => {
       const view = viewOfNeed(assessment, need)
@@ -138,10 +143,10 @@ function allowedAmong(assessment: ClusterAssessment, needs: readonly Need[]): Al
   )
 }
 
-/** Removes these patterns and Portolan's rules for these needs, and allows the needs again. A pattern that says more returns. */
+/** Removes these patterns and Portolan's rules for the `passing` needs, and writes the `allowed` ones again. A pattern that says more returns. */
 function replaceRules(
   before: ClusterAssessment,
-  allowed: Allowed,
+  { passing, allowed }: Readonly<Record<'passing' | 'allowed', Allowed>>,
   patterns: readonly StatedPattern[],
   assess: Assessor,
 ): Edited {
@@ -152,7 +157,7 @@ function replaceRules(
     if (step !== undefined) edited = { workspace: step.workspace, paths: joinPaths(edited.paths, step.paths) }
   }
   for (const stated of patterns) take(withdrawPattern(current(), stated, assess))
-  const parts = groupBy(writtenParts(current(), allowed), ({ policy }) => policy.source.object.namespace ?? '')
+  const parts = groupBy(writtenParts(current(), passing), ({ policy }) => policy.source.object.namespace ?? '')
   take(
     editPolicies(current(), parts.keys(), (view, edits) => removeParts(view, parts.get(view.namespace) ?? [], edits)),
   )
@@ -164,7 +169,7 @@ function replaceRules(
   take(writeStoredPatterns(current(), [...parts.keys()], assess))
   take(
     editPolicies(current(), edited.paths.keys(), (view, edits) => {
-      const ofPatterns = patterns.flatMap((stated) => markedParts(viewOf(before, view.namespace), stated))
+      const ofPatterns = patterns.flatMap((stated) => partsOfPattern(viewOf(before, view.namespace), stated))
       deleteReplacedPolicies(view, [...ofPatterns, ...(parts.get(view.namespace) ?? [])], edits)
     }),
   )
@@ -208,42 +213,13 @@ function allowAgain(assessment: ClusterAssessment, allowed: Allowed, assess: Ass
   const allow = needsWithKeys(assessment, allowed).flatMap(
     (need) => itemToAllowAgain(assessment, need, allowed.get(need.key)) ?? [],
   )
-  const closed = new Map([...assessment.judged].map((name) => [name, directions]))
-  const items = [...closed.keys()].flatMap((namespace) =>
-    openItems(viewOf(assessment, namespace), directions).map((item) => ({ ...item, namespace })),
-  )
-  return decideItems(
-    { assessment, closed, items },
-    { allow, deny: [], remove: [], routine: [], settled: [] },
-    assess,
-    [],
-  )
+  return allowItems(assessment, allow, assess)
 }
 
-/** True if a rule is lost that no new one contains, if each member at its ends is taken for its group. */
 function closesAccess(before: ClusterAssessment, after: ClusterAssessment, { paths }: Edited): boolean {
-  // The selector of a member need not have the labels of its group.
-  const asGroup = memoize((end: AccessEnd): AccessEnd => {
-    const group = before.decisions.groups.find((one) => {
-      const members = membersOfSet(before.inventory, one)
-      return (
-        members.some((member) => selectsPod(end, before.endpointOf(member).of)) && selectsOnly(before, end, members)
-      )
-    })
-    if (group === undefined || end.kind !== 'pods') return end
-    const matchExpressions = [...end.pods.matchExpressions, ...requirementsOfSelector(selectorOfLabels(group.labels))]
-    return { ...end, pods: { ...end.pods, matchExpressions } }
-  })
-  return [...paths.keys()].some((name) => {
-    const remaining = accessOf(policiesInFiles(after.workspace, name))
-    const lost = beyond(accessOf(policiesInFiles(before.workspace, name)), remaining)
-    const ofGroups = lost.map((access) => ({
-      ...access,
-      client: asGroup(access.client),
-      server: asGroup(access.server),
-    }))
-    return beyond(ofGroups, remaining).length > 0
-  })
+  return [...paths.keys()].some(
+    (name) => beyondFiles(viewOf(after, name), accessOf(policiesInFiles(before.workspace, name))).length > 0,
+  )
 }
 
 /**

@@ -3,13 +3,13 @@
 import { isGlob } from '#base/glob'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { isMissing, judgeGuarantee, namespacesOfPattern } from '#policies/assessment/judge-guarantees'
+import { isMissing, namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { printPatternDecision, printQuestion } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
 import { guaranteeAgainst, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
-import { describeExample } from '#policies/items/codes/guarantee-violated'
+import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules } from '#policies/items/rule-parts'
 import { type Need, namespacesOf, needTitle } from '#policies/needs/need'
@@ -21,6 +21,7 @@ import type { Choices } from './choose-items'
 import { choosePatterns, whyUnwritable } from './choose-patterns'
 import { type DecisionLine, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
 import { needOfId } from './find-item'
+import { rejectBrokenGuarantees } from './keep-guarantees'
 import { removePatternAccess } from './remove-pattern-access'
 import { withdrawPattern } from './withdraw-pattern'
 import { writePattern, writePatternWhileClosing } from './write-pattern'
@@ -48,7 +49,7 @@ export function decidePatterns(
   take(
     editDecisions(
       edited.workspace,
-      added.flatMap((stated) => linesOf(current(), stated)),
+      added.flatMap((stated) => linesOfPattern(current(), stated)),
     ),
   )
   const before = current()
@@ -73,7 +74,16 @@ export function decidePatterns(
   const after = current()
   rejectBrokenGuarantees(before, after)
   const restored = remove.flatMap(({ replaces = [] }) => replaces).filter((id) => needsRuleAgain(after, id))
-  return { ...edited, allowed: allow, ids: { ...ids, allow: [...new Set([...(ids.allow ?? []), ...restored])] } }
+  const answered = waitsAnsweredBy(after, allow).filter((id) => ![ids.deny, choices.ask].flat().includes(id))
+  return {
+    ...edited,
+    allowed: allow,
+    ids: {
+      ...ids,
+      allow: [...new Set([...(ids.allow ?? []), ...restored, ...answered])],
+      answers: [...(choices.answers ?? []), ...answered],
+    },
+  }
 }
 
 /** Gives these namespaces the rules of the allowed patterns that they lack, as when their default deny is written. */
@@ -89,28 +99,11 @@ export function writeStoredPatterns(given: ClusterAssessment, namespaces: readon
   return edited
 }
 
-/** Throws if the edit breaks a guarantee that the files have kept. */
-export function rejectBrokenGuarantees(before: Pick<ClusterAssessment, 'policyIndex'>, after: ClusterAssessment): void {
-  if (before.policyIndex === after.policyIndex) return
-  for (const guarantee of patternsWith(after, 'deny')) {
-    const verdict = judgeGuarantee(after, guarantee, [['files', after.policyIndex]])
-    if (
-      verdict.kind !== 'violated' ||
-      judgeGuarantee(after, guarantee, [['files', before.policyIndex]]).kind === 'violated'
-    )
-      continue
-    const { client, server, ports } = describeExample(verdict.example)
-    throw badRequest(
-      `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${guarantee.text}'; an exception needs --except, or --allow with a pattern that is narrower at both ends`,
-    )
-  }
-}
-
 /**
  * Returns a line for each namespace that the pattern names, so that a review of either directory alone finds it.
  * The root gets one too if it names none, or is a guarantee about several. An exception goes where its guarantee is.
  */
-function linesOf(
+export function linesOfPattern(
   assessment: Pick<ClusterAssessment, 'judged' | 'workspace'>,
   stated: StatedPattern,
 ): readonly DecisionLine[] {
@@ -132,7 +125,10 @@ function rememberReplaced(
   stated: StatedPattern,
   ids: readonly string[],
 ): Edited {
-  const lines = linesOf(assessment, { ...stated, replaces: [...new Set([...(stated.replaces ?? []), ...ids])].sort() })
+  const lines = linesOfPattern(assessment, {
+    ...stated,
+    replaces: [...new Set([...(stated.replaces ?? []), ...ids])].sort(),
+  })
   const removed = removeDecisions(
     assessment.workspace,
     lines.map(({ namespace }) => ({ namespace, id: stated.id })),
@@ -187,4 +183,14 @@ function isExact({ client, server, ports }: Pattern): boolean {
     ports?.ranges !== 'any' &&
     ports?.ranges.every(({ from, to }) => from === to) === true
   )
+}
+
+/** Returns the ids of the waits whose connections these patterns name exactly. Whoever states one has answered for it. */
+function waitsAnsweredBy(assessment: ClusterAssessment, stated: readonly StatedPattern[]): readonly string[] {
+  const exact = stated.filter(({ pattern }) => isExact(pattern))
+  if (exact.length === 0) return []
+  const isStated = (need: Need): boolean => exact.some(({ pattern }) => overlapsNeed(assessment, pattern, need))
+  return waitingItems(assessment)
+    .filter(({ connections }) => connections.length > 0 && connections.every(isStated))
+    .map(({ id }) => id)
 }

@@ -80,6 +80,7 @@ function retirementOf(item: ListedItem, need: Need): PlacedDecision {
 }
 
 function denialsOfItem(item: ListedItem): readonly PlacedDecision[] {
+  if ((item.offer ?? item.groups) !== undefined) return [{ ...ofItem('deny', item), isDecline: true }]
   if (item.crowd !== undefined || item.widening?.peer?.kind === 'world') return [ofItem('deny', item)]
   if (!item.isDecidedByNeed) return [ofItem('deny', item), ...item.connections.map((need) => retirementOf(item, need))]
   return item.connections.map((need) => ({

@@ -2,6 +2,7 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import type { AccessLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
@@ -100,7 +101,7 @@ export function editDecisionFiles<Change extends DecisionsHome>(
     const { path, text } = files.get(stored.path) ?? stored
     const edited = edit(text, own)
     if (edited === text) continue
-    files.set(path, { path, text: edited })
+    files.set(path, { ...stored, text: edited })
     const key = path === input.decisions.path ? decisionsFile : rootDecisionsKey
     paths.set(namespace, new Set([...(paths.get(namespace) ?? []), key]))
   }
@@ -135,5 +136,25 @@ export function withChosen(workspace: Workspace, chosenIn: (namespace: string) =
     const chosen = [...new Set([...(input.chosen ?? []), ...chosenIn(namespace)])]
     return [namespace, chosen.length === 0 ? input : { ...input, chosen }] as const
   })
+  return new Map(inputs)
+}
+
+/** Replaces the stored access beside some decisions files. `texts` has the path of each decisions file. */
+export function withAccessTexts(workspace: Workspace, texts: ReadonlyMap<string, string>): Workspace {
+  const latest = memoize((file: NamespaceInput['decisions']) =>
+    texts.has(file.path) ? { ...file, access: texts.get(file.path) } : file,
+  )
+  const allLatest = memoize((all: NonNullable<NamespaceInput['allDecisions']>) =>
+    all.map((one) => ({ ...one, file: latest(one.file) })),
+  )
+  const inputs = [...workspace].map(([name, input]): [string, NamespaceInput] => [
+    name,
+    {
+      ...input,
+      decisions: latest(input.decisions),
+      rootDecisions: input.rootDecisions && latest(input.rootDecisions),
+      ...(input.allDecisions && { allDecisions: allLatest(input.allDecisions) }),
+    },
+  ])
   return new Map(inputs)
 }

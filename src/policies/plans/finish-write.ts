@@ -1,22 +1,21 @@
-/** The last step of every command that decides something: all of its edits pass the gate together. */
+/** The last step of every command that decides something: all of its edits pass the gate together, and its access is stored. */
 
 import { badRequest } from '#diagnosis/context/query-error'
-import { accessIn } from '#policies/access/access'
+import { allowedBy } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
-import type { Workspace } from '#policies/assessment/workspace'
 import { checkRules } from './check-edit'
 import type { Edited } from './edit-workspace'
+import { storeAccess } from './store-access'
 
 /** Returns the files to write. It throws if their rules admit more than `given` did, and than the user chose. */
-export function finishWrite(given: Workspace, after: ClusterAssessment, edited: Edited): Edited {
-  if (edited.paths.size === 0) return edited
+export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, edited: Edited): Edited {
+  if (edited.paths.size === 0 && [...edited.workspace.values()].every(({ chosen }) => !chosen)) return edited
   for (const namespace of edited.paths.keys()) {
-    const allowed = (edited.workspace.get(namespace)?.chosen ?? []).flatMap(accessIn)
+    const allowed = allowedBy(edited.workspace.get(namespace)?.chosen ?? [])
     const view = { ...viewOf(after, namespace), workspace: edited.workspace }
-    const [unchosen] = checkRules(given, view, { allowed, withdrawn: 'anything' })
+    const [unchosen] = checkRules(given.workspace, view, { allowed, withdrawn: 'anything' })
     if (unchosen !== undefined) throw badRequest(`no file was changed, because the edit would ${unchosen.effect}`)
   }
-  const inputs = [...edited.workspace].map(([name, input]) => [name, { ...input, chosen: undefined }] as const)
-  return { ...edited, workspace: new Map(inputs) }
+  return storeAccess(given, after, edited)
 }

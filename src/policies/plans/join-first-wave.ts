@@ -9,7 +9,7 @@ import type { Assessed, NamespaceFiles } from '#policies/assessment/namespace-vi
 import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { findNode, parseNode } from '#policies/files/edit-yaml'
 import { type Edits, editPolicy } from './edit-policy'
-import { markedParts } from './marked-parts'
+import { type PatternView, partsOfPattern } from './pattern-parts'
 import { isWrittenByPortolan, syncWaveAnnotation } from './write-rules'
 
 type WaveView = NamespaceFiles & Pick<Assessed, 'unlabeledPod' | 'policies' | 'policyIndex'>
@@ -31,13 +31,13 @@ type Withdrawn = { readonly baselines?: readonly Baseline[]; readonly pattern?: 
  * `view` still has the withdrawn rules.
  */
 export function leaveFirstWave(
-  view: WaveView & Pick<Assessed, 'decisions' | 'inventory'>,
+  view: WaveView & PatternView & Pick<Assessed, 'inventory'>,
   { baselines = [], pattern }: Withdrawn,
   edits: Edits,
 ): void {
   const general = policiesForEveryPod(view)
   const hasGeneralRule = (stated: StatedPattern): boolean =>
-    markedParts(view, stated).some(({ policy }) => general.includes(policy))
+    partsOfPattern(view, stated).some(({ policy }) => general.includes(policy))
   if (pattern !== undefined && !hasGeneralRule(pattern)) return
   const withdrawn = new Set(baselines.map(idOfBaseline))
   const isNeeded =

@@ -36,7 +36,7 @@ export function updateQuestions(
   const isOpen = (need: Need): boolean =>
     isAdmitted(need) &&
     !wanted.has(need) &&
-    waitOf(after.decisions, need) === undefined &&
+    waitOf(after, need) === undefined &&
     !after.decisions.acceptances.has(idOfWideAcceptance(need))
   const ended = [...after.clusterNeeds.all.values()].flatMap((need) => {
     if (!hasLine(after, need) || isOpen(need)) return []
@@ -60,7 +60,7 @@ export function updateQuestions(
   const questions = suspicious
     .filter((need) => need.source.kind !== 'public' && isOpen(need))
     .flatMap((need) => questionLines(after, need))
-  const waited = [...wanted].filter((need) => waitOf(before.assessment.decisions, need))
+  const waited = [...wanted].filter((need) => waitOf(before.assessment, need))
   const added = editDecisions(removed.workspace, [
     ...questions,
     ...acceptanceLines(

@@ -9,6 +9,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { addressesLeftOutOf } from '#policies/decisions/left-out-addresses'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { markOf } from '#policies/files/older-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { ownersOfEnd, selectorsOfEnd } from '#policies/patterns/pattern-scope'
@@ -22,11 +23,6 @@ import { withoutAddresses } from './except-denied'
 
 export type PatternRules = { readonly rules: readonly RuleDraftAddition[]; readonly needsCilium: boolean }
 
-/** Returns the mark in the comment of each rule that was written for a pattern, by which those rules are found again. */
-export function markOfPattern({ id }: Pick<StatedPattern, 'id'>): string {
-  return `[review ${id}]`
-}
-
 export function rulesOfPattern(
   view: Pick<Assessed, 'context' | 'decisions' | 'inventory' | 'policyIndex'>,
   stated: StatedPattern,
@@ -35,7 +31,7 @@ export function rulesOfPattern(
   const { pattern, text, reason } = stated
   const other = direction === 'egress' ? pattern.server : pattern.client
   const ports = portsOfRule(view, pattern)
-  const comments = [`stated: ${text} ${markOfPattern(stated)}${reason === undefined ? '' : ` reason: ${reason}`}`]
+  const comments = [`stated: ${text} ${markOf(stated.id)}${reason === undefined ? '' : ` reason: ${reason}`}`]
   const denied = addressesLeftOutOf(view, pattern)
   const rules = [
     ...peersOfEnd(view, other, direction).map((peer) => ({ peer: withoutAddresses(peer, denied), ports })),

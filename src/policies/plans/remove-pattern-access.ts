@@ -6,13 +6,13 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { type Access, type AccessEnd, accessIn } from '#policies/access/access'
 import { accessOf, type RuleAccess } from '#policies/access/access-of'
 import { printAccess } from '#policies/access/access-text'
-import { beyond } from '#policies/access/beyond'
+import { within } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { policiesInFiles } from '#policies/assessment/assessed-access'
 import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { type Assessed, isEditable, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
+import { policiesInFiles } from '#policies/assessment/workspace'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { accessOfNeed } from '#policies/items/chosen-access'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
@@ -20,6 +20,7 @@ import { viewOfNeed } from '#policies/items/group-access'
 import type { RulePart } from '#policies/items/item'
 import { accessOfParts, partsOfAccess } from '#policies/items/part-access'
 import { accessOfPattern } from '#policies/items/pattern-access'
+import { selectsOnly } from '#policies/items/rule-ends'
 import { narrowestOf } from '#policies/items/rule-parts'
 import { isGuessed, isPrediction, needTitle } from '#policies/needs/need'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
@@ -32,7 +33,6 @@ import { rejectTemplates } from './apply-decisions'
 import { checkEdit } from './check-edit'
 import { type Edited, editPolicies } from './edit-workspace'
 import { removeParts } from './remove-parts'
-import { selectsOnly } from './withdrawn-access'
 
 /**
  * Returns the files without the rules that allow the pattern. If the rule at one end also serves other connections, it
@@ -57,15 +57,14 @@ export function removePatternAccess(
   const namespaces = namespacesOfPattern(before, pattern).filter((name) => isHeld(before, name))
   const edited = editPolicies(before, namespaces, (view, edits) => {
     const written = accessOf(policiesInFiles(before.workspace, view.namespace))
-    const wider = new Set(beyond(written, withdrawn))
-    const within = written.filter((access) => !wider.has(access))
+
     // Cluster DNS is part of a pattern only if the pattern names it.
     const serving = new Set(accessOfParts(before.workspace, servingParts(view, pattern)).map(keyOfRule))
     removeParts(
       view,
       partsOfAccess(
         view,
-        within.filter((access) => serving.has(keyOfRule(access))),
+        within(written, withdrawn).filter((access) => serving.has(keyOfRule(access))),
       ),
       edits,
     )

@@ -1,9 +1,9 @@
 /** The comment above a written rule: its connection, the evidence, its id, and the note of the decision. */
 
-import { memoize } from '#base/memoize'
 import { pluralize } from '#base/text'
 import { printDay } from '#flows/instant'
-import type { PolicyFiles } from '#policies/files/parse-policies'
+import type { AccessLine } from '#policies/access/access-line'
+import { bulkNote } from '#policies/files/older-rules'
 import { countUse } from '#policies/needs/count-use'
 import type { Need } from '#policies/needs/need'
 
@@ -20,8 +20,7 @@ export function describeUse(needs: readonly Need[]): readonly string[] {
   return [recorded ?? 'not recorded', ...reasons]
 }
 
-/** What the comment of each rule has after its id. */
-export const notesOf = memoize((files: PolicyFiles): ReadonlyMap<string | undefined, string | undefined> => {
-  const comments = [...files.values()].flatMap((text) => [...text.matchAll(/\[review (\w{8})\] (.+)/g)])
-  return new Map(comments.map(([, id, note]) => [id, note]))
-})
+/** Returns what follows the id in the comment of a rule. It is empty for a single decision without a reason. */
+export function noteOfDecision({ by, reason }: Pick<AccessLine, 'by' | 'reason'>): string {
+  return [by === 'bulk' && bulkNote, reason !== undefined && `reason: ${reason}`].filter(Boolean).join(' ')
+}

@@ -1,18 +1,34 @@
 /** `--ask` allows an item and stores a dated line for it. Any other decision about it ends that wait. */
 
+import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import { printDay } from '#flows/instant'
+import type { AccessLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { isHeld } from '#policies/assessment/namespace-view'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { decisionFilesOf, parseAccessOf, type Workspace } from '#policies/assessment/workspace'
+import { hasServingRule } from '#policies/assessment/written-rules'
+import { printAccessFile } from '#policies/decisions/access-file'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision, printWait, removeDecisionLines, removeWaitLines } from '#policies/decisions/decisions-text'
 import { idOfNeed, itemId } from '#policies/decisions/ids'
+import { linesOfWait } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
-import { choiceVerbs } from '#policies/items/choices'
-import { canWait, hasId, type ListedItem } from '#policies/items/item'
+import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
+import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
+import { linesOfWaitingNeed } from './decided-ends'
 import { subjectOfNeed } from './decision-lines'
-import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
+import {
+  type DecisionLine,
+  type Edited,
+  editDecisionFiles,
+  editDecisions,
+  joinPaths,
+  withAccessTexts,
+  withChosen,
+} from './edit-workspace'
 import { findAllowedItem, findDecidedItem, type Listing, needOfId } from './find-item'
 
 /** Returns choices in which each asked id is allowed too, because its rules are the same, and the other ids are the `answers`. */
@@ -42,8 +58,64 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
   const ended = endWaits(before, after, choices)
   const reasons = reasonsOf(choices)
   const lines = (choices.ask ?? []).flatMap((id) => waitLines(after, askedItem(before, id), id, reasons.get(id)))
-  const added = editDecisions(ended.workspace, [...lines, ...confirmationLines(before, choices)])
-  return { workspace: added.workspace, paths: joinPaths(ended.paths, added.paths) }
+  const added = editDecisions(ended.workspace, [
+    ...lines,
+    ...confirmationLines(before, choices),
+    ...denialLines(before, choices),
+  ])
+  const answers = groupBy(answeredItems(before, choices, 'allow'), ({ namespace }) => namespace)
+  const answersIn = (namespace: string): readonly AccessLine[] =>
+    (answers.get(namespace) ?? []).flatMap((item) => answerLines(before.assessment, item, reasons.get(item.id)))
+  return {
+    workspace: withChosen(withoutAnswers(added.workspace, choices.ask ?? []), answersIn),
+    paths: joinPaths(ended.paths, added.paths),
+  }
+}
+
+function answeredItems({ items }: Listing, choices: Choices, verb: ChoiceVerb): readonly ListedItem[] {
+  const isAnswered = ({ id }: Item): boolean => [choices[verb], choices.answers].every((ids) => ids?.includes(id))
+  return items.filter((item) => item.situation.kind === 'connection-waiting' && offersOf(item).some(isAnswered))
+}
+
+/** Returns the access of a waiting item as allowed by its owner. That outranks its `wait` lines, wherever they remain. */
+function answerLines(
+  assessment: ClusterAssessment,
+  { id, namespace, connections }: ListedItem,
+  reason: string | undefined,
+): readonly AccessLine[] {
+  const since = presentTimeOf(assessment)
+  const lines = [
+    ...linesOfWait(assessment.decisions, id),
+    ...connections.flatMap((need) => linesOfWaitingNeed(viewOf(assessment, namespace), need, { id, since })),
+  ]
+  return lines.map((line) => ({ ...line, verb: 'allow', by: 'answer', date: printDay(since), reason }))
+}
+
+/** Returns the files without the earlier answers to these ids, whose owners are asked again. */
+function withoutAnswers(workspace: Workspace, ids: readonly string[]): Workspace {
+  const isEarlier = ({ by, id, waitId = id }: AccessLine): boolean => by === 'answer' && ids.includes(waitId)
+  const texts = decisionFilesOf([...workspace.values()]).flatMap((file) => {
+    const { namespaces, lines } = parseAccessOf(file)
+    if (ids.length === 0 || !lines.some(isEarlier)) return []
+    const reopened = lines.map((line): AccessLine => (isEarlier(line) ? { ...line, by: 'id' } : line))
+    return [[file.path, printAccessFile({ namespaces, lines: reopened })] as const]
+  })
+  return texts.length === 0 ? workspace : withAccessTexts(workspace, new Map(texts))
+}
+
+/** Returns a denial for each line of a blocked wait whose connections are not in the input. */
+function denialLines(before: Listing, choices: Choices): readonly DecisionLine[] {
+  const reasons = reasonsOf(choices)
+  return answeredItems(before, choices, 'deny')
+    .filter(({ connections }) => connections.length === 0)
+    .flatMap(({ id, namespace }) =>
+      before.assessment.decisions.waits
+        .filter((wait) => wait.id === id)
+        .map(({ subject }) => ({
+          namespace,
+          line: printDecision({ verb: 'deny', id, subject, reason: reasons.get(id) }),
+        })),
+    )
 }
 
 /**
@@ -57,7 +129,7 @@ function waitLines(
   reason: string | undefined,
 ): readonly DecisionLine[] {
   return item.connections
-    .filter((need) => !isPrediction(need) && waitOf(after.decisions, need) === undefined)
+    .filter((need) => !isPrediction(need) && waitOf(after, need) === undefined)
     .map((need) => ({
       namespace: namespacesOf(need).find((name) => isHeld(after, name)) ?? item.namespace,
       line: printWait({ id, subject: subjectOfNeed(need), since: presentTimeOf(after), reason }),
@@ -89,10 +161,14 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   const isRepair = (id: string): boolean =>
     choices.allow?.includes(id) === true && before.items.some((item) => item.kind === 'denied' && hasId(item, id))
   const ids = (choices.answers ?? []).filter((id) => !isRepair(id))
-  const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(decisions, need) !== undefined)
+  const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(after, need) !== undefined)
+  const hasLostRules = (id: string): boolean => {
+    const lines = linesOfWait(before.assessment.decisions, id)
+    return hasServingRule(before.assessment.workspace, lines) && !hasServingRule(workspace, lines)
+  }
   const answered = [
-    ...decisions.waits.filter(({ id }) => ids.includes(id)),
-    ...needs.flatMap((need) => waitOf(decisions, need) ?? []),
+    ...decisions.waits.filter(({ id }) => ids.includes(id) || hasLostRules(id)),
+    ...needs.flatMap((need) => waitOf(after, need) ?? []),
   ].map(titleOfDecision)
   // The risk that its server moves was accepted with its rule.
   const acceptances = needs.flatMap((need) =>

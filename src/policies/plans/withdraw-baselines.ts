@@ -33,10 +33,10 @@ export function withdrawBaselines(given: ClusterAssessment, baselines: readonly 
   const workspace = new Map(edited.workspace)
   const paths = new Map<string, ReadonlySet<string>>()
   for (const [namespace, input] of workspace) {
-    const { path, text = '' } = input.decisions
+    const { text = '' } = input.decisions
     const rest = removeDecisionLines(text, baselines.map(idOfBaseline))
     if (rest === text) continue
-    workspace.set(namespace, { ...input, decisions: { path, text: rest } })
+    workspace.set(namespace, { ...input, decisions: { ...input.decisions, text: rest } })
     if (held.includes(namespace)) paths.set(namespace, new Set([decisionsFile]))
   }
   return { workspace, paths: joinPaths(edited.paths, paths) }

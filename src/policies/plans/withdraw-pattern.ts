@@ -10,13 +10,13 @@ import { rejectTemplates } from './apply-decisions'
 import { deleteEmptyPolicies } from './delete-empty-policies'
 import { type Edited, editPolicies, joinPaths, removeDecisions } from './edit-workspace'
 import { leaveFirstWave } from './join-first-wave'
-import { markedParts } from './marked-parts'
+import { partsOfPattern } from './pattern-parts'
 import { removeParts } from './remove-parts'
 import { pendingAcceptances } from './write-pattern'
 
 export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): Edited {
   const held = namespacesWithRulesOf(before, stated.pattern)
-  const parts = new Map(held.map((name) => [name, markedParts(viewOf(before, name), stated)]))
+  const parts = new Map(held.map((name) => [name, partsOfPattern(viewOf(before, name), stated)]))
   const narrowed = editPolicies(before, held, (view, edits) => {
     removeParts(view, parts.get(view.namespace) ?? [], edits)
     leaveFirstWave(view, { pattern: stated }, edits)

@@ -4,13 +4,13 @@ import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { printInstant } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { isBaselineConnection } from '#policies/assessment/baselines'
 import { decisionsOf, denialsOf } from '#policies/decisions/decided-needs'
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
 import { evaluateUnrecorded, indexDenials } from '#policies/final/match-denial'
 import type { Result } from '#policies/final/replay-record'
-import { dnsProxyId } from '#policies/items/codes/dns-proxy-offered'
+import { hasInternetRule } from '#policies/items/codes/connection-admitted'
+import { viewOfNeed } from '#policies/items/group-access'
 import { unseenIdOf } from '#policies/items/listing'
 import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { countUse } from '#policies/needs/count-use'
@@ -34,13 +34,8 @@ export type CheckedDenial = ClaimState & {
   readonly stillTrying?: { readonly attempts: number; readonly lastAttempt: string }
 }
 
-/** Whether a decision is about an offer, such as a baseline. Its denial denies no connection. */
-export function isAboutOffer({ id, subject }: Decision): boolean {
-  return id === dnsProxyId || (typeof subject !== 'string' && isBaselineConnection(subject))
-}
-
 export function checkDenials(assessment: ClusterAssessment, decisions: readonly Decision[]): readonly CheckedDenial[] {
-  const denials = decisions.filter((decision) => decision.verb === 'deny' && !isAboutOffer(decision))
+  const denials = decisions.filter((decision) => decision.verb === 'deny' && !decision.isDecline)
   return [...new Map(denials.map((denial) => [denial.id, denial])).values()].map((denial) => {
     const { id, reason = null } = denial
     const needs = needsByDecision(assessment).get(id) ?? []
@@ -74,7 +69,10 @@ export function resultOfDecision(assessment: ClusterAssessment, { id, subject }:
 
 function resultOfNeed(assessment: ClusterAssessment, need: Need): Result {
   const { kind, isPartlyAllowed } = checkedVerdictOf(assessment, need)
-  if (isPartlyAllowed && kind !== 'allowed' && isGuessed(need)) return 'unknown'
+  if (isPartlyAllowed && kind !== 'allowed' && isGuessed(need)) {
+    const view = viewOfNeed(assessment, need)
+    return view && hasInternetRule(view, need) ? 'passes' : 'unknown'
+  }
   if (kind === 'unknown') return 'unknown'
   if (isPartlyAllowed || assessment.isAdmittedLater(need)) return 'passes'
   return allowedNamesAt(assessment, need).length > 0 ? 'unknown' : 'fails'

@@ -24,16 +24,13 @@ import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
 import { type Choices, chooseItems, reasonsOf } from '#policies/plans/choose-items'
 import { decideAhead } from '#policies/plans/decide-ahead'
 import { updateGroupLines } from '#policies/plans/decide-groups'
-import {
-  type DecidedPatterns,
-  decidePatterns,
-  rejectBrokenGuarantees,
-  writeStoredPatterns,
-} from '#policies/plans/decide-patterns'
+import { type DecidedPatterns, decidePatterns, writeStoredPatterns } from '#policies/plans/decide-patterns'
 import { type Edited, editPolicies, joinPaths } from '#policies/plans/edit-workspace'
 import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
 import { finishWrite } from '#policies/plans/finish-write'
+import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { updateQuestions } from '#policies/plans/open-questions'
+import { withTriedChoices } from '#policies/plans/try-choices'
 import { askedItem, updateWaits } from '#policies/plans/update-waits'
 import { withdrawBaselines } from '#policies/plans/withdraw-baselines'
 import { type BaselineOffer, writeOffers } from '#policies/plans/write-baselines'
@@ -117,13 +114,13 @@ export function closeNamespaces(
     items: [...items, ...withCounterexamples(assessment, ofPatterns, { namespace: setting.namespace })],
     allowedNow: stated?.allowed ?? [],
     groupedNow: assessment.decisions.groups.filter(({ id }) => !given.decisions.groups.some((old) => old.id === id)),
-    edited: finishWrite(given.workspace, assessment, { ...edited, paths }),
+    edited: finishWrite(given, assessment, { ...edited, paths }),
     // A withdrawn pattern gives connections their rules back, which is no news for another cluster.
     repeatable: stated?.ids.allow?.some((id) => !setting.allow?.includes(id)) ? [] : repeatable,
   }
 }
 
-/** Returns the review without the patterns of this command, if one of them can change the members of an allowed item. */
+/** Returns the review without the patterns of this command, if one of them can change or end an allowed item. */
 function shownBefore(
   given: ClusterAssessment,
   judged: ReadonlySet<string>,
@@ -131,7 +128,8 @@ function shownBefore(
   { allowed, ids }: DecidedPatterns,
 ): Listing['shown'] {
   const ofGroups = (ids.allow ?? []).filter((id) => id !== 'usual' && id !== 'all' && needOfId(given, id) === undefined)
-  if (allowed.length === 0 || ofGroups.length === 0) return undefined
+  const removesPattern = ids.remove?.length !== setting.remove?.length
+  if ((allowed.length === 0 && !removesPattern) || ofGroups.length === 0) return undefined
   const listing = decide(given, judged, { assess: setting.assess, direction: setting.direction })
   return { listing, ids: new Set([...ofGroups, ...(setting.ask ?? [])]) }
 }
@@ -161,7 +159,11 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
     const stated = writeStoredPatterns(assess(closing.workspace, judged), [...denying.assumed.keys()], assess)
     closing = { ...closing, workspace: stated.workspace, paths: joinPaths(closing.paths, stated.paths) }
   }
-  let before = undecided(assess(closing.workspace, judged), closing, given.workspace)
+  const tried = (outcome: Outcome): Outcome => ({
+    ...outcome,
+    items: withTriedChoices(outcome.assessment, outcome.items, assess),
+  })
+  let before = tried(undecided(assess(closing.workspace, judged), closing, given.workspace))
   if (!choiceVerbs.some((verb) => setting[verb]?.length)) return before
   const seen = setting.shown ?? { listing: before, ids: new Set(choiceVerbs.flatMap((verb) => setting[verb] ?? [])) }
   before = { ...before, shown: setting.shown }
@@ -185,7 +187,7 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
       offered.flatMap(({ offer }) => offer ?? []),
       [...judged],
     )
-    before = { ...undecided(assess(closing.workspace, judged), closing, given.workspace), shown: seen }
+    before = { ...tried(undecided(assess(closing.workspace, judged), closing, given.workspace)), shown: seen }
   }
   const allow = setting.allow?.filter((id) => !offered.some((item) => item.id === id))
   const notes =
@@ -201,7 +203,7 @@ function decide(given: ClusterAssessment, judged: ReadonlySet<string>, setting: 
   const after = undecided(assess(workspace, judged), { ...closing, assumed }, workspace)
   rejectBrokenGuarantees(shown.assessment, after.assessment)
   return {
-    ...after,
+    ...tried(after),
     taken,
     settled,
     leftOut,
@@ -218,7 +220,8 @@ function updateOpenLines(
   taken: readonly ListedItem[],
 ): Edited {
   const waits = updateWaits(before, after, setting)
-  const between = waits.paths.size === 0 ? after : setting.assess(waits.workspace, after.judged)
+  const between =
+    waits.paths.size === 0 ? { ...after, workspace: waits.workspace } : setting.assess(waits.workspace, after.judged)
   const questions = updateQuestions(before, between, setting, taken)
   const { workspace, paths } = updateGroupLines(before, { ...between, workspace: questions.workspace }, setting, taken)
   return { workspace, paths: joinPaths(waits.paths, questions.paths, paths) }

@@ -3,10 +3,10 @@
 import { groupBy } from '#base/group-by'
 import { printDay } from '#flows/instant'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { countUse } from '#policies/needs/count-use'
-import { homeOf, type Need, nameOfNeed } from '#policies/needs/need'
-import { notesOf } from '#policies/plans/rule-comments'
+import { type Need, nameOfNeed } from '#policies/needs/need'
+import { noteOfDecision } from '#policies/plans/rule-comments'
 import { checkedVerdictOf } from './checked-verdict'
 
 /** A need that the files allow. `lastUsed` is absent if it was not recorded, and `note` comes from the comment of its rule. */
@@ -23,7 +23,7 @@ export type AllowedNeed = {
  * Lists the connections that the files allow, with their evidence.
  * A namespace that is not started has only a preview, which the final check does not test.
  */
-export function describeAccess({ needs, assessment, files }: Assessed, isStarted: boolean): readonly AllowedNeed[] {
+export function describeAccess({ needs, assessment }: Assessed, isStarted: boolean): readonly AllowedNeed[] {
   const verdictOf = isStarted ? (need: Need) => checkedVerdictOf(assessment, need) : assessment.verdictOf
   const allowed = needs.filter((need) => verdictOf(need).kind === 'allowed' && !need.group?.isStandard)
   const keyOf = (need: Need): string =>
@@ -32,8 +32,7 @@ export function describeAccess({ needs, assessment, files }: Assessed, isStarted
     const [need] = same
     const { client, server, ports } = need.group?.widening ? need.group.name : nameOfNeed(need)
     const use = countUse(same)
-    const id = itemId('denied', homeOf(need.standIn ?? need), need.group?.widening ? need.group.key : need.key)
-    const note = notesOf(files).get(id)
+    const note = allowedLinesOfNeed(assessment, need).map(noteOfDecision).find(Boolean)
     return {
       client: client ?? need.source.title,
       server: (server ?? need.target.title) + ports,

@@ -88,7 +88,7 @@ export function describeItem<Situation extends AnySituation>(
   const recorded = recordedTrafficOf(item.connections)
   return withAskingChoice({
     id,
-    owners: teamsOf(view, item.connections, view.namespace),
+    owners: item.owners ?? teamsOf(view, item.connections, view.namespace),
     canWait: !view.input.isApplied && canWait(item),
     ...(item.offerId !== undefined && { offerId: item.offerId }),
     code: situation.kind,

@@ -12,6 +12,7 @@ import { appliedOpenItems } from '#policies/items/codes/applied-policy-open'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
 import { deniedItems } from '#policies/items/codes/connection-denied'
 import { unknownItem } from '#policies/items/codes/connection-unknown'
+import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { bypassItems } from '#policies/items/codes/default-deny-bypassed'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
@@ -24,9 +25,11 @@ import { type Need, namespacesOf, subjectOf } from '#policies/needs/need'
 import { applyDecisions } from '#policies/plans/apply-decisions'
 import { podsOfWord } from '#policies/plans/choose-groups'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
-import { decidePatterns, rejectBrokenGuarantees } from '#policies/plans/decide-patterns'
-import { joinPaths } from '#policies/plans/edit-workspace'
+import { decidePatterns } from '#policies/plans/decide-patterns'
+import { type Edited, joinPaths } from '#policies/plans/edit-workspace'
 import { finishWrite } from '#policies/plans/finish-write'
+import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
+import { updateWaits } from '#policies/plans/update-waits'
 import { directions } from '#policies/standing/judge-need'
 import type { Outcome } from './close-namespaces'
 
@@ -43,7 +46,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const ids = { ...setting, ...stated?.ids }
   rejectChoicesForRecord(ids)
   const hasIds = choiceVerbs.some((verb) => ids[verb]?.length)
-  const { workspace, paths } = hasIds ? applyDecisions(before, ids, assess, []) : before.edited
+  const { workspace, paths } = hasIds ? decideUnrecorded(before, ids, assess) : before.edited
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
   const { assessment } = after
   rejectBrokenGuarantees(before.assessment, assessment)
@@ -54,11 +57,20 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
     ...after,
     items: [...after.items, ...ofPatterns],
     allowedNow: stated?.allowed ?? [],
-    edited: finishWrite(given.workspace, assessment, {
+    edited: finishWrite(given, assessment, {
       workspace,
       paths: joinPaths(stated?.paths ?? new Map(), paths),
     }),
   }
+}
+
+/** Applies the ids, which can also answer a wait. A wait does not affect the status without a record, so it is not listed. */
+function decideUnrecorded(listed: Outcome, choices: Choices, assess: Assessor): Edited {
+  const { assessment } = listed
+  const before = { ...listed, items: [...listed.items, ...waitingItems(assessment)] }
+  const decided = applyDecisions(before, choices, assess, [])
+  const { workspace, paths } = updateWaits(before, assess(decided.workspace, assessment.judged), choices)
+  return { workspace, paths: joinPaths(decided.paths, paths) }
 }
 
 /** Returns the outcome with the further items and choices that a review of an empty record has. */

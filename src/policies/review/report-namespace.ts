@@ -31,7 +31,6 @@ import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
-import { isAboutOffer } from './checked-denials'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { type AllowedNeed, describeAccess } from './describe-access'
 import { describeItem, type ReviewItem } from './describe-item'
@@ -219,7 +218,7 @@ function statusIfUnapplied(ofFiles: ReviewStatus, unapplied: readonly string[] |
 export function describeDecision(decision: Decision): StatedDecision {
   const { verb, reason = null } = decision
   return {
-    verb: verb === 'deny' && isAboutOffer(decision) ? 'decline' : verb,
+    verb: verb === 'deny' && decision.isDecline ? 'decline' : verb,
     title: titleOfDecision(decision),
     reason,
   }

@@ -394,7 +394,7 @@ describe('handwritten files', () => {
       'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  run: |\n    echo $' + '{HOST} {{x}}\n---\n'
     expect(ready({ files: { 'db.yaml': script + db } }).files.get('db.yaml')).toContain('app: settle')
     const chart = reviewer({ flows: usual, files: { 'a.yaml': `{{- if .Values.on }}\n${db}{{- end }}\n` } })
-    expect(chart.run({ deny: [chart.id(webToDb)] }).written).toEqual(['portolan-decisions.txt'])
+    expect(chart.run({ deny: [chart.id(webToDb)] }).written).toEqual(['portolan-access.txt', 'portolan-decisions.txt'])
   })
 
   test('of Cilium get and lose rules too', () => {

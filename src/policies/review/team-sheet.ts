@@ -42,7 +42,7 @@ export function describeTeam(assessment: ClusterAssessment, owner: string): Team
 function describeCall(assessment: ClusterAssessment, need: Need): TeamCall | undefined {
   const recorded = recordedTrafficOf([need])
   if (recorded === undefined || need.obsolete !== undefined) return undefined
-  const wait = waitOf(assessment.decisions, need)
+  const wait = waitOf(assessment, need)
   const whenAllowed = wait === undefined ? 'allowed' : 'waiting'
   const whenDenied = isDeniedByUser(assessment, need) ? 'blocked' : 'no-rule'
   return {

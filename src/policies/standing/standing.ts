@@ -1,7 +1,8 @@
 /** Gives each need its one standing. The status of a review follows from these, and items only present them. */
 
-import { type Deciding, isDecided } from '#policies/decisions/decided-needs'
+import { isDecided } from '#policies/decisions/decided-needs'
 import { idsOfNeed } from '#policies/decisions/ids'
+import type { Deciding } from '#policies/decisions/stored-ends'
 import { hasOnlyFailed, isDeclared, type Need } from '#policies/needs/need'
 import type { NeedVerdict } from './judge-need'
 import type { Ledger } from './ledger'

@@ -6,6 +6,7 @@ import { printLength } from '#flows/recorded-period'
 import type { ChangeSituation } from '#policies/change/review-change'
 import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
 import { maxTrialDays } from '#policies/trial/trial-marks'
+import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './access-words'
 import { wordContradiction } from './breach-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
@@ -268,13 +269,9 @@ const wordings: Wordings = {
     ).map(why),
     accepting: 'Go on. A connection that uses the lost access will fail.',
   }),
-  'client-replaced': ({ lost }) => ({
-    facts: [
-      why(`the server would refuse the new workload in ${joinWithLimit(lost, 5)}`),
-      fix('add it to those rules, or start its trial'),
-    ],
-    accepting: 'Go on. If the new workload makes those calls, they fail.',
-  }),
+  'client-replaced': wordReplacedClient,
+  'workload-replaced': wordReplacedWorkload,
+  'rule-exceeds': wordExceedingRule,
   'mesh-changed': ({ annotations }) => ({
     facts: [
       why("Portolan cannot judge what a mesh's own configuration does to connections"),

@@ -95,6 +95,16 @@ export function wordFact(fact: Fact): readonly FactLine[] {
       return [note(`its trial would break the guarantee: never ${fact.guarantee}`)]
     case 'offer-against-guarantee':
       return [note(`a wider rule is not offered, because of the guarantee: never ${fact.guarantee}`)]
+    case 'needs-own-label':
+      return [
+        note(`its rule also serves ${joinWithLimit(fact.connections, 3)}, whose pods have the same labels`),
+        { label: 'Fix', text: 'to block it, give one of these workloads a label of its own' },
+      ]
+    case 'rule-against-guarantee':
+      return [
+        note(`a rule is not offered, because it would let ${fact.client} reach ${fact.server} on ${fact.ports}`),
+        note(`that needs --except for the guarantee: never ${fact.guarantee}`),
+      ]
     case 'offered-pattern':
       return [patternLine('to allow more or less than the offer, edit its pattern:', fact.pattern)]
     case 'command':
@@ -128,7 +138,7 @@ const irregularities = {
 
 const purposes = {
   'start-trial': 'let it run on trial, which records what it really calls:',
-  'delete-policy': 'delete it from the cluster:',
+  'delete-policy': 'apply the files first, and then delete it from the cluster:',
 } as const
 
 export function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }: RecordedTraffic): string {

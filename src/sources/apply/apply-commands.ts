@@ -3,7 +3,7 @@
 import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { isReviewFile } from '#policies/decisions/decisions'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
@@ -78,7 +78,7 @@ function wholeDirectoryOf({ view, policies: { own, closing } }: Applying): strin
   const isForeign = (path: string): boolean =>
     (directory === '.' || path.startsWith(directory)) &&
     posix.dirname(path) === directory &&
-    !path.endsWith(decisionsFile) &&
+    !isReviewFile(path) &&
     !own.some(({ origin }) => origin.file === path)
   const isLabeled = closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   return !view.hasExcluded && others.length === 0 && ![...view.files.keys()].some(isForeign) && isLabeled

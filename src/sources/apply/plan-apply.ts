@@ -6,7 +6,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { isReviewFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
 import { deletedFile, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
@@ -139,7 +139,7 @@ function stepOf(setting: ApplySetting, step: DueStep & { readonly report: Namesp
  */
 function stepOfEdit(setting: ApplySetting, namespace: string): readonly ApplyStep[] {
   const { review, store, cluster, flags } = setting
-  const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => !path.endsWith(decisionsFile))
+  const paths = [...(review.paths.get(namespace) ?? [])].filter((path) => !isReviewFile(path))
   if (paths.length === 0 && !awaitingRepair(review).has(namespace)) return []
   const view = editedFilesOf(setting, namespace)
   const parsed = parseInput(namespace, store.filesOf(namespace))
@@ -260,7 +260,7 @@ function wholeDirectoryOf({ review, store, cluster }: ApplySetting, namespace: s
   const canBeApplied =
     policies.every((policy) => ready.has(namespaceOf(policy) ?? '')) &&
     appliedOwnersOf(cluster, handwritten).length === 0
-  const manifests = [...files].filter(([path, text]) => !path.endsWith(decisionsFile) && text !== deletedFile)
+  const manifests = [...files].filter(([path, text]) => !isReviewFile(path) && text !== deletedFile)
   const hasOnlyPolicies = new Set(policies.map(({ origin }) => origin.file)).size >= manifests.length
   return hasOnlyPolicies && canBeApplied ? { directory: view.directory, handwritten } : undefined
 }

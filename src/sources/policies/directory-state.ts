@@ -2,9 +2,9 @@
 
 import { existsSync, statSync } from 'node:fs'
 import { badArgument } from '#base/failure'
-import { decisionsFile } from '#policies/decisions/decisions'
+import { isReviewFile } from '#policies/decisions/decisions'
 import { isKustomization, mayHavePolicy } from '#policies/files/policy-manifest'
-import { basename, resolve } from '#system/paths'
+import { resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { readSmallFile } from '../repository/read-kustomizations'
 
@@ -42,5 +42,5 @@ export async function rejectChangedState(
 }
 
 function isAlwaysInput(path: string): boolean {
-  return /\.ya?ml$/i.test(path) || basename(path) === decisionsFile || isKustomization(path)
+  return /\.ya?ml$/i.test(path) || isReviewFile(path) || isKustomization(path)
 }

@@ -6,9 +6,16 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { isOnlyShared } from '#policies/assessment/locate-decisions'
 import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
-import { decisionsFile, isDecisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
+import {
+  accessPathOf,
+  decisionsFile,
+  decisionsPathOf,
+  isDecisionsFile,
+  isMisnamedDecisionsFile,
+  isReviewFile,
+} from '#policies/decisions/decisions'
 import { addDecisionLines, parseDecisions } from '#policies/decisions/decisions-text'
-import { basename, dirname, join, relative, resolve } from '#system/paths'
+import { dirname, join, relative, resolve } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isDirectory } from '../optional-files'
 import { isExactFile } from '../path-spelling'
@@ -49,17 +56,17 @@ export async function openDecisions(
   isRead: (path: string) => boolean,
 ): Promise<DecisionsFinder> {
   const files = new Map<string, File>()
-  const read = (path: string): File => {
+  const readText = (path: string): string | undefined => {
     if (isUntrusted() && !boundary.contains(path)) throw badArgument(boundary.describe(path))
-    return getOrAdd(files, resolve(path), () => ({
-      path,
-      text: isExactFile(path) ? readFileSync(path, 'utf8') : undefined,
-    }))
+    return isExactFile(path) ? readFileSync(path, 'utf8') : undefined
   }
+  const read = (path: string): File =>
+    getOrAdd(files, resolve(path), () => ({ path, text: readText(path), access: readText(accessPathOf(path)) }))
   const { ignored } = existsSync(directory) ? await listDirectory(directory, isRead) : { ignored: [] }
-  const listed = ignored.filter((path) => basename(path) === decisionsFile && isRead(path))
+  const listed = ignored.filter((path) => isReviewFile(path) && isRead(path))
   for (const path of listed) await rejectUnreachable(path)
-  const below = listed.filter(isFile)
+  const below = [...new Set(listed.filter(isFile).map(decisionsPathOf))]
+  const decisionsCount = below.filter(isFile).length
   const lists = new Map<string, ReturnType<DecisionsFinder['all']>>()
   const rootPath = join(directory, decisionsFile)
   // The overlays that a cluster's directory deploys have their decisions outside it.
@@ -69,7 +76,7 @@ export async function openDecisions(
       isWithin(directory, definedIn) &&
       slots.some((slot) => !isWithin(directory, slot.directory)),
   )
-  const fileCount = below.length + Number(deploysOthers)
+  const fileCount = decisionsCount + Number(deploysOthers)
   const isHome = (path: string): boolean =>
     isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), fileCount))
   const drafts = new Map<string, File>()
@@ -97,7 +104,7 @@ export async function openDecisions(
       const nearest = candidates.find(isHome)
       const home = read(own.find(isHome) ?? own[0] ?? nearest ?? candidates[0] ?? '')
       if (home.text !== undefined || nearest === undefined) return home
-      return getOrAdd(drafts, home.path, () => draftFrom(read(nearest), home.path))
+      return getOrAdd(drafts, home.path, () => ({ ...home, ...draftFrom(read(nearest), home.path) }))
     },
     all: (foreignDirectories) =>
       getOrAdd(lists, foreignDirectories.join('\n'), () =>

@@ -6,8 +6,8 @@ import { groupBy } from '#base/group-by'
 import { emptyCluster } from '#objects/model/cluster'
 import { placesOfDecisions } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
-import { decisionsAtKey } from '#policies/assessment/workspace'
-import { decisionsFile, isDecisionsFile } from '#policies/decisions/decisions'
+import { decisionFilesOf, decisionsAtKey } from '#policies/assessment/workspace'
+import { accessPathOf, decisionsFile, isReviewFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
@@ -264,12 +264,12 @@ async function checkEdits(
     const { pathOf, obstacle } = filesOf(namespace)
     for (const [key, text] of changedFilesOf(edited, namespace)) {
       const path = pathOf(key)
-      if (!isDecisionsFile(key) && obstacle !== undefined) throw refusal(obstacle, [])
+      if (!isReviewFile(key) && obstacle !== undefined) throw refusal(obstacle, [])
       if (!boundary.contains(path)) throw refusal(`${path} leads outside the repository`, [])
       if ((edits.get(resolve(path)) ?? text) !== text)
         throw refusal(`two namespaces would write ${path} differently; decide them one at a time`, [])
       edits.set(resolve(path), text)
-      if (!isDecisionsFile(key)) withPolicies.add(namespace)
+      if (!isReviewFile(key)) withPolicies.add(namespace)
     }
   }
   const expected = [...withPolicies]
@@ -287,5 +287,7 @@ function textsOf(views: readonly OpenedNamespace[], { isDraft }: DecisionsFinder
     for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
   for (const decisions of views.flatMap((view) => [view.decisions, view.rootDecisions ?? view.decisions]))
     if (decisions.text !== undefined && !isDraft(decisions)) texts.set(resolve(decisions.path), decisions.text)
+  for (const { path, access } of decisionFilesOf(views))
+    if (access !== undefined) texts.set(resolve(accessPathOf(path)), access)
   return texts
 }

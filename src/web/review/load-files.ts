@@ -1,5 +1,5 @@
 /** Reads the policy files that a user picks for the review on a broker. */
-import { decisionsFile, isMisnamedDecisionsFile } from '#policies/decisions/decisions'
+import { isMisnamedDecisionsFile, isReviewFile } from '#policies/decisions/decisions'
 import { ApiError } from '../api/client'
 
 export type LoadedFiles = {
@@ -17,7 +17,8 @@ export async function readDirectory(picked: readonly File[]): Promise<LoadedFile
     const path = file.webkitRelativePath.replace(/^[^/]*\//, '') || file.name
     const isRead =
       /\.(?:ya?ml|json)$/i.test(path) ||
-      ['Kustomization', decisionsFile].includes(file.name) ||
+      file.name === 'Kustomization' ||
+      isReviewFile(file.name) ||
       isMisnamedDecisionsFile(path)
     if (!isRead || /(?:^|\/)\./.test(path)) continue
     const bytes = await file.arrayBuffer()

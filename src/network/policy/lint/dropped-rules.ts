@@ -1,8 +1,10 @@
 /** Finds the access that a policy loses when another version replaces it. */
+
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { describePeer, describePorts } from '#network/policy/evaluate/describe-policy'
 import type { CompiledPolicy, PolicyRule } from '#network/policy/rules/policy-rule'
+import { narrowedRule, splitRule } from '#network/policy/rules/split-rules'
 import { coversRule } from './covers'
 
 /** `rule` has one peer of the old rule, and only the ports that this peer loses. */
@@ -17,15 +19,13 @@ export function droppedRules(old: readonly CompiledPolicy[], next: readonly Comp
     const kept = versions.flatMap(({ direction, rules }) => (direction === policy.direction ? rules : []))
     const isLost = (part: PolicyRule): boolean =>
       !kept.some((one) => one.action === part.action && coversRule(one, part))
-    return policy.rules.flatMap((whole) =>
-      (whole.peers === 'any' ? ['any' as const] : whole.peers.map((peer) => [peer])).flatMap((peers) => {
-        const rule = { ...whole, peers }
-        if (peers !== 'any' && peers[0]?.kind === 'nobody') return []
-        if (rule.ports === 'any') return isLost(rule) ? { policy, rule } : []
-        const ports = rule.ports.filter((port) => isLost({ ...rule, ports: [port] }))
-        return ports.length === 0 ? [] : { policy, rule: { ...rule, ports } }
-      }),
-    )
+    return policy.rules.flatMap((rule) => {
+      const lost = splitRule({ policy, rule }).filter((part) => isLost(narrowedRule(part)))
+      return [...groupBy(lost, ({ peer }) => peer).values()].map((same) => {
+        const ports = rule.ports === 'any' ? rule.ports : same.flatMap(({ port }) => port ?? [])
+        return { policy, rule: { ...narrowedRule(same[0]), ports } }
+      })
+    })
   })
 }
 

@@ -2,19 +2,26 @@
 
 import { joinWithLimit } from '#base/text'
 import type { KnownWorkload } from '#flows/directory'
-import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
-import { allowsBaseline } from '#policies/assessment/baselines'
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { Item } from '#policies/items/item'
+import { counterpartOf, idOfReplacement, needsOfOwner } from '#policies/items/replacements'
 import { successorsOf } from '#policies/needs/lifetime'
-import { hasOnlyFailed, type Need, needTitle } from '#policies/needs/need'
+import { hasOnlyFailed, isPrediction, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { judgeNeed } from '#policies/standing/judge-need'
 import type { Change } from '../assess-change'
 import { changedWorkloads } from '../changed-workloads'
 import { riskItem } from '../risk-item'
 
-/** `lost` are the connections of the removed workload that their servers would refuse from the new one. */
-export type ClientReplaced = { readonly kind: 'client-replaced'; readonly lost: readonly string[] }
+/**
+ * `lost` are the connections of the removed workload that the new one would lack, as a client or as a server.
+ * In a review without `--base`, each of `replacements` gives them to one successor.
+ */
+export type ClientReplaced = {
+  readonly kind: 'client-replaced'
+  readonly lost: readonly string[]
+  readonly replacements: readonly { readonly id: string; readonly successor: string }[]
+}
 
 /** Lists the removed workloads of `namespace` whose likely successors lack their access. */
 export function replacedClientItems(change: Change, namespace: string): readonly Item<ClientReplaced>[] {
@@ -32,32 +39,33 @@ export function replacedClientItems(change: Change, namespace: string): readonly
       // A change can replace the labels too, and then any workload that it adds may be the successor.
       const alike = successorsOf(view.inventory, ownerOf(client), (owner) => candidates.includes(owner))
       const successors = alike.length > 0 ? alike : candidates
-      const isAdmitted = ({ target, port, protocol }: Need, successor: PodOwner): boolean => {
-        const peer = target.owner && view.inventory.byKey.get(target.owner.key)
-        if (peer === undefined || removedNames.has(printOwner(peer)) || !hasPortNumbers(protocol)) return true
-        return allowsBaseline(
-          view,
-          { direction: 'egress', peer, port, protocol },
-          view.endpointOf(successor),
-          'ingress',
+      const former = ownerOf(client)
+      const isAdmitted = (need: Need, successor: PodOwner): boolean =>
+        ownersOf(need).some((peer) => peer.key !== former.key && removedNames.has(printOwner(peer))) ||
+        judgeNeed(view, counterpartOf(after.enforced, { former, successor }, need)).kind !== 'denied'
+      const lost = needsOfOwner(before.enforced, former)
+        .filter((need) => isRecorded(need) || need.source.owner?.key === former.key)
+        .filter(
+          (need) =>
+            !isPrediction(need) &&
+            !hasOnlyFailed(need) &&
+            need.obsolete === undefined &&
+            before.enforced.standingOf(need) === 'allowed' &&
+            !successors.some((successor) => isAdmitted(need, successor)),
         )
-      }
-      const lost = viewOf(before.enforced, namespace).needs.filter(
-        (need) =>
-          need.source.owner !== undefined &&
-          printOwner(need.source.owner) === printOwner(client) &&
-          !hasOnlyFailed(need) &&
-          need.obsolete === undefined &&
-          before.enforced.standingOf(need) === 'allowed' &&
-          !successors.some((successor) => isAdmitted(need, successor)),
-      )
       if (successors.length === 0 || lost.length === 0) return []
       return riskItem<ClientReplaced>(view, {
         kind: 'unseen',
         meaning: `replaced ${printOwner(client)}`,
         extent: lost.map(needTitle),
         title: `${joinWithLimit(successors.map(printOwner), 3)} may replace ${printOwner(client)}, without its access`,
-        situation: { kind: 'client-replaced', lost: lost.map(needTitle) },
+        situation: {
+          kind: 'client-replaced',
+          lost: lost.map(needTitle),
+          replacements: successors
+            .filter(({ isScheduled }) => isScheduled === former.isScheduled)
+            .map((successor) => ({ id: idOfReplacement({ former, successor }), successor: printOwner(successor) })),
+        },
       })
     })
 }

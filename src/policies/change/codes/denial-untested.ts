@@ -22,7 +22,7 @@ import { type Example, findPossible, judgePair } from '#policies/reach/find-poss
 import { type Member, memberOf, populationOf } from '#policies/reach/population'
 import type { ReachQuestion } from '#policies/reach/question'
 import type { PodInventory } from '#policies/record/select-pods'
-import { isAboutOffer, resultOfDecision } from '#policies/review/checked-denials'
+import { resultOfDecision } from '#policies/review/checked-denials'
 import type { Change } from '../assess-change'
 import { riskItem } from '../risk-item'
 import { effectOf } from '../side'
@@ -55,7 +55,7 @@ export function untestedDenialNotes(change: Change): readonly Finding[] {
   )
   const untested = lasting.decisions.denials.filter((denial) => {
     const decision = lasting.decisions.byId.get(denial.id)
-    if (decision === undefined || isAboutOffer(decision) || listed.has(denial.id)) return false
+    if (decision === undefined || decision.isDecline || listed.has(denial.id)) return false
     if (!['unknown', 'untested'].includes(resultOfDecision(lasting, decision))) return false
     if (resultOfDecision(change.before.lasting, decision) === 'fails') return true
     return mayOpenPort(change, denial) && !isRuledOut(change, denial)

@@ -9,11 +9,14 @@ import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { refOf } from '#objects/model/meta'
+import { accessOf, editablePoliciesIn } from '#policies/access/access-of'
 import { type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import type { EditScope, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { itemId } from '#policies/decisions/ids'
+import { beyondFiles } from '#policies/items/rule-ends'
 import { needTitle } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import { acceptance } from '../choices'
@@ -44,7 +47,7 @@ export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[
   const applied = viewOf(underAppliedPolicies(assessed.assessment), namespace)
   const openings = [...wideOpenings(applied, closed), ...deniedOpenings(applied)]
   return [...groupBy(openings, policyOf)].flatMap(([policy, all]) => {
-    if (!staying.has(policy)) return []
+    if (!staying.has(policy) || isWithinFiles(assessed, policy)) return []
     const isBlocking = all.some((opening) => opening.isBlocking)
     return {
       id: itemId('open', namespace, `applied ${policy}`),
@@ -134,4 +137,12 @@ function deletionOf({ parts: [part] }: OpenPart): readonly Fact[] {
   if (!namespace) return []
   const command = shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}`
   return [{ kind: 'command', purpose: 'delete-policy', command }]
+}
+
+/** True if the files allow all that an applied policy does. It then bypasses nothing. */
+function isWithinFiles(view: Assessed, policy: string): boolean {
+  const applied = editablePoliciesIn(view.today.policyIndex.cluster, view.namespace).filter(
+    ({ meta }) => printRef(refOf(meta)) === policy,
+  )
+  return applied.length > 0 && beyondFiles(view, accessOf(applied)).length === 0
 }

@@ -5,11 +5,12 @@ import { parseIp } from '#base/ip'
 import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
-import { decisionsOf, denialsOf, isDeniedByUser, ownersByTitle } from '#policies/decisions/decided-needs'
+import { decisionsOf, denialsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { ownersByTitle } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { statedCallOf } from '#policies/needs/group-calls'
@@ -46,7 +47,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
   const admitted = [...denied, ...needsOfSilentDenials(assessed)].flatMap((need) => {
     const isOpen =
       (verdictOf(need).isPartlyAllowed || isAdmittedLater(need)) &&
-      (verdictOf(need).kind === 'allowed' || !isGuessed(need)) &&
+      (verdictOf(need).kind === 'allowed' || !isGuessed(need) || hasInternetRule(assessed, need)) &&
       decisionsOf(assessed, need, 'open').length === 0 &&
       (isListedHere(assessed, need) || isFirstOfOpenEnds(assessed, need))
     const parts = isOpen
@@ -201,4 +202,9 @@ function endsOfTitle(
   // The labels of a deleted pod are lost, but a rule for its whole namespace would admit the next one.
   const [, namespace] = /^([a-z0-9-]+)\/[^/ ]+$/.exec(title) ?? []
   return namespace === undefined || namespace === assessed.namespace ? [] : [{ kind: 'namespace', namespace }]
+}
+
+/** True if a rule for the internet admits a need. That includes a name whose address was never recorded. */
+export function hasInternetRule(view: Assessed, need: Need): boolean {
+  return wideRulesAdmitting(view, need).some(({ isInternet }) => isInternet)
 }

@@ -6,7 +6,7 @@ import type { Context } from '#diagnosis/context/context'
 import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/plugin-view'
 import { classifyAddress } from '#flows/address'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { formerProxyNeeds, itemId } from '#policies/decisions/ids'
+import { formerProxyNeeds, idOfInternetOffer, itemId } from '#policies/decisions/ids'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
 import { isClusterDns, isDnsOfEveryone } from '#policies/needs/dns-needs'
@@ -120,7 +120,7 @@ export function internetChoiceOf(item: Item, risks: readonly Risk[] = []): Item 
   const effect = { kind: 'allow-internet', port: item.connections[0]?.port ?? 0 } as const
   return {
     ...item,
-    ...withOnlyId(itemId('denied', '', `internet ${item.connectionId ?? item.id}`)),
+    ...withOnlyId(idOfInternetOffer(item.connectionId ?? item.id)),
     widening: theInternet,
     choices: item.choices.map((own) =>
       own.verb === 'allow' ? choice('allow', effect, [{ kind: 'data-can-leave' }, ...risks]) : own,

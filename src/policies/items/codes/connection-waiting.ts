@@ -1,25 +1,28 @@
 /** `connection-waiting`: the user has asked the owner about a connection, which keeps its rule meanwhile. */
 
 import { groupBy } from '#base/group-by'
-import { parseIp } from '#base/ip'
 import { printDay } from '#flows/instant'
+import { namespacesOfLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
+import { hasServingRule } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
-import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
-import { presentTimeOf, waitDays, waitOf } from '#policies/decisions/waits'
-import { homeOf, isPrediction, type Need } from '#policies/needs/need'
+import { type Decisions, titleOfDecision, type Wait } from '#policies/decisions/decisions'
+import { idOfAccess } from '#policies/decisions/ids'
+import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
+import { presentTimeOf, rejectFutureWaits, waitDays, waitOf } from '#policies/decisions/waits'
+import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
+import { isGone } from '#policies/needs/lifetime'
+import { type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
-import { partsOfAllowed } from '../allowed-parts'
 import { acceptance, blocking, choice, type Risk } from '../choices'
 import type { Fact } from '../facts'
 import { alone } from '../group-needs'
-import type { Item, ListedItem, RulePart } from '../item'
+import type { Item, ListedItem } from '../item'
 import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
-import { allowingRules, keyOfPart, partsOf, rulesToClose } from '../rule-parts'
-import { teamOf, teamsOf } from '../teams'
+import { allowingRules } from '../rule-parts'
+import { teamsOf } from '../teams'
 import { type WideRule, wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
 import { deniedItem, internetChoiceOf, isPinnedToPublicAddresses } from './connection-denied'
@@ -38,15 +41,32 @@ export type ConnectionWaiting = {
 export function waitingItems(assessment: ClusterAssessment): readonly ListedItem<ConnectionWaiting>[] {
   const { decisions, clusterNeeds, judged, verdictOf } = assessment
   if (decisions.waits.length === 0) return []
-  const recorded = groupBy(clusterNeeds.all.values(), (need) => waitOf(decisions, need)?.id)
+  rejectFutureWaits(decisions, assessment.clock)
+  const recorded = groupBy(
+    clusterNeeds.all.values(),
+    (need) => waitOf(assessment, need)?.id ?? waitIdOfRange(decisions, need),
+  )
   return [...groupBy(decisions.waits, ({ id }) => id)].flatMap(([id, lines]) => {
-    const namespace = lines.flatMap(namespacesOfWait).find((name) => judged.has(name))
+    const stored = linesOfWait(decisions, id)
+    const namespace = [...stored.flatMap(namespacesOfLine), ...lines.flatMap(namespacesOfWait)].find((name) =>
+      judged.has(name),
+    )
     if (namespace === undefined) return []
     const view = viewOf(assessment, namespace)
+    if (!recorded.has(id) || assessment.isUnrecorded) {
+      const hasEnded =
+        decisions.byId.get(id)?.verb === 'deny' || (stored.length > 0 && !hasServingRule(assessment.workspace, stored))
+      if (hasEnded) return []
+      // Without a record, only the stored access shows what else needs the same rules.
+      if (assessment.isUnrecorded) return waitingItem(view, lines, [])
+    }
     // Its rule stays after its flows have left the record.
-    const needs =
-      recorded.get(id) ??
-      lines.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id })))
+    const known = recorded.get(id) ?? []
+    const silent = lines.filter((line) => !known.some((need) => waitOf(assessment, need) === line))
+    const needs = [
+      ...known,
+      ...silent.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id }))),
+    ]
     const working = needs.filter((need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need))
     return needs.length > 0 && working.length === 0 ? [] : waitingItem(view, lines, withWholeRanges(view, working))
   })
@@ -57,6 +77,7 @@ export function isWaitingInTime({ situation, kind }: Item): boolean {
   return situation.kind === 'connection-waiting' && kind !== 'open'
 }
 
+/** This is for a wait of an earlier release, which has no stored ends. */
 function namespacesOfWait(wait: Wait): readonly string[] {
   return [...titleOfDecision(wait).matchAll(/(?:^|→ )([a-z\d-]+)\//g)].flatMap(([, namespace]) => namespace ?? [])
 }
@@ -88,7 +109,8 @@ function waitingItem(
   const due = since + waitDays * dayMicros
   const daysLeft = Math.ceil((due - presentTimeOf(view)) / dayMicros)
   const widening = connections[0]?.group?.widening
-  const { parts, isEnough } = partsToBlock(view, { connections, widening })
+  const { parts, isEnough } =
+    connections.length === 0 ? storedPartsToBlock(view, first.id) : partsToBlock(view, { connections, widening })
   const denial = isEnough
     ? { ...blocking(lines.length, false), risks: risksOfDenial(view, connections) }
     : choice('deny', { kind: 'mark-unwanted' })
@@ -101,6 +123,11 @@ function waitingItem(
     { kind: 'may-be-intruder' },
     ...(ofWideRules.length > 0 ? ofWideRules : risksOfAddresses(view, connections, isPinned)),
   ]
+  const asked = linesOfWait(view.decisions, first.id).flatMap(({ owner }) => owner ?? [])
+  const present = connections.filter((one) => !ownersOf(one).some((owner) => isGone(view, owner)))
+  const owners =
+    present.length === 0 && asked.length > 0 ? [...new Set(asked)] : teamsOf(view, connections, view.namespace)
+  const twins = callsOfTwins(view, connections).map(needTitle)
   const ofTeam = partsOfTeam(view, connections, parts)
   const item: ListedItem<ConnectionWaiting> = {
     id: first.id,
@@ -110,14 +137,18 @@ function waitingItem(
     title: titleOfDecision(first) + (lines.length > 1 ? ` and ${lines.length - 1} more` : ''),
     situation: {
       kind: 'connection-waiting',
-      owner: teamsOf(view, connections, view.namespace).join(', '),
+      owner: owners.join(', '),
       since: printDay(since),
       dueOn: printDay(due),
       daysLeft,
       places: lines.map(({ place }) => place),
     },
-    facts: original?.facts.filter(({ kind }) => factsForOwner.has(kind)) ?? [],
-    choices: connections.length === 0 ? [acceptance] : [denial, { ...acceptance, risks }],
+    owners,
+    facts: [
+      ...(original?.facts.filter(({ kind }) => factsForOwner.has(kind)) ?? []),
+      ...(twins.length === 0 ? [] : [{ kind: 'needs-own-label', connections: twins } as const]),
+    ],
+    choices: [denial, { ...acceptance, risks }],
     connections,
     parts: ofTeam ?? parts,
     widening,
@@ -147,49 +178,9 @@ function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
   return [...new Set(titles)].map((peers) => ({ kind: 'admits-peers', peers, includesPods: false }))
 }
 
-/** Returns the rules that only these connections use. They are not enough if a pattern or the rule for another server admits one. */
-function partsToBlock(
-  view: Assessed,
-  item: Pick<Item, 'connections' | 'widening'>,
-): { readonly parts: readonly RulePart[]; readonly isEnough: boolean } {
-  const isStated = patternsWith(view, 'allow').some(({ pattern }) =>
-    item.connections.some((need) => overlapsNeed(view, pattern, need)),
-  )
-  if (isStated) return { parts: [], isEnough: false }
-  const all = partsOfAllowed(view, item)
-  // A range can leave out an address.
-  const outside = item.connections.filter(
-    ({ target }) => target.owner === undefined && (item.widening !== undefined || parseIp(target.key) === undefined),
-  )
-  const neighbors = view.needs.filter(
-    (need) =>
-      outside.some(({ source, port }) => source.key === need.source.key && port === need.port) &&
-      !item.connections.includes(need) &&
-      !isPrediction(need) &&
-      !isDeniedByUser(view, need),
-  )
-  const shared = new Set(
-    neighbors
-      .flatMap((need) => [
-        ...partsOf(rulesToClose(view, need, ['egress'])),
-        ...partsOfAllowed(view, { connections: [need], widening: item.widening }),
-      ])
-      .map(keyOfPart),
-  )
-  const parts = all.filter((part) => !shared.has(keyOfPart(part)))
-  return { parts, isEnough: parts.length > 0 && parts.length === all.length }
-}
-
-/** With `--owner`, returns the parts at the client's end, if those block the call and the others are another team's. */
-function partsOfTeam(
-  view: Assessed,
-  connections: readonly Need[],
-  parts: readonly RulePart[],
-): readonly RulePart[] | undefined {
-  if (view.owner === undefined) return undefined
-  const own = parts.filter(({ policy }) => {
-    const { namespace = '' } = policy.source.object
-    return connections.some((need) => homeOf(need) === namespace) || teamOf(view, namespace) === view.owner
-  })
-  return own.length > 0 && own.length < parts.length ? own : undefined
+/** Returns the id of the wait whose range has a need, also if the record has lost the addresses or ports that were asked about. */
+function waitIdOfRange(decisions: Decisions, need: Need): string | undefined {
+  const widening = need.group?.widening
+  const line = widening && linesWithId(decisions, idOfAccess(need, widening)).find(({ verb }) => verb === 'wait')
+  return line?.waitId ?? line?.id
 }

@@ -6,14 +6,12 @@ import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
 import { closedToday } from '#policies/assessment/denied-today'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, hasDefaultDeny } from '#policies/assessment/namespace-view'
-import { itemId } from '#policies/decisions/ids'
+import { dnsProxyId } from '#policies/decisions/ids'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { choice } from '../choices'
 import type { ListedItem } from '../item'
 
 export type DnsProxyOffered = { readonly kind: 'dns-proxy-offered' }
-
-export const dnsProxyId = itemId('fragile', '', 'dns proxy')
 
 /**
  * Offers Cilium's DNS proxy, once, before the egress of a namespace is closed.

@@ -3,6 +3,7 @@
 import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfGroup, itemId } from '#policies/decisions/ids'
+import { isWantedForGroup } from '#policies/items/was-allowed'
 import { isClusterDns } from '#policies/needs/dns-needs'
 import { portsOfCall } from '#policies/needs/group-calls'
 import type { Need } from '#policies/needs/need'
@@ -83,6 +84,7 @@ const knownCuts = memoize((assessment: ClusterAssessment) =>
     const hasNoMember = membersOfSet(assessment.inventory, group).every(({ running }) => running.size === 0)
     const isWanted = (need: Need): boolean => {
       const standing = assessment.standingOf(need)
+      if (standing === 'allowed' && !isWantedForGroup(assessment, need)) return false
       // A denied need of a stated group has its own item, whose rule names the group.
       if (isStated(group)) return standing === 'allowed' && need.obsolete === undefined
       if (need.obsolete !== undefined) return hasNoMember && standing !== 'decided' && need.lastSeen >= assessment.since

@@ -4,15 +4,14 @@ import { containsIp, printPrefix } from '#base/prefix'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { viewOf } from '#policies/assessment/namespace-view'
 import { guaranteeBrokenBy } from '#policies/decisions/broken-guarantee'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { blockedDenialsOf } from '#policies/items/check-offers'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
-import { deniedNeedsOf, withAdmittedDenials } from '../check-offers'
+import { withAdmittedDenials } from '../check-offers'
 import { choice, type Risk } from '../choices'
 import type { Item } from '../item'
-import { needsOfSilentDenials } from './connection-admitted'
 import { describeExample, type ExampleConnection } from './guarantee-violated'
 
 export type PatternDenied = {
@@ -36,8 +35,7 @@ export function deniedPatternItem(
     ...overriddenException(assessment, pattern, cut),
   ]
   const allowing = { ...choice('allow', { kind: 'allow-pattern' }, risks), isSuggested: risks.length === 0 }
-  const silent = assessment.workspace.has(cut.namespace) ? needsOfSilentDenials(viewOf(assessment, cut.namespace)) : []
-  const denied = [...deniedNeedsOf(assessment), ...silent]
+  const denied = blockedDenialsOf(assessment)
   return {
     id,
     kind: 'denied',

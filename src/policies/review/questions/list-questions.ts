@@ -90,6 +90,7 @@ function topicOf([item, second]: RowItems): Topic {
   if (!isBlocking(item)) return 'optional'
   if (section === 'blocked' || section === 'guarantee' || section === 'trial' || section === 'usual') return section
   if (code === 'connection-waiting') return 'overdue'
+  if (code === 'workload-replaced') return 'single'
   if (section === 'suspicious') return 'unexplained'
   // An item that only a person can decide is not hidden in a table.
   if (rowOf([item]).proposed === null) return 'single'

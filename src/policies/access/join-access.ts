@@ -1,0 +1,69 @@
+/** Relates the single peers and ports of rules to the sets in which access is stored. */
+
+import { groupBy } from '#base/group-by'
+import { type Access, type AccessEnd, type AccessSet, accessIn, blocksOf, everyone } from './access'
+import { distinctEnds, printAccess, printAccessSet } from './access-text'
+import { containsEnd, containsPorts } from './beyond'
+import { indexAccess, isOneAddress } from './index-access'
+
+/** Returns few sets that have exactly this access. */
+export function joinAccess(all: readonly Access[]): readonly AccessSet[] {
+  const byEnds = groupBy(all, (access) => `${access.direction} ${printAccess({ ...access, ports: [] })}`)
+  const withPorts = [...byEnds.values()].map((same) => ({ ...same[0], ports: same.flatMap(({ ports }) => ports) }))
+  const anyIfOutside = (end: AccessEnd): AccessEnd => (end.kind === 'pods' ? end : everyone)
+  const byPods = groupBy(
+    withPorts,
+    ({ client, server, ports, direction }) =>
+      `${direction} ${printAccess({ client: anyIfOutside(client), server: anyIfOutside(server), ports })}`,
+  )
+  const sets = [...byPods.values()].map(
+    (same): AccessSet => ({
+      clients: distinctEnds(same.map(({ client }) => client)),
+      servers: distinctEnds(same.map(({ server }) => server)),
+      ports: same[0].ports,
+      direction: same[0].direction,
+    }),
+  )
+  return [...groupBy(sets, printAccessSet).values()].map(([first, atOtherEnd]) =>
+    atOtherEnd ? { ...first, direction: undefined } : first,
+  )
+}
+
+/** Returns a lookup of the rules that serve some access: they have all of its pods, and some of its addresses and ports. */
+export function indexServingRules<Rule extends Access>(rules: readonly Rule[]): (access: Access) => readonly Rule[] {
+  const candidatesOf = indexAccess(rules)
+  const serves = (ofRule: AccessEnd, end: AccessEnd): boolean =>
+    containsEnd(ofRule, end) ||
+    (blocksOf(ofRule).length > 0 && !isOneAddress(ofRule) && end.kind !== 'everyone' && containsEnd(end, ofRule))
+  return (access) =>
+    candidatesOf(access).filter(
+      (rule) =>
+        (access.direction ?? rule.direction) === rule.direction &&
+        access.ports.some((port) => containsPorts(rule.ports, [port]) || containsPorts([port], rule.ports)) &&
+        serves(rule.client, access.client) &&
+        serves(rule.server, access.server),
+    )
+}
+
+/** Returns the set with only the ends and ports that pass a test, or undefined if none does. */
+export function trimAccess<Given extends AccessSet>(
+  set: Given,
+  isKept: (access: Access) => boolean,
+): Given | undefined {
+  const kept = set.ports.flatMap((port) => accessIn({ ...set, ports: [port] })).filter(isKept)
+  if (kept.length === 0) return undefined
+  return {
+    ...set,
+    clients: widestEnds(kept.map(({ client }) => client)),
+    servers: widestEnds(kept.map(({ server }) => server)),
+    ports: [...new Set(kept.flatMap(({ ports }) => ports))],
+  }
+}
+
+function widestEnds(all: readonly AccessEnd[]): readonly AccessEnd[] {
+  const ends = distinctEnds(all)
+  const wide = ends.filter((end) => !isOneAddress(end))
+  return ends.filter(
+    (end) => !wide.some((other) => other !== end && containsEnd(other, end) && !containsEnd(end, other)),
+  )
+}

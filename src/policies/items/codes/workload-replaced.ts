@@ -1,0 +1,157 @@
+/** `workload-replaced`: a new workload may be an old one under another name, or in another namespace. Only the user knows. */
+
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { viewOf } from '#policies/assessment/namespace-view'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { itemKinds } from '#policies/decisions/ids'
+import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { waitOf } from '#policies/decisions/waits'
+import { choice } from '#policies/items/choices'
+import { distinctValues } from '#policies/items/facts'
+import { chosenWidening, viewOfNeed } from '#policies/items/group-access'
+import { alone } from '#policies/items/group-needs'
+import type { AnySituation, Item, ListedItem } from '#policies/items/item'
+import { canBeAllowed, unseenIdOf } from '#policies/items/listing'
+import { admittedBy } from '#policies/items/offer'
+import { guaranteeAgainstRule } from '#policies/items/pattern-facts'
+import {
+  allowedNeedsOfFormer,
+  counterpartOf,
+  decisionsNaming,
+  idOfReplacement,
+  needsOfOwner,
+  possibleReplacements,
+  type Replacement,
+} from '#policies/items/replacements'
+import { sideEffectsOf } from '#policies/items/side-effects'
+import { isGone } from '#policies/needs/lifetime'
+import { isPrediction, needTitle } from '#policies/needs/need'
+import { printOwner } from '#policies/record/pod-owners'
+import { deniedItem } from './connection-denied'
+
+/** The lists have what the former workload passes on. */
+export type WorkloadReplaced = {
+  readonly kind: 'workload-replaced'
+  readonly former: string
+  readonly successor: string
+  readonly allowed: readonly string[]
+  readonly denied: readonly string[]
+  readonly waiting: readonly string[]
+  readonly guarantees: readonly string[]
+}
+
+/**
+ * Replaces the items about a likely successor by one item, whose status is theirs.
+ * A connection that is blocked today keeps its own item too, because an Event has its id.
+ */
+export function joinReplacements<Situation extends AnySituation>(
+  assessment: ClusterAssessment,
+  items: readonly ListedItem<Situation>[],
+): readonly ListedItem<Situation | WorkloadReplaced>[] {
+  // A workload that only the files lack can be deployed from elsewhere. The review of a change shows whether it was removed.
+  const likely = possibleReplacements(assessment).filter(
+    (one) => isGone(assessment, one.former) && isAlike(assessment, one),
+  )
+  const isUnique = (one: Replacement): boolean =>
+    likely.every((other) => other === one || (other.former !== one.former && other.successor !== one.successor))
+  const joined = new Set<Item>()
+  const replacements = likely
+    .filter((one) => isUnique(one) && !assessment.decisions.byId.has(idOfReplacement(one)))
+    .flatMap((one) => {
+      const covered = itemsCoveredBy(assessment, one, items).filter((item) => !joined.has(item))
+      const item = replacementItem(assessment, one, covered)
+      const { allowed, guarantees } = item.situation
+      if (guarantees.length === 0 && (covered.length === 0 || allowed.length === 0)) return []
+      for (const member of item.members ?? []) joined.add(member)
+      return item
+    })
+  return [...items.filter((item) => !joined.has(item)), ...replacements]
+}
+
+/** True if the two have one name, or if most connections of the successor are those of the former workload. */
+function isAlike(assessment: ClusterAssessment, replacement: Replacement): boolean {
+  const { former, successor } = replacement
+  if (former.name === successor.name) return true
+  const own = needsOfOwner(assessment, successor).filter(({ group }) => !group?.isStandard)
+  const counterparts = new Set(
+    needsOfOwner(assessment, former).map((need) => counterpartOf(assessment, replacement, need)),
+  )
+  return own.filter((need) => counterparts.has(need)).length * 2 > own.length
+}
+
+function itemsCoveredBy(
+  assessment: ClusterAssessment,
+  replacement: Replacement,
+  items: readonly ListedItem[],
+): readonly ListedItem[] {
+  const { former, successor } = replacement
+  const decided = [
+    ...allowedNeedsOfFormer(assessment, former),
+    ...needsOfOwner(assessment, former).filter((need) => isDeniedByUser(assessment, need)),
+  ]
+  const counterparts = new Set(decided.map((need) => counterpartOf(assessment, replacement, need)))
+  return items.filter(
+    ({ id, kind, situation, connections }) =>
+      ((id === unseenIdOf(successor) && kind === 'unseen') || situation.kind === 'connection-denied') &&
+      connections.every((need) => counterparts.has(need)),
+  )
+}
+
+function replacementItem(
+  assessment: ClusterAssessment,
+  replacement: Replacement,
+  covered: readonly ListedItem[],
+): ListedItem<WorkloadReplaced> {
+  const { former, successor } = replacement
+  const { denials, waits, patterns } = decisionsNaming(assessment.decisions, former)
+  const inherited = inheritedItems(assessment, replacement)
+  const allowed = allowedNeedsOfFormer(assessment, former).filter(
+    (need) => !isPrediction(need) && waitOf(assessment, need) === undefined,
+  )
+  const textsOf = (wanted: StatedPattern['verb']): readonly string[] =>
+    patterns.flatMap(({ verb, text }) => (verb === wanted ? text : []))
+  const kind = itemKinds.find((one) => covered.some((item) => item.kind === one)) ?? 'fragile'
+  const risks = distinctValues(
+    inherited.flatMap(({ namespace, connections }) =>
+      connections.flatMap((need) => sideEffectsOf(viewOf(assessment, namespace), need)),
+    ),
+  )
+  return {
+    id: idOfReplacement(replacement),
+    namespace: successor.namespace,
+    kind,
+    section: kind === 'fragile' ? 'fragile' : 'question',
+    title: `${printOwner(successor)} may replace ${printOwner(former)}`,
+    situation: {
+      kind: 'workload-replaced',
+      former: printOwner(former),
+      successor: printOwner(successor),
+      allowed: [...allowed.map(needTitle), ...textsOf('allow')],
+      denied: [...new Set(denials.map((subject) => titleOfDecision({ subject })))],
+      waiting: waits.map(titleOfDecision),
+      guarantees: textsOf('deny'),
+    },
+    facts: covered.flatMap(({ facts }) => facts.filter((fact) => fact.kind === 'command')),
+    choices: [
+      { ...choice('allow', { kind: 'replace-workload' }, risks), isSuggested: true },
+      choice('deny', { kind: 'keep-workloads-apart' }),
+    ],
+    connections: inherited.flatMap(({ connections }) => connections),
+    parts: [],
+    admits: inherited.flatMap((item) => admittedBy(assessment, item)),
+    members: covered.filter(({ section }) => section !== 'blocked'),
+  }
+}
+
+/** Returns an item for each allowed connection of the former workload whose rule the successor lacks, and may have. */
+export function inheritedItems(assessment: ClusterAssessment, replacement: Replacement): readonly ListedItem[] {
+  return allowedNeedsOfFormer(assessment, replacement.former).flatMap((former) => {
+    const need = counterpartOf(assessment, replacement, former)
+    const [view, formerView] = [viewOfNeed(assessment, need), viewOfNeed(assessment, former)]
+    if (view === undefined || formerView === undefined || !canBeAllowed(view, need)) return []
+    if (isDeniedByUser(view, need) || guaranteeAgainstRule(view, need) !== undefined) return []
+    const { alternative: _, ...item } = deniedItem(view, alone(need))
+    return { ...item, namespace: view.namespace, widening: chosenWidening(formerView, former) }
+  })
+}

@@ -1,0 +1,156 @@
+/** A workload that is renamed or moved has no record under its new name. This finds what it would take over from the old one. */
+
+import { addToGroup } from '#base/group-by'
+import { memoize } from '#base/memoize'
+import type { Instant } from '#flows/instant'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import type { DecidedConnection, Decisions } from '#policies/decisions/decisions'
+import { itemId } from '#policies/decisions/ids'
+import { workloadsOf } from '#policies/needs/deployed-objects'
+import { isClusterDns } from '#policies/needs/dns-needs'
+import { periodOf } from '#policies/needs/keeps-changing'
+import { builtInKinds, isGone } from '#policies/needs/lifetime'
+import {
+  type ClusterNeeds,
+  type End,
+  hasOnlyFailed,
+  isRecorded,
+  keyOfNeed,
+  type Need,
+  ownersOf,
+  pairBetween,
+  type Side,
+  type Use,
+  workloadEnd,
+} from '#policies/needs/need'
+import { type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
+import { namesOwner } from '#policies/patterns/pattern-scope'
+import { groupOf } from '#policies/record/pod-groups'
+import { type PodOwner, printOwner } from '#policies/record/pod-owners'
+import { dayMicros } from '#policies/record/traffic'
+import { judgeNeed } from '#policies/standing/judge-need'
+import { wasAllowed } from './was-allowed'
+
+export type Replacement = { readonly former: PodOwner; readonly successor: PodOwner }
+
+export function idOfReplacement({ former, successor }: Replacement): string {
+  return itemId('denied', '', `${successor.key} replaces ${former.key}`)
+}
+
+/**
+ * Returns each pair of a workload that has left the cluster or the files, and a newer one in its namespace or with its name.
+ * The members of a group, such as tenants, come and go without replacing each other.
+ */
+export function possibleReplacements(assessment: ClusterAssessment): readonly Replacement[] {
+  const { inventory, context, judged, later = [] } = assessment
+  const owners = [...inventory.byKey.values()].filter(
+    (owner) =>
+      judged.has(owner.namespace) &&
+      builtInKinds.includes(owner.kind) &&
+      owner.kind !== 'Pod' &&
+      !owner.isHostNetwork &&
+      groupOf(inventory, owner) === undefined,
+  )
+  const isInFiles = (owner: PodOwner): boolean => later.some(({ workloads }) => workloads.has(printOwner(owner)))
+  const coming = owners.filter(
+    (owner) => !owner.isRecorded && isInFiles(owner) && !context.cluster.workloads.has(printOwner(owner)),
+  )
+  const kept = new Set(
+    [...assessment.workspace.values()]
+      .flatMap(({ rendering }) => (coming.length === 0 ? [] : workloadsOf(rendering?.deployed)))
+      .map(printOwner),
+  )
+  return owners.flatMap((former) => {
+    const isNear = (other: PodOwner): boolean =>
+      other !== former &&
+      other.isScheduled === former.isScheduled &&
+      (other.namespace === former.namespace || other.name === former.name)
+    const candidates = isGone(assessment, former)
+      ? owners.filter(
+          (other) =>
+            isNear(other) &&
+            other.running.size > 0 &&
+            startOf(assessment, other) > startOf(assessment, former) + dayMicros,
+        )
+      : coming.filter((other) => isNear(other) && !kept.has(printOwner(former)))
+    return candidates.map((successor) => ({ former, successor }))
+  })
+}
+
+/** The time of a workload's first flow, which is infinite if it has none. */
+function startOf(assessment: ClusterAssessment, owner: PodOwner): Instant {
+  return needsOfOwner(assessment, owner)
+    .filter((need) => isRecorded(need) && need.inheritedFrom === undefined)
+    .reduce((first, { facts }) => Math.min(first, periodOf(facts).from), Number.POSITIVE_INFINITY)
+}
+
+const needsByOwner = memoize(({ all }: ClusterNeeds) => {
+  const found = new Map<string, Need[]>()
+  for (const need of all.values()) for (const { key } of new Set(ownersOf(need))) addToGroup(found, key, need)
+  return found
+})
+
+/** Returns the needs with a workload at either end. */
+export function needsOfOwner(
+  { clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>,
+  { key }: PodOwner,
+): readonly Need[] {
+  return needsByOwner(clusterNeeds).get(key) ?? []
+}
+
+/** Returns a need of the former workload as its successor has it, or would have it. */
+export function counterpartOf(assessment: ClusterAssessment, { former, successor }: Replacement, need: Need): Need {
+  const isReplaced = (side: Side): boolean => need[side].owner?.key === former.key
+  const endAt = (side: Side): End => (isReplaced(side) ? workloadEnd(successor) : need[side])
+  const ends = { source: endAt('source'), target: endAt('target'), protocol: need.protocol, port: need.port }
+  const known = assessment.clusterNeeds.all.get(keyOfNeed(ends))
+  if (known !== undefined) return known
+  const pod = assessment.endpointOf(successor)
+  const uses = need.uses.map((use): Use => {
+    const pair = pairBetween(
+      isReplaced('source') ? pod : use.pair.source,
+      isReplaced('target') ? pod : use.pair.target,
+      use.pair,
+    )
+    // The Service that the flow names leads to the former workload.
+    return isReplaced('target') && need.source.owner !== undefined ? { pair, lastSeen: use.lastSeen } : { ...use, pair }
+  })
+  const { facts, lastSeen, group, reasons } = need
+  return { ...ends, key: keyOfNeed(ends), uses, facts, reasons, lastSeen, inheritedFrom: need, ...(group && { group }) }
+}
+
+/** Returns the connections of the former workload that the user has allowed, and whose other end still exists. */
+export function allowedNeedsOfFormer(assessment: ClusterAssessment, former: PodOwner): readonly Need[] {
+  return needsOfOwner(assessment, former).filter(
+    (need) =>
+      !isClusterDns(need) &&
+      !hasOnlyFailed(need) &&
+      !isDeniedByUser(assessment, need) &&
+      ownersOf(need).every((owner) => owner.key === former.key || !isGone(assessment, owner)) &&
+      judgeNeed(assessment, need).kind === 'allowed' &&
+      wasAllowed(assessment, need),
+  )
+}
+
+/** The stored decisions that name a workload. */
+export type NamingDecisions = Pick<Decisions, 'denials' | 'waits' | 'patterns'>
+
+export function decisionsNaming({ denials, waits, patterns }: Decisions, owner: PodOwner): NamingDecisions {
+  const { title } = workloadEnd(owner)
+  const isNamed = ({ source, target }: DecidedConnection): boolean => source === title || target === title
+  return {
+    denials: denials.filter(isNamed),
+    waits: waits.filter(({ subject }) => typeof subject !== 'string' && isNamed(subject)),
+    patterns: patterns.filter(({ pattern, guarantee = pattern }) =>
+      [pattern, guarantee].flatMap(podEndsOf).some((end) => isNameOf(end, owner)),
+    ),
+  }
+}
+
+/** True if the end of a pattern names this workload and no other. */
+export function isNameOf(end: PatternEnd, owner: PodOwner): boolean {
+  return (
+    end.kind === 'workload' && end.namespace === owner.namespace && end.name === owner.name && namesOwner(end, owner)
+  )
+}

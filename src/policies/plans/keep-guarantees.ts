@@ -1,0 +1,36 @@
+/** Tests an edit against the guarantees. A write and the listing of its choice share this test. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
+import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { describeExample } from '#policies/items/codes/guarantee-violated'
+import type { Example } from '#policies/reach/find-possible'
+
+export type BrokenGuarantee = { readonly guarantee: StatedPattern; readonly example: Example }
+
+/** Returns the first guarantee that the files have kept, and that the edit breaks. */
+export function findBrokenGuarantee(
+  before: Pick<ClusterAssessment, 'policyIndex'>,
+  after: ClusterAssessment,
+): BrokenGuarantee | undefined {
+  if (before.policyIndex === after.policyIndex) return undefined
+  for (const guarantee of patternsWith(after, 'deny')) {
+    const verdict = judgeGuarantee(after, guarantee, [['files', after.policyIndex]])
+    if (
+      verdict.kind === 'violated' &&
+      judgeGuarantee(after, guarantee, [['files', before.policyIndex]]).kind !== 'violated'
+    )
+      return { guarantee, example: verdict.example }
+  }
+  return undefined
+}
+
+export function rejectBrokenGuarantees(before: Pick<ClusterAssessment, 'policyIndex'>, after: ClusterAssessment): void {
+  const broken = findBrokenGuarantee(before, after)
+  if (broken === undefined) return
+  const { client, server, ports } = describeExample(broken.example)
+  throw badRequest(
+    `no file was changed, because the edit would let ${client} reach ${server} on ${ports}, against the guarantee '${broken.guarantee.text}'; an exception needs --except, or --allow with a pattern that is narrower at both ends`,
+  )
+}

@@ -1,0 +1,132 @@
+/** Gives a renamed or moved workload the access, the denials, the waits and the patterns of the one that it replaces. */
+
+import { badRequest } from '#diagnosis/context/query-error'
+import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { type DecidedConnection, titleOfDecision } from '#policies/decisions/decisions'
+import { printDecision, printWait } from '#policies/decisions/decisions-text'
+import { idOfNeed, itemId } from '#policies/decisions/ids'
+import { endOfOwner } from '#policies/decisions/pattern-of-need'
+import { type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
+import { inheritedItems } from '#policies/items/codes/workload-replaced'
+import { unseenIdOf, unseenOf } from '#policies/items/listing'
+import {
+  counterpartOf,
+  decisionsNaming,
+  idOfReplacement,
+  isNameOf,
+  needsOfOwner,
+  possibleReplacements,
+  type Replacement,
+} from '#policies/items/replacements'
+import { namespacesOf, workloadEnd } from '#policies/needs/need'
+import type { Pattern, PatternEnd } from '#policies/patterns/pattern'
+import { printOwner } from '#policies/record/pod-owners'
+import { allowItems } from './apply-decisions'
+import type { Choices } from './choose-items'
+import { linesOfPattern, writeStoredPatterns } from './decide-patterns'
+import { type DecisionLine, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
+import type { Listing } from './find-item'
+import { rejectBrokenGuarantees } from './keep-guarantees'
+
+type ReplacingSetting = Choices & { readonly assess: Assessor }
+
+/** Applies the answer about one replacement, if the choices have any. It returns the choices that remain. */
+export function decideReplacement(
+  given: ClusterAssessment,
+  { assessment }: Listing,
+  setting: ReplacingSetting,
+): (Edited & { readonly rest: Choices }) | undefined {
+  const { allow = [], deny = [], assess } = setting
+  const replacement = possibleReplacements(assessment).find(
+    (one) => [...allow, ...deny].includes(idOfReplacement(one)) && !given.decisions.byId.has(idOfReplacement(one)),
+  )
+  if (replacement === undefined) return undefined
+  const { former, successor } = replacement
+  const { namespace } = successor
+  const id = idOfReplacement(replacement)
+  if (allow.includes(id) && deny.includes(id))
+    throw badRequest(`--allow ${id} conflicts with --deny ${id}; remove one of them`)
+  const rest = { allow: allow.filter((one) => one !== id), deny: deny.filter((one) => one !== id) }
+  const answer = {
+    id,
+    subject: `${printOwner(successor)} replaces ${printOwner(former)}`,
+    reason: setting.reasons?.get(id),
+  }
+  if (deny.includes(id))
+    return {
+      ...editDecisions(given.workspace, [
+        { namespace, line: printDecision({ ...answer, verb: 'deny', isDecline: true }) },
+      ]),
+      rest,
+    }
+  const { judged } = assessment
+  const before = assess(given.workspace, judged)
+  const { patterns } = decisionsNaming(before.decisions, former)
+  // A guarantee about a workload that is gone could not be tested any more, so it moves.
+  const moved = patterns.filter(({ verb }) => verb !== 'allow')
+  const removed = removeDecisions(
+    given.workspace,
+    [...given.workspace.keys()].flatMap((name) => moved.map((one) => ({ namespace: name, id: one.id }))),
+  )
+  const isUnseen = unseenOf(viewOf(before, namespace)).has(successor)
+  const acceptances = [answer, ...(isUnseen ? [{ id: unseenIdOf(successor), subject: printOwner(successor) }] : [])]
+  const stored = editDecisions(removed.workspace, [
+    ...acceptances.map((one) => ({ namespace, line: printDecision({ ...one, verb: 'accept' }) })),
+    ...patterns.flatMap((stated) => linesOfPattern(before, renamePattern(before, replacement, stated))),
+    ...renamedConnections(before, replacement),
+  ])
+  const renamed = assess(stored.workspace, judged)
+  const stated = writeStoredPatterns(renamed, [...judged], assess)
+  const between = assess(stated.workspace, judged)
+  const written = allowItems(
+    between,
+    inheritedItems(between, replacement).map((item) => ({ ...item, reason: answer.reason })),
+    assess,
+  )
+  rejectBrokenGuarantees(renamed, assess(written.workspace, judged))
+  return {
+    workspace: written.workspace,
+    paths: joinPaths(removed.paths, stored.paths, stated.paths, written.paths),
+    rest,
+  }
+}
+
+function renamePattern(
+  { inventory }: ClusterAssessment,
+  { former, successor }: Replacement,
+  { verb, pattern, guarantee, reason }: StatedPattern,
+): StatedPattern {
+  const renameEnd = (end: PatternEnd): PatternEnd => (isNameOf(end, former) ? endOfOwner(inventory, successor) : end)
+  const rename = (one: Pattern): Pattern => ({ ...one, client: renameEnd(one.client), server: renameEnd(one.server) })
+  return statePattern({ verb, pattern: rename(pattern), reason, ...(guarantee && { guarantee: rename(guarantee) }) })
+}
+
+/** Returns the denials and the waits under the new name. A wait keeps its id and its date, so that one answer ends both. */
+function renamedConnections(assessment: ClusterAssessment, replacement: Replacement): readonly DecisionLine[] {
+  const { former, successor } = replacement
+  const { decisions } = assessment
+  const { denials, waits } = decisionsNaming(decisions, former)
+  const renameEnd = (title: string): string =>
+    title === workloadEnd(former).title ? workloadEnd(successor).title : title
+  const rename = (one: DecidedConnection): DecidedConnection => ({
+    ...one,
+    source: renameEnd(one.source),
+    target: renameEnd(one.target),
+  })
+  const ofDenials = denials.flatMap((denial) => {
+    const subject = rename(denial)
+    const recorded = needsOfOwner(assessment, former).find((one) => idOfNeed(one) === denial.id)
+    const need = recorded && counterpartOf(assessment, replacement, recorded)
+    const id = need ? idOfNeed(need) : itemId('denied', successor.namespace, titleOfDecision({ subject }))
+    const line = printDecision({ verb: 'deny', id, subject, reason: decisions.byId.get(denial.id)?.reason })
+    const namespaces = need ? namespacesOf(need).filter((name) => isHeld(assessment, name)) : [successor.namespace]
+    return namespaces.map((namespace) => ({ namespace, line }))
+  })
+  const ofWaits = waits.flatMap(({ subject, ...wait }) =>
+    typeof subject === 'string'
+      ? []
+      : { namespace: successor.namespace, line: printWait({ ...wait, subject: rename(subject) }) },
+  )
+  return [...ofDenials, ...ofWaits]
+}

@@ -1,0 +1,19 @@
+/** A wait in the decisions of a base, which two overlays share. */
+import { execFileSync } from 'node:child_process'
+import { expect, test } from 'vitest'
+import { accessCase, titlesOf } from '../support/access-cases'
+import { describeLab } from './describe-lab'
+import { useRenderTools } from './repository-fixtures'
+
+describeLab('an inherited wait', () => {
+  useRenderTools()
+
+  test.each(['--allow', '--deny'])('is answered by %s in the files of the overlay alone', async (flag) => {
+    const { review, path } = accessCase('wait-inherited', { directory: 'policies/overlays/prod' })
+    execFileSync('git', ['init', '-q', path('policies')])
+    const { err, written } = await review(flag, 'febf6d34')
+    expect(err).toBe('')
+    expect(written.filter((file) => !file.includes('/overlays/prod/'))).toEqual([])
+    expect(titlesOf(await review(), 'connection-waiting')).toEqual([])
+  })
+})

@@ -1,0 +1,165 @@
+/** A decision holds without its flows and under a new name, and a call that merely passes is not one. */
+import { readdirSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { accessCase, titlesOf } from '../support/access-cases'
+
+const decisions = 'portolan-decisions.txt'
+const [mailToDb, webToDb] = ['039d4032', '7197ffa5']
+
+describe('a call that only passes through the rule of its group', () => {
+  test('becomes a question when the group is removed', async () => {
+    const { review, reaches } = accessCase('group-intruder')
+    const result = await review('--remove', 'shop/part=search')
+    expect(titlesOf(result, 'connection-denied'), result.err).toEqual(['shop/cold → shop/db:5432'])
+    expect(await reaches('shop/cold -> shop/db:5432')).toBe(false)
+  })
+
+  test('gets no rule when the group is repeated for a guarantee', async () => {
+    const { review, reaches } = accessCase('group-intruder')
+    await review('--deny', 'shop/cold -> shop/db')
+    const result = await review('--group', 'shop/part=search')
+    expect(titlesOf(result, 'connection-denied'), result.err).toEqual(['shop/cold → shop/db:5432'])
+    expect(await reaches('shop/cold -> shop/db:5432')).toBe(false)
+  })
+})
+
+test('the rules of a group are listed after its line is deleted', async () => {
+  const { review, edit } = accessCase('group-intruder')
+  await review('--deny', 'shop/db -> internet')
+  edit(decisions, () => '')
+  expect(titlesOf(await review(), 'rule-exceeds').join()).toContain('shop/part=search -> shop/app=db on 5432')
+})
+
+test('an applied policy that a group has replaced is no bypass', async () => {
+  const result = await accessCase('group-entrance').review('--group', 'shop/*')
+  expect([result.code, titlesOf(result, 'applied-policy-open')]).toEqual([0, []])
+})
+
+test('a change that widens a selector is not verified', async () => {
+  const { print, path } = accessCase('any-namespace')
+  const { out } = await print('--base', path('base'))
+  expect(out).not.toContain('Verified')
+  expect(out.replaceAll(/\s+/g, ' ')).toContain('only a part of it was recorded or declared')
+})
+
+describe('a denial whose flows have left the record', () => {
+  test('limits a group', async () => {
+    const { review, reaches } = accessCase('old-denial')
+    expect((await review('--group', 'shop/part=search')).code).toBe(0)
+    expect(await reaches('shop/cold -> shop/db:5432')).toBe(false)
+  })
+
+  test('keeps a rule that would admit it from being proposed', async () => {
+    const { questions, items } = await accessCase('old-denial-name').review()
+    const proposed = questions.flatMap(({ choices }) => choices.filter(({ isSuggested }) => isSuggested))
+    expect(proposed.flatMap(({ args }) => args)).not.toContain('8c83b94b')
+    expect(items.flatMap(({ choices }) => choices).find(({ id }) => id === '8c83b94b').risks[0].kind).toBe(
+      'admits-denied',
+    )
+  })
+})
+
+test('a denial follows a workload that keeps its selector under a new name', async () => {
+  const { review, reviewWith, reaches } = accessCase('two-waits-shop')
+  await review('--deny', webToDb)
+  expect(titlesOf(await reviewWith('two-waits-renamed', '--allow', 'all'), 'connection-denied')).toEqual([])
+  expect(await reaches('shop/site -> shop/db:5432', 'two-waits-renamed')).toBe(false)
+})
+
+test('a denied name that the rule for the internet admits is open, although it was never recorded', async () => {
+  const result = await accessCase('declared').review('--allow', 'b795ec6d', '--deny', '88fd7c0e', '--allow', 'usual')
+  expect([result.code, titlesOf(result, 'connection-admitted')]).toEqual([1, ['shop/web → stats.example.net:443']])
+})
+
+test('a pattern names the other workload that its rules admit', async () => {
+  const { review } = accessCase('twin')
+  await review('--allow', 'd04fb113', '--allow', 'ede6bd03', '--allow', 'usual')
+  const { findings } = await review('--allow', 'shop/deployment/api -> 10.30.0.5:8200')
+  expect(findings.map(({ message }) => message).join()).toContain('Deployment shop/console has the labels of api')
+})
+
+describe('a waiting connection', () => {
+  test.each([
+    ['after a rename', 'wait-renamed', 'wait-renamed', 'febf6d34'],
+    ['after its address has gained a name', 'wait-named', 'wait-named', 'a061252a'],
+    ['without its client and its flows', 'wait-gone', 'wait-gone', '5aee2fc5'],
+    ['if the record has only the new name', 'two-waits-shop', 'two-waits-renamed', webToDb],
+    ['after its client was deleted', 'two-waits-shop', 'two-waits-deleted', webToDb],
+  ])('can be blocked %s', async (_, name, record, id) => {
+    const { review, read, path } = accessCase(name, { record })
+    const result = await review('--deny', id)
+    expect([result.err, titlesOf(result, 'connection-admitted')]).toEqual(['', []])
+    expect(read(decisions)).not.toContain(`wait ${id}`)
+    expect(read(decisions)).toMatch(/^deny /m)
+    const policies = readdirSync(path('policies')).filter((file) => file.endsWith('.yaml'))
+    expect(policies.map(read).join()).not.toContain(id)
+  })
+
+  test('keeps its owner after a rename, and after a deletion', async () => {
+    const { review, reviewWith } = accessCase('two-waits-shop')
+    const ownerWith = async (record: string) => (await reviewWith(record)).items.find(({ id }) => id === webToDb).owners
+    expect(await ownerWith('two-waits-renamed')).toEqual(['front'])
+    await review('--allow', mailToDb)
+    expect(await ownerWith('two-waits-deleted')).toEqual(['front'])
+  })
+
+  test('ends with its rules', async () => {
+    const { review, read } = accessCase('two-waits-shop', { record: 'two-waits-deleted' })
+    expect((await review('--remove', '099be314')).items.map(({ id }) => id)).not.toContain(webToDb)
+    expect(read(decisions)).not.toContain(`wait ${webToDb}`)
+  })
+
+  test('says that a workload needs its own label, if no selector can block it alone', async () => {
+    const { print, review } = accessCase('wait-same-labels')
+    expect((await print('--owner', 'shop')).out).toContain('a label of its own')
+    const denied = await review('--deny', '1e0dabbf')
+    expect([denied.code, titlesOf(denied, 'connection-denied')]).toEqual([1, []])
+  })
+
+  test('stays answered after a merge has restored its line', async () => {
+    const { review, read, edit } = accessCase('two-waits-shop')
+    const waiting = read(decisions)
+    await review('--allow', mailToDb, '--deny', webToDb)
+    edit(decisions, (text) => text + waiting)
+    expect(await review()).toMatchObject({ code: 0, items: [] })
+  })
+
+  test('can be asked about again on the day of its answer', async () => {
+    const { review } = accessCase('two-waits-shop')
+    await review('--allow', mailToDb, '--allow', webToDb)
+    await review('--ask', mailToDb)
+    expect((await review()).waiting.map(({ id }) => id)).toEqual([mailToDb])
+  })
+
+  test('is answered by its exact pattern', async () => {
+    const { review, read } = accessCase('two-waits-shop')
+    await review('--allow', 'shop/web -> shop/db:5432')
+    expect(read(decisions).match(/^wait \w+/gm)).toEqual([`wait ${mailToDb}`])
+  })
+
+  test('can be answered without a record', async () => {
+    const { withoutRecord, review, reaches } = accessCase('two-waits-shop')
+    expect((await withoutRecord('--allow', mailToDb)).err).toBe('')
+    expect((await withoutRecord('--deny', webToDb)).err).toBe('')
+    expect([await reaches('shop/mail -> shop/db:5432'), await reaches('shop/web -> shop/db:5432')]).toEqual([
+      true,
+      false,
+    ])
+    expect((await review()).code).toBe(0)
+  })
+
+  test('is refused with a date in the future', async () => {
+    const { review, edit } = accessCase('two-waits-shop')
+    edit(decisions, (text) => text.replace('since=2026', 'since=2206'))
+    expect(await review()).toMatchObject({
+      code: 2,
+      err: expect.stringMatching(/decisions.txt:\d+: since=2206-\S+ is in the future/),
+    })
+  })
+
+  test('is dated by the clock, and not by a flow from the future', async () => {
+    const { review, read, path } = accessCase('two-waits-shop', { directory: 'new' })
+    await review('--flows', path('future.jsonl'), '--ask', webToDb)
+    expect(Date.parse(/since=(\S+)/.exec(read(decisions))[1])).toBeLessThanOrEqual(Date.now())
+  })
+})

@@ -1,0 +1,152 @@
+/** `portolan-access.txt`: what a write stores, and what the review does with rules that differ from it. */
+import { spawnSync } from 'node:child_process'
+import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { accessCase, titlesOf } from '../support/access-cases'
+import { type ClusterSketch, statedCluster } from '../support/stated-cluster'
+
+const sketch: ClusterSketch = {
+  workloads: ['shop/web', 'shop/api', 'shop/db', 'shop/mail'],
+  calls: [
+    ['shop/web', 'shop/api', 8080],
+    ['shop/api', 'shop/db', 5432],
+    ['shop/mail', 'shop/api', 8080],
+  ],
+}
+const access = 'policies/portolan-access.txt'
+const ofDb = 'policies/shop.db-deployment.networkpolicy.yaml'
+
+async function closedShop(given = sketch) {
+  const cluster = statedCluster(given)
+  const review = (...words: string[]) => cluster.review('-n', 'shop', ...words)
+  const { items } = await review('--allow', 'usual', '--reason', 'first "rollout"')
+  await review(...items.filter(({ kind }) => kind === 'unseen').flatMap(({ id }) => ['--allow', id]))
+  const edit = (file: string, change: (text: string) => string) => cluster.write(file, change(cluster.read(file)))
+  const policies = () =>
+    readdirSync(cluster.path('policies'))
+      .filter((name) => name.endsWith('.yaml'))
+      .map((name) => `policies/${name}`)
+  return { ...cluster, review, edit, policies }
+}
+
+test('each allowed connection has one line with its selectors, its date and its reason', async () => {
+  const { read } = await closedShop()
+  const lines = read(access)
+    .replaceAll(/date=\d{4}-\d\d-\d\d/g, 'date=DATE')
+    .replaceAll(/ [\da-f]{8} /g, ' ID ')
+    .match(/^\w.*/gm)
+  const decided = String.raw`by=bulk date=DATE reason="first \"rollout\""`
+  expect(lines).toEqual([
+    'format 1',
+    'namespace shop',
+    'allow ID shop/* -> kube-system/k8s-app=kube-dns on 53,53/UDP | for="cluster DNS" by=platform only=egress',
+    `allow ID shop/app=api -> shop/app=db on 5432 | for="shop/api → shop/db:5432" ${decided}`,
+    `allow ID shop/app=mail -> shop/app=api on 8080 | for="shop/mail → shop/api:8080" ${decided}`,
+    `allow ID shop/app=web -> shop/app=api on 8080 | for="shop/web → shop/api:8080" ${decided}`,
+  ])
+})
+
+test('a command that decides nothing writes nothing, and the first write adopts the rules', async () => {
+  const { review, path, read } = accessCase('two-waits-shop')
+  await review()
+  await review('--allow', 'usual')
+  expect(existsSync(path(access))).toBe(false)
+  const policy = read('shop.db-deployment.networkpolicy.yaml')
+  await review('--deny', 'shop/db -> internet')
+  expect(read('portolan-access.txt')).toMatch(/^wait 7197ffa5 shop\/app=web -> shop\/app=db on 5432 .* owner="front"/m)
+  expect(read('shop.db-deployment.networkpolicy.yaml')).toBe(policy)
+  expect(titlesOf(await review(), 'rule-exceeds')).toEqual([])
+})
+
+describe('a rule that a person widens', () => {
+  const widen = (text: string): string =>
+    text.replace(/- podSelector: (.*app: api.*)/, '- {namespaceSelector: {}, podSelector: $1}')
+
+  test('is listed, also after another write, until it is accepted', async () => {
+    const { review, edit, read } = await closedShop()
+    edit(ofDb, widen)
+    await review('--allow', 'shop/web -> shop/mail:25')
+    const { code, items } = await review()
+    expect([code, items.map(({ title }) => title)]).toEqual([0, ['*/app=api -> shop/app=db on 5432']])
+    expect((await review('--allow', items[0].id)).items).toEqual([])
+    expect(read(access)).toMatch(/ \*\/app=api -> shop\/app=db on 5432 .*by=accepted/)
+    expect((await review()).items).toEqual([])
+  })
+
+  test('can be removed, and its connection is then asked again', async () => {
+    const { review, edit } = await closedShop()
+    edit(ofDb, widen)
+    const result = await review('--remove', (await review()).items[0].id)
+    expect(titlesOf(result, 'connection-denied')).toEqual(['shop/api → shop/db:5432'])
+  })
+})
+
+test('a rule that a person deletes is not brought back', async () => {
+  const { review, path, evaluate } = await closedShop()
+  rmSync(path(ofDb))
+  await review('--allow', 'shop/web -> shop/mail:25')
+  await review('--group', 'shop/app=api')
+  expect(await evaluate('shop/deploy/api', 'shop/deploy/db:5432')).toBe(1)
+})
+
+test('a pattern and a group can be undone after a formatter has dropped the comments', async () => {
+  const { review, edit, policies, evaluate } = await closedShop()
+  await review('--allow', 'shop/web -> shop/mail:25')
+  await review('--group', 'shop/*')
+  for (const file of policies()) edit(file, (text) => text.replaceAll(/^ *#.*\n/gm, ''))
+  await review('--remove', 'shop/web -> shop/mail:25')
+  expect(await review('--remove', 'shop/*')).toMatchObject({ code: 0, items: [] })
+  expect(await evaluate('shop/deploy/web', 'shop/deploy/mail:25')).toBe(1)
+  expect(await evaluate('shop/deploy/web', 'shop/deploy/db:5432')).toBe(1)
+})
+
+test('the decisions of two branches about different clients merge', async () => {
+  const { review, path, copyPolicies, read } = await closedShop()
+  copyPolicies('base')
+  await review('--allow', 'shop/mail -> 10.30.0.5:25')
+  copyPolicies('other')
+  cpSync(path('base'), path('policies'), { recursive: true })
+  await review('--allow', 'shop/web -> 10.30.0.6:443')
+  const files = ['policies', 'base', 'other'].map((side) => path(`${side}/portolan-access.txt`))
+  expect(spawnSync('git', ['merge-file', ...files]).status).toBe(0)
+  expect(read(access).match(/by=pattern/g)).toHaveLength(2)
+})
+
+test.each([
+  ['a newer format', (text) => text.replace('format 1', 'format 2'), /has format 2, .* upgrade Portolan/],
+  ['an unknown line', (text) => `${text}permit everything\n`, /portolan-access.txt:\d+: expected "allow ID/],
+  ['a merge conflict', (text) => `${text}<<<<<<< HEAD\n`, /merge conflict; keep the lines of both sides/],
+])('a file with %s is refused, and stays as it is', async (_, change, message) => {
+  const { review, edit, read } = await closedShop()
+  edit(access, change)
+  const before = read(access)
+  expect(await review('--allow', 'shop/web -> shop/mail:25')).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(message),
+  })
+  expect(read(access)).toBe(before)
+})
+
+describe('--remove with a pattern', () => {
+  test('deletes the rule for the internet in both IP families', async () => {
+    const { review, policies, read } = await closedShop({
+      ...sketch,
+      calls: [...sketch.calls, ['shop/api', '151.101.1.10 pay.example.com', 443]],
+    })
+    const offer = (await review()).items
+      .flatMap(({ choices }) => choices)
+      .find(({ effect }) => effect.kind === 'allow-internet')
+    await review(...offer.args)
+    expect(read(access)).toContain('shop/app=api -> internet on 443')
+    expect((await review('--remove', 'shop/api -> internet:443')).err).toBe('')
+    expect([access, ...policies()].map(read).join()).not.toMatch(/cidr|-> internet/)
+  })
+
+  test('leaves a shared rule of the server, and edits the client', async () => {
+    const { review, edit, evaluate } = await closedShop()
+    edit(ofDb, (text) => text.replace(/- podSelector: .*app: api.*/, '- podSelector: {}'))
+    expect((await review('--remove', 'shop/web -> *')).err).toBe('')
+    expect(await evaluate('shop/deploy/web', 'shop/deploy/api:8080')).toBe(1)
+    expect(await evaluate('shop/deploy/api', 'shop/deploy/db:5432')).toBe(0)
+  })
+})
