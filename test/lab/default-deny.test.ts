@@ -8,6 +8,7 @@ import { eventually } from './eventually'
 import { checkout } from './lab'
 import { printedCommands } from './shop/printed-commands'
 import { type ShopLab, shopFile, startShopLab } from './shop/shop-lab'
+import { type QueryPrometheus, startPrometheus } from './start-prometheus'
 
 const closedNamespaces = ['data', 'edge', 'shop']
 const intrusion = 'sandbox/intruder → data/redis:6379'
@@ -15,6 +16,7 @@ const cartCall = 'shop/web → data/redis:6379'
 const patienceMs = 180_000
 
 let shop: ShopLab
+let queryPrometheus: QueryPrometheus
 
 /** Runs a line as the user would type it. */
 const shell = (line: string): Promise<string> =>
@@ -24,9 +26,9 @@ const shell = (line: string): Promise<string> =>
 const scriptStep = (step: string): string =>
   `CLIENT_LOGS=${shop.runner.logDirectory} ${join(checkout, 'scripts/kind/close-shop.sh')} ${step}`
 
-/** Status 1 is a verdict, which the tests read from the JSON. */
+/** The statuses 1 and 3 are verdicts, which the tests read from the JSON. */
 const reviewText = (flags: string): Promise<string> =>
-  shell(`portolan policy review policies -A --broker "$PORTOLAN_BROKER" ${flags} || [ $? = 1 ]`)
+  shell(`portolan policy review policies -A --broker "$PORTOLAN_BROKER" ${flags} || [[ $? == [13] ]]`)
 
 const review = async (flags = '') => parseReview(await reviewText(`${flags} -o json`))
 
@@ -82,9 +84,32 @@ async function runBackup(name: string): Promise<void> {
   expect(await eventually(`job ${name}`, readResult, patienceMs)).toEqual({ succeeded: 1 })
 }
 
+async function eventsOf(reason: string): Promise<Json[]> {
+  return (await shop.lab.api('GET', `/api/v1/events?fieldSelector=reason=${reason}`)).items
+}
+
+/** Waits for an Event with this reason and text, and for the alert of the same name with these labels. */
+async function expectAlarm(reason: string, text: string, labels: object): Promise<void> {
+  const expectBoth = async () => {
+    expect((await eventsOf(reason)).map(({ message }) => message)).toContainEqual(expect.stringContaining(text))
+    expect(await queryPrometheus(`ALERTS{alertname="Portolan${reason}",alertstate="firing"}`)).toMatchObject([labels])
+  }
+  await eventually(`the Event and the alert ${reason}`, expectBoth, 2 * patienceMs)
+}
+
+async function expectSeriesToEnd(name: string): Promise<void> {
+  const hasEnded = async () =>
+    (await queryPrometheus(`portolan_traffic_review_up == 1 unless on () portolan_traffic_${name}`)).length > 0
+  await eventually(`the end of ${name}`, hasEnded, patienceMs)
+}
+
+/** Makes a decision that changes no rule, and runs the printed commands that bring it to the cluster. */
+async function decideAndApply(flags: string): Promise<void> {
+  await shell(printedCommands(await reviewText(flags), 'change'))
+}
+
 async function blockedEvents(title: string): Promise<Json[]> {
-  const { items } = await shop.lab.api('GET', '/api/v1/events?fieldSelector=reason=ConnectionBlocked')
-  return items.filter(({ message }: Json) => message.includes(title))
+  return (await eventsOf('ConnectionBlocked')).filter(({ message }: Json) => message.includes(title))
 }
 
 /** The input of `policy review --flows --from`, for work on the review without a lab. */
@@ -103,6 +128,7 @@ describeLab('a shop under the enforcer of the lab', () => {
   let attemptsBeforeClosing = 0
   beforeAll(async () => {
     shop = await startShopLab()
+    queryPrometheus = startPrometheus(shop.lab, shop.env.PORTOLAN_BROKER, shop.env.PORTOLAN_TOKEN)
   })
   beforeEach(({ onTestFailed }) => {
     if (hasFailed) throw new Error('This step depends on an earlier one, which has failed.')
@@ -163,6 +189,12 @@ describeLab('a shop under the enforcer of the lab', () => {
     await expectEnforced()
   })
 
+  test('one choice brings the decisions to the cluster', async () => {
+    const { items } = await review()
+    expect(items).toMatchObject([{ code: 'decisions-uncopied' }])
+    await decideAndApply(allow(items))
+  })
+
   test('the intruder fails, and gets an Event', async () => {
     expect(await nextIntruderResult()).toBe('failed')
     attemptsBeforeClosing = intruderResults().length
@@ -220,11 +252,55 @@ describeLab('a shop under the enforcer of the lab', () => {
     expect(await review()).toMatchObject({ status: 'ready', items: [] })
   })
 
-  test('in the end, no wanted request has failed, the intruder still fails, and no other connection had an Event', async () => {
+  test('so far, no wanted request has failed, the intruder still fails, and no other connection had an Event', async () => {
     await expectWantedRequestsToWork()
     expect(intruderResults().slice(attemptsBeforeClosing)).not.toContain('ok')
     const { items } = await shop.lab.api('GET', '/api/v1/events?fieldSelector=source=portolan')
     const messages: string[] = items.map(({ message }: Json) => message)
     expect(messages.filter((message) => !message.includes(intrusion) && !message.includes(cartCall))).toEqual([])
+  })
+
+  test('the intruder is blocked on purpose, and neither it nor an apply, a trial or a rollout has raised a critical alert', async () => {
+    const isIntended = async () =>
+      (await queryPrometheus('portolan_traffic_blocked_on_purpose{source="intruder"}')).length > 0
+    await eventually('its series', isIntended, patienceMs)
+    expect(await queryPrometheus('max_over_time(ALERTS{severity="critical",source!="web"}[1d])')).toEqual([])
+    expect([...(await eventsOf('ForbiddenConnection')), ...(await eventsOf('ForbiddenAccess'))]).toEqual([])
+  })
+
+  test('a guarantee reaches the cluster with the policies', async () => {
+    await decideAndApply("--deny 'sandbox/* -> data/*'")
+    expect(await shell('portolan policy review -n data --broker "$PORTOLAN_BROKER" || true')).toContain(
+      'never sandbox/* -> data/* holds',
+    )
+  })
+
+  test('a rule that breaks it raises an Event and an alert, without any traffic', async () => {
+    await shell(`kubectl apply -f ${shopFile('hotfix.yaml')}`)
+    await expectAlarm('ForbiddenAccess', 'NetworkPolicy data/hotfix', { policy: 'NetworkPolicy data/hotfix' })
+  })
+
+  test('deleting that rule repairs it', async () => {
+    expect((await review()).status).toBe('not-ready')
+    await shell(`kubectl delete -f ${shopFile('hotfix.yaml')}`)
+    await expectSeriesToEnd('forbidden_access')
+    await expectEnforced()
+  })
+
+  test('a node that stops enforcing raises an Event and an alert with its name', async () => {
+    const node = shop.runner.pods('redis')[0].node.name
+    await shop.enforcer.failOpen(node)
+    await expectAlarm('ForbiddenConnection', node, { connection: intrusion, node })
+  })
+
+  test('the review still fails after the node has recovered, until the breach is accepted', async () => {
+    await shop.enforcer.failOpen()
+    // The agent reports the last success while these attempts fail.
+    for (let attempt = 0; attempt < 3; attempt++) expect(await nextIntruderResult()).toBe('failed')
+    const { status, items } = await review()
+    expect([status, items.map(({ code }) => code)]).toEqual(['unknown', ['record-contradicts']])
+    await decideAndApply(allow(items))
+    await expectEnforced()
+    await expectSeriesToEnd('forbidden_connection')
   })
 })

@@ -105,6 +105,7 @@ groups:
           pair:portolan_traffic_failures:increase10m{cause="denied", source_namespace!=""} > 0
             unless on (source_namespace, source) max_over_time(portolan_traffic_blocked[15m])
             unless on (source_namespace, source) max_over_time(portolan_traffic_blocked_unexpected[15m])
+            unless on (source_namespace, source) max_over_time(portolan_traffic_blocked_on_purpose[15m])
             unless max_over_time(pair:portolan_traffic_failures:increase10m{cause="denied"}[1d] offset 1h) > 0
             unless on (source_namespace, source) last_over_time(portolan_traffic_ignored{code="flow.failing"}[3m])
         for: 2m

@@ -26,6 +26,11 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
       "1 for one of each client's other blocked connections, in the first hour after it began to fail.",
       connectionLabels,
     ),
+    intended: gauge(
+      'blocked_on_purpose',
+      '1 for each blocked connection that a denial or a guarantee forbids.',
+      connectionLabels,
+    ),
     notEnforced: gauge('not_enforced', '1 for each denied connection that keeps succeeding.', connectionLabels),
     forbiddenAccess: gauge('forbidden_access', '1 for each denial or guarantee that the applied policies break.', [
       'id',
@@ -69,11 +74,12 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
     return [...announced.values()]
   }
 
-  function fill({ time, blocked, notEnforced, namespaces, trials }: AppliedReview): void {
+  function fill({ time, blocked, blockedOnPurpose = [], notEnforced, namespaces, trials }: AppliedReview): void {
     gauges.isUp.set(1)
     const expected = blocked.filter(({ isExpected }) => isExpected)
     for (const connection of bounded(expected)) gauges.blocked.set(labelsOf(connection), 1)
     for (const connection of chooseUnexpected(blocked, time)) gauges.unexpected.set(labelsOf(connection), 1)
+    for (const connection of bounded(blockedOnPurpose)) gauges.intended.set(labelsOf(connection), 1)
     for (const connection of bounded(notEnforced)) gauges.notEnforced.set(labelsOf(connection), 1)
     for (const { name, enforced } of namespaces.filter(({ isOnTrial }) => !isOnTrial))
       for (const direction of ['ingress', 'egress'] as const)

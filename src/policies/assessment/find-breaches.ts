@@ -33,10 +33,17 @@ export type PolicyPast = {
 export type NeedPassages = { readonly need: Need; readonly passages: readonly Passage[] }
 
 export function findNeedPassages(
-  { clusterNeeds, today, now, recordOf }: Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'recordOf'>,
+  {
+    clusterNeeds,
+    today,
+    now,
+    record,
+    recordOf,
+  }: Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'record' | 'recordOf'>,
   past: PolicyPast,
 ): readonly NeedPassages[] {
   return [...clusterNeeds.all.values()].flatMap((need) => {
+    if (!need.uses.some(({ fact }) => fact && record.denied.get(fact)?.[0]?.hasSucceeded)) return []
     const uses = deniedUsesOf(today, need)
     if (uses.length === 0) return []
     const namespaces = ['', ...namespacesOf(need)]
@@ -46,7 +53,7 @@ export function findNeedPassages(
     )
     const trialEnds = past.trialEnds.flatMap(({ namespace, time }) => (namespaces.includes(namespace) ? time : []))
     const { steadySince } = past
-    const traffic = [...new Set(uses.map(({ fact }) => fact?.podTraffic ?? []))].flat()
+    const traffic = [...new Set(uses.map(({ fact }) => (fact && record.denied.get(fact)) ?? []))].flat()
     const passages = findPassages(traffic, {
       closedAt: Math.max(closedAt, ...trialEnds),
       steadySince: steadySince && Math.max(...namespaces.map((name) => steadySince.get(name) ?? 0)),
@@ -67,9 +74,8 @@ export function isConfirmed({ kind }: Passage): boolean {
   return kind === 'breach' || kind === 'ongoing'
 }
 
-/** The recorded uses that the applied policies deny. It is empty unless one of them has succeeded. */
+/** The recorded uses that the applied policies deny. */
 function deniedUsesOf(today: Ledger, need: Need): readonly ClassifiedUse[] {
-  if (!need.uses.some(({ fact }) => fact?.podTraffic?.[0]?.hasSucceeded)) return []
   // Its flows are those of another backend of the Service.
   if ((need.standIn !== undefined && need.service !== undefined) || today.verdictOf(need).kind !== 'denied') return []
   return today.usesOf(need).filter(({ fact, pair }) => {

@@ -155,6 +155,40 @@ function removeFlowItem(text: string, { items }: YAMLSeq | YAMLMap, place: numbe
   return splice(text, text.slice(0, start).replace(/,\s*$/, '').length, '', end)
 }
 
+/**
+ * Sets an annotation of the object at `root`, or deletes it if `value` is undefined. It rewrites only the annotations.
+ * Returns undefined if the metadata is not a plain block.
+ */
+export function setAnnotation(
+  text: string,
+  root: YamlPath,
+  key: string,
+  value: string | undefined,
+): string | undefined {
+  const metadata = findNode(parseNode(text), [...root, 'metadata'])
+  if (!isMap(metadata) || metadata.flow || metadata.has('<<')) return undefined
+  const pair = pairOf(metadata, 'annotations')
+  const map = pair && findNode(metadata, ['annotations'])
+  const indented = (lines: string, column: number): string => lines.replaceAll(/^(?=.)/gm, ' '.repeat(column))
+  const entry = value === undefined ? '' : stringify({ [key]: value }, { blockQuote: 'literal', lineWidth: 0 })
+  const column = columnOf(text, startOf(metadata.items[0]))
+  if (pair === undefined)
+    return entry === ''
+      ? text
+      : insertLines(text, endOf(metadata), indented(`annotations:\n${indented(entry, 2)}`, column))
+  if (!isMap(map)) return undefined
+  const old = pairOf(map, key)
+  const replace = (node: Pair, lines: string): string =>
+    splice(text, lineStart(text, startOf(node)), lines, lineEnd(text, endOf(node)))
+  if (map.flow) {
+    const others = map.items.flatMap((item) => (item === old ? [] : `${text.slice(startOf(item), endOf(item))}\n`))
+    return replace(pair, indented(`annotations:\n${indented(others.join('') + entry, 2)}`, column))
+  }
+  const lines = indented(entry, columnOf(text, startOf(map.items[0])))
+  if (old === undefined) return insertLines(text, endOf(map), lines)
+  return replace(entry === '' && map.items.length === 1 ? pair : old, lines)
+}
+
 function pairOf({ items }: YAMLMap, key: string): Pair | undefined {
   return items.find((pair) => isScalar(pair.key) && pair.key.value === key)
 }

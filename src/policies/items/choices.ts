@@ -57,6 +57,7 @@ export type Effect =
   | { readonly kind: 'allow-pattern' | 'remove-pattern' }
   /** The rule admits the same addresses in another form. */
   | { readonly kind: 'rewrite-ranges' }
+  | { readonly kind: 'copy-decisions' }
   | { readonly kind: 'share-rule' | 'keep-separate-rules' | 'use-dns-proxy' | 'skip-dns-proxy' }
   /** `isUsed` is set if connections may depend on the rule. They then become items. */
   | { readonly kind: 'remove-rule'; readonly count: number; readonly isUsed: boolean }

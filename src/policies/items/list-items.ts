@@ -18,6 +18,7 @@ import type { ConnectionDenied } from './codes/connection-denied'
 import { type ConnectionUndecided, undecidedItems } from './codes/connection-undecided'
 import { type ConnectionUnknown, unknownItems } from './codes/connection-unknown'
 import { type ConnectionWaiting, waitingItems } from './codes/connection-waiting'
+import type { DecisionsUncopied } from './codes/decisions-uncopied'
 import { bypassItems, type DefaultDenyBypassed } from './codes/default-deny-bypassed'
 import type { DefaultDenyMissing } from './codes/default-deny-missing'
 import { type DnsProxyOffered, dnsProxyItems } from './codes/dns-proxy-offered'
@@ -56,6 +57,7 @@ export type Situation =
   | ConnectionUndecided
   | ConnectionUnknown
   | ConnectionWaiting
+  | DecisionsUncopied
   | DefaultDenyBypassed
   | DefaultDenyMissing
   | DnsProxyOffered

@@ -15,7 +15,6 @@ import {
   peerEndpointOf,
 } from '#flows/intern-endpoints'
 import type { ObservedFlow } from '#flows/observed-flow'
-import type { PodTraffic } from '#flows/pod-traffic'
 import {
   endpointsOfCalledService,
   flowToBackend,
@@ -55,8 +54,6 @@ export type ObservedConnection = Traffic & {
   owners?: Set<string>
   /** The summaries of the long memory for which this connection stands. */
   merged?: MergedConnections[]
-  /** Its latest flows, if the applied policies may deny it. Otherwise null, or undefined before they were evaluated. */
-  podTraffic?: PodTraffic[] | null
 }
 
 /** The default of net.ipv4.ip_local_port_range, from which Linux chooses the port of a listener that asks for any. */

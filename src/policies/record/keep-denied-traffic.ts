@@ -3,26 +3,30 @@
 import type { Context } from '#diagnosis/context/context'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { EndpointPool } from '#flows/intern-endpoints'
+import type { PodTraffic } from '#flows/pod-traffic'
 import { podTrafficOf } from '#flows/pod-traffic'
 import type { FlowEvaluator } from '#network/policy/audit/evaluate-flow'
 import { createFlowEvaluator, evaluateFlowEndpoints } from '#network/policy/audit/evaluate-flow'
 import { countPolicies } from '#objects/model/policy-kinds'
-import type { FlowCollector } from './gather-flows'
+import type { FlowCollector, ObservedConnection } from './gather-flows'
 
 const maxFlowsOfConnection = 1000
 
-export function keepDeniedTraffic(context: Context, ends: EndpointPool): FlowCollector['onFlow'] {
+/** The latest flows of each TCP connection, or null if the applied policies allow it. */
+export type DeniedTraffic = Map<ObservedConnection, PodTraffic[] | null>
+
+export function keepDeniedTraffic(context: Context, ends: EndpointPool, into: DeniedTraffic): FlowCollector['onFlow'] {
   if (countPolicies(context.cluster) === 0) return undefined
   let evaluator: FlowEvaluator | undefined
   return (observed, flow, { own, peer }) => {
     // A sender of datagrams records no failure.
     if (observed.protocol !== 'TCP' || observed.isFormerPort) return
-    if (observed.podTraffic === undefined) {
+    if (!into.has(observed)) {
       evaluator ??= createFlowEvaluator(preparedPoliciesOf(context).base, ends.index, ends)
-      observed.podTraffic = evaluateFlowEndpoints(evaluator, observed).kind === 'allowed' ? null : []
+      into.set(observed, evaluateFlowEndpoints(evaluator, observed).kind === 'allowed' ? null : [])
     }
-    const kept = observed.podTraffic
-    if (kept === null) return
+    const kept = into.get(observed)
+    if (!kept) return
     kept.push(podTrafficOf(flow, own, peer))
     if (kept.length > 2 * maxFlowsOfConnection)
       kept.sort((a, b) => b.lastSeen - a.lastSeen).splice(maxFlowsOfConnection)

@@ -10,7 +10,7 @@ import { connectedPort, type EndpointPool, localEndpointOf, peerEndpointOf } fro
 import { leftoverOf, withFormerClient } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow } from './gather-flows'
-import { keepDeniedTraffic } from './keep-denied-traffic'
+import { type DeniedTraffic, keepDeniedTraffic } from './keep-denied-traffic'
 import { addTraffic, type Traffic, trafficOf } from './traffic'
 
 /** `flow` is the first of the flows between these ends. */
@@ -20,14 +20,21 @@ export type TrafficRecord = {
   readonly collector: FlowCollector
   /** The connections from a pod's own node. It shares the endpoints of `collector`. */
   readonly ownNode: FlowCollector
+  readonly denied: DeniedTraffic
   readonly setAside: Map<string, SetAside>
 }
 
 /** With `applied`, it also keeps the single flows that those policies deny. */
 export function createTrafficRecord(directory: Directory, applied?: Context): TrafficRecord {
   const collector = createFlowCollector(directory)
-  const onFlow = applied && keepDeniedTraffic(applied, collector.ends)
-  return { collector: { ...collector, onFlow }, ownNode: { ...collector, connections: [] }, setAside: new Map() }
+  const denied: DeniedTraffic = new Map()
+  const onFlow = applied && keepDeniedTraffic(applied, collector.ends, denied)
+  return {
+    collector: { ...collector, onFlow },
+    ownNode: { ...collector, connections: [] },
+    denied,
+    setAside: new Map(),
+  }
 }
 
 export function addToRecord({ collector, ownNode, setAside }: TrafficRecord, recorded: ObservedFlow): void {

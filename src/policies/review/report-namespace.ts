@@ -35,6 +35,7 @@ import type { Outcome, ReviewOptions } from './close-namespaces'
 import { type AllowedNeed, describeAccess } from './describe-access'
 import { describeItem, type ReviewItem } from './describe-item'
 import { describeTrial, type TrialReport } from './describe-trial'
+import { unappliedCopyOf } from './keep-copies-current'
 import { blindFindings, objectNotes, reviewNotes, silenceNote } from './review-notes'
 import { type RolloutOrder, rolloutOrderOf } from './rollout'
 import { unmatchedNotes } from './unmatched-notes'
@@ -156,7 +157,10 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     directions: outcome.closed.get(namespace) ?? [],
     enforced: enforcedToday(view),
     enforcement,
-    unapplied,
+    // An outdated copy of the decisions is to be applied too, but it changes no access and so no status.
+    unapplied: unapplied && [
+      ...new Set([...unapplied, ...unappliedCopyOf(setting.applied.cluster, parseInput(namespace, files), namespace)]),
+    ],
     failsAsUnapplied,
     leftOut: view.leftOut.flatMap(({ namespace: own, ...policy }) =>
       own === namespace || !judged.has(own) ? policy : [],

@@ -30,6 +30,7 @@ import { directions } from '#policies/standing/judge-need'
 import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type ReviewOptions } from './close-namespaces'
 import { judgeUnrecorded, withUnjudgedItems } from './judge-unrecorded'
 import { keepClusterClosed } from './keep-cluster-closed'
+import { keepCopiesCurrent } from './keep-copies-current'
 import { namespacesToStart } from './namespaces-to-start'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
 import { listQuestions } from './questions/list-questions'
@@ -125,7 +126,7 @@ function reviewOne(evidence: Evidence, setting: ClusterSetting, namespace: strin
   if (setting.isUnrecorded) return reviewUnrecorded(evidence, given, setting)
   const outcome = input.isApplied
     ? withGuarantees(judgeApplied(given, [namespace], setting), namespace)
-    : closeNamespaces(given, judged, setting)
+    : keepCopiesCurrent(given, setting, (choices) => closeNamespaces(given, judged, { ...setting, ...choices }))
   return {
     ...outcome.edited,
     outcome,
@@ -178,8 +179,10 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
   const started = new Set(names.filter((name) => wanted.has(name) || isStarted(viewOf(given, name))))
   const outcome = isApplied
     ? withGuarantees(judgeApplied(given, [], setting))
-    : keepClusterClosed(given, started, setting, (choices) =>
-        closeNamespaces(given, started, { ...setting, ...choices }),
+    : keepCopiesCurrent(given, setting, (others) =>
+        keepClusterClosed(given, started, { ...setting, ...others }, (choices) =>
+          closeNamespaces(given, started, { ...setting, ...choices }),
+        ),
       )
   // What breaks today comes before what a default deny would break.
   const { clusterNeeds, today, standingOf } = outcome.assessment
@@ -217,7 +220,7 @@ function withGuarantees(outcome: Outcome, namespace?: string): Outcome {
 }
 
 function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting: ClusterSetting): ClusterReview {
-  const judged = judgeUnrecorded(given, setting)
+  const judged = keepCopiesCurrent(given, setting, (choices) => judgeUnrecorded(given, { ...setting, ...choices }))
   const isApplied = [...given.workspace.values()].some((input) => input.isApplied)
   const outcome =
     isApplied && setting.listsUnjudged ? withUnjudgedItems(judged, judgeApplied(given, [], setting)) : judged

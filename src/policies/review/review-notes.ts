@@ -31,6 +31,7 @@ import { printOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
 import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import type { Outcome, ReviewOptions } from './close-namespaces'
+import { copyNotes } from './keep-copies-current'
 import { missingNamesNote } from './missing-names-note'
 import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
@@ -85,6 +86,7 @@ export function reviewNotes(
     ...outgrownRules(assessed),
     ...allowedFailing(assessed),
     ...passageNotes(assessed),
+    ...copyNotes(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),

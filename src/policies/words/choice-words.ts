@@ -72,6 +72,8 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
       return 'Write it. Once it is enforced, every connection without a rule fails, except DNS.'
     case 'rewrite-ranges':
       return 'Write the same addresses as ranges without except. The rule then closes nothing for the other rules.'
+    case 'copy-decisions':
+      return 'Copy the decisions, without their reasons, into an annotation of each default deny. No rule changes.'
     case 'share-rule':
       return 'Allow it for every pod of every namespace that has a default deny.'
     case 'keep-separate-rules':

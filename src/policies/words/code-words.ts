@@ -3,6 +3,7 @@
 import { joinWithLimit, printBytes } from '#base/text'
 import { parseInstant } from '#flows/instant'
 import { printLength } from '#flows/recorded-period'
+import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import type { ChangeSituation } from '#policies/change/review-change'
 import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
 import { maxTrialDays } from '#policies/trial/trial-marks'
@@ -197,6 +198,13 @@ const wordings: Wordings = {
   'pattern-denied': wordDeniedPattern,
   'pattern-unmatched': wordUnmatchedPattern,
   'namespace-open': wordOpenNamespace,
+  'decisions-uncopied': ({ missing, stale }) => ({
+    facts: [
+      ...(missing.length > 0 ? [why(`${decisionsAnnotation} is missing in ${joinWithLimit(missing, 3)}`)] : []),
+      ...(stale.length > 0 ? [why(`${decisionsAnnotation} is stale in ${joinWithLimit(stale, 3)}`)] : []),
+      note('so an intended block can raise an alert, and a broken guarantee may raise none'),
+    ],
+  }),
   'record-contradicts': wordContradiction,
   'baseline-offered': ({ workloads, namespaces, examples }) => ({
     facts: [

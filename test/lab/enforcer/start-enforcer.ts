@@ -10,6 +10,8 @@ export type Enforcer = {
   readonly settle: () => Promise<void>
   /** Runs `work`, and keeps each state of the policies that it causes in effect until `check` has resolved. */
   readonly stepThrough: (work: () => Promise<unknown>, check: () => Promise<void>) => Promise<number>
+  /** Makes one node allow everything, as an agent that fails open does. Without a name, all nodes enforce again. */
+  readonly failOpen: (node?: string) => Promise<void>
   readonly stop: () => void
 }
 
@@ -29,6 +31,7 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
   const installed = new Map<string, string>()
   let queue = Promise.resolve()
   let failure: unknown
+  let openNode: string | undefined
   let afterPolicyChange: (() => Promise<void>) | undefined
 
   /** Resolves to whether any node's rules have changed. */
@@ -36,7 +39,14 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     const { namespaces, pods, policies } = objects
     const all = { namespaces: [...namespaces.values()], pods: [...pods.values()], policies: [...policies.values()] }
     const changed = lab.nodes
-      .map((node) => ({ node, input: renderRuleset(all, node.name, denials[node.name] ?? 'drop') }))
+      .map((node) => ({
+        node,
+        input: renderRuleset(
+          node.name === openNode ? { ...all, policies: [] } : all,
+          node.name,
+          denials[node.name] ?? 'drop',
+        ),
+      }))
       .filter(({ node, input }) => installed.get(node.name) !== input)
     await Promise.all(changed.map(({ node, input }) => node.run(['nft', '-f', '-'], { input })))
     for (const { node, input } of changed) installed.set(node.name, input)
@@ -80,6 +90,12 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     }
   }
 
+  function failOpen(node?: string): Promise<void> {
+    openNode = node
+    queue = queue.then(async () => void (await install()))
+    return queue
+  }
+
   for (const node of lab.nodes) {
     // Without these settings, which are private to the namespace, the kernel would limit the rate of the ICMP errors.
     await node.run(['sh', '-ec', 'cd /proc/sys/net; echo 0 >ipv4/icmp_ratemask; echo 0 >ipv6/icmp/ratelimit'])
@@ -95,5 +111,5 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     await watchObjects(lab, paths[kind], receive, stopping.signal)
   }
   await settle()
-  return { settle, stepThrough, stop: () => stopping.abort() }
+  return { settle, stepThrough, failOpen, stop: () => stopping.abort() }
 }

@@ -1,6 +1,7 @@
 /** Selects the policies that apply to a subject in one direction, and their rules that match a peer. */
 
 import { getOrAdd } from '#base/get-or-add'
+import { memoize } from '#base/memoize'
 import type {
   CompiledPolicy,
   Direction,
@@ -156,9 +157,15 @@ export function matchPeer(policyIndex: PolicyIndex, peer: PeerMatch, of: Endpoin
   return match
 }
 
-/** An engine lets a pod without an IP have any address. The cluster shows which ones it cannot get. */
-function matchInCluster({ semantics, cluster }: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
-  const match = semantics.matchPeer(peer, of)
+/** An engine lets a pod without an IP have any address. The denial of a range that it cannot be in does not concern it. */
+function matchInCluster(policyIndex: PolicyIndex, peer: PeerMatch, of: EndpointClass): MatchCertainty {
+  const match = policyIndex.semantics.matchPeer(peer, of)
   if (match !== 'maybe' || peer.kind !== 'addresses' || of.kind !== 'pod' || of.ip !== undefined) return match
-  return mayContainPods(cluster, peer.cidr) ? match : 'no'
+  const isDenied = deniedPeerIdsOf(policyIndex).has(policyIndex.peerIds.get(peer) ?? -1)
+  return isDenied && !mayContainPods(policyIndex.cluster, peer.cidr) ? 'no' : match
 }
+
+const deniedPeerIdsOf = memoize(({ policies, peerIds }: PolicyIndex) => {
+  const denying = policies.flatMap(({ rules }) => rules).filter(({ action }) => action !== 'allow')
+  return new Set(denying.flatMap(({ peers }) => (peers === 'any' ? [] : peers.map((peer) => peerIds.get(peer)))))
+})

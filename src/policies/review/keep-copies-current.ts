@@ -1,0 +1,138 @@
+/** Updates the copies of the decisions that a command has changed, and lists those that are missing or stale. */
+
+import type { Finding } from '#base/finding'
+import { printRef } from '#base/finding'
+import type { Cluster } from '#objects/model/cluster'
+import type { Meta } from '#objects/model/meta'
+import { refOf } from '#objects/model/meta'
+import { decisionsAnnotation } from '#objects/model/policy-kinds'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { copiesOf, isTooLargeForCopy, maxCopyBytes } from '#policies/assessment/copied-decisions'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { parseInput } from '#policies/assessment/workspace'
+import { closedCluster } from '#policies/decisions/closed-cluster'
+import { parseDecisions } from '#policies/decisions/decisions-text'
+import { policiesByName } from '#policies/files/deployed-state'
+import type { ParsedFiles } from '#policies/files/policy-files'
+import { reviewFinding } from '#policies/findings/review-findings'
+import { uncopiedId, uncopiedItems } from '#policies/items/codes/decisions-uncopied'
+import type { Choices } from '#policies/plans/choose-items'
+import { reasonsOf } from '#policies/plans/choose-items'
+import { carrierOf, printCopy, writeCopy } from '#policies/plans/copy-decisions'
+import { editPolicies, joinPaths } from '#policies/plans/edit-workspace'
+import type { Outcome } from './close-namespaces'
+
+type CopyState = {
+  readonly namespace: string
+  readonly carrier: Meta
+  /** Empty if the carrier has no copy. */
+  readonly written: string
+  /** Empty if the decisions do not fit, because a part of them could silence too much. */
+  readonly wanted: string
+}
+
+/** `decide` takes the choices about the other items. `given` has the files before the command. */
+export function keepCopiesCurrent(
+  given: ClusterAssessment,
+  choices: Choices,
+  decide: (choices: Choices) => Outcome,
+): Outcome {
+  const isChosen = choices.allow?.includes(uncopiedId) === true
+  const outcome = decide(
+    isChosen
+      ? { allow: choices.allow?.filter((id) => id !== uncopiedId), reasons: reasonsOf(choices), reason: undefined }
+      : {},
+  )
+  const { edited } = outcome
+  const after = { ...outcome.assessment, workspace: edited.workspace }
+  const applied = after.today.policyIndex.cluster
+  // Until the default deny is applied, no cluster misses its copy.
+  const isMissed = ({ written, wanted, carrier }: CopyState): boolean =>
+    written !== '' || (appliedCarrierOf(applied, carrier)?.uid !== undefined && affectsAlerts(wanted))
+  const outdated = [...new Set([...after.judged, ...edited.paths.keys()])]
+    .flatMap((namespace) => copyStateOf(after, namespace) ?? [])
+    .filter((state) => state.written !== state.wanted && (isChosen || isMissed(state)) && isEditable(after, state))
+  const due = new Map(
+    outdated
+      .filter((state) => isChosen || (edited.paths.size > 0 && isDue(given, state)))
+      .map((state) => [state.namespace, state]),
+  )
+  const left = outdated.filter(({ namespace }) => !due.has(namespace) && after.judged.has(namespace))
+  const missing = left.filter(({ written }) => written === '')
+  const namesOf = (states: readonly CopyState[]): readonly string[] => states.map(({ namespace }) => namespace)
+  const items = [
+    ...outcome.items,
+    ...uncopiedItems(namesOf(missing), namesOf(left.filter(({ written }) => written !== ''))),
+  ]
+  if (due.size === 0) return { ...outcome, items }
+  const { workspace, paths } = editPolicies(after, due.keys(), (view, edits) => {
+    const state = due.get(view.namespace)
+    if (state !== undefined) writeCopy(view, edits, state.carrier, state.wanted)
+  })
+  return { ...outcome, items, edited: { ...edited, workspace, paths: joinPaths(edited.paths, paths) } }
+}
+
+function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyState | undefined {
+  const input = assessment.workspace.get(namespace)
+  const carrier = input && carrierOf(parseInput(namespace, input), namespace)
+  if (input === undefined || carrier === undefined) return undefined
+  const copy = printCopy(assessment, namespace, input)
+  return {
+    namespace,
+    carrier,
+    written: carrier.annotations[decisionsAnnotation] ?? '',
+    wanted: isTooLargeForCopy(copy) ? '' : copy,
+  }
+}
+
+function isEditable({ workspace }: ClusterAssessment, { namespace, carrier, wanted }: CopyState): boolean {
+  const input = workspace.get(namespace)
+  return (
+    input !== undefined &&
+    writeCopy({ files: input.files, parsed: parseInput(namespace, input) }, new Map(), carrier, wanted)
+  )
+}
+
+/** A command updates a copy whose decisions it has changed. Only the item's choice writes the first one. */
+function isDue(given: ClusterAssessment, { namespace, written, wanted }: CopyState): boolean {
+  return written !== '' && copyStateOf(given, namespace)?.wanted !== wanted
+}
+
+/** Whether a copy has a denial, a guarantee or `--start all`. */
+function affectsAlerts(copy: string): boolean {
+  const { decisions, patterns } = parseDecisions(copy, decisionsAnnotation)
+  return [...decisions, ...patterns].some(({ verb, id }) => verb === 'deny' || id === closedCluster.id)
+}
+
+function appliedCarrierOf(applied: Cluster, carrier: Meta): Meta | undefined {
+  return policiesByName(applied).get(printRef(refOf(carrier)))?.meta
+}
+
+/** Returns the carrier of the files if the cluster has it with another copy. */
+export function unappliedCopyOf(applied: Cluster, parsed: ParsedFiles, namespace: string): readonly string[] {
+  const carrier = carrierOf(parsed, namespace)
+  const inCluster = carrier && appliedCarrierOf(applied, carrier)
+  if (carrier === undefined || inCluster === undefined) return []
+  return inCluster.annotations[decisionsAnnotation] === carrier.annotations[decisionsAnnotation]
+    ? []
+    : [printRef(refOf(carrier))]
+}
+
+/** Warns of a copy that the cluster ignores, and of decisions that do not fit into one. */
+export function copyNotes(view: Assessed): readonly Finding[] {
+  const { namespace, input, today, judged } = view
+  const isTooLarge = judged.has(namespace) && !input.isApplied && isTooLargeForCopy(printCopy(view, namespace, input))
+  const problem = isTooLarge
+    ? `they have more than ${maxCopyBytes} bytes`
+    : copiesOf(today.policyIndex.cluster).get(namespace)?.problem
+  if (problem === undefined) return []
+  const hint = isTooLarge
+    ? 'replace many denials by one guarantee, or delete the lines that you no longer need'
+    : 'review the directory of the policies, and apply its default deny again'
+  return [
+    reviewFinding('review.cluster-differs', {
+      message: `the cluster does not know the decisions of ${namespace}: ${problem}`,
+      hint,
+    }),
+  ]
+}
