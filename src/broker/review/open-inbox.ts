@@ -4,6 +4,7 @@ import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { Cluster } from '#objects/model/cluster'
+import { auditReview } from '#policies/review/audit-review'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { summarizeReview } from '#policies/review/summarize-review'
 import { layOutReview } from '#policies/words/lay-out-review'
@@ -80,7 +81,7 @@ export function openInbox(sources: InboxSources): Inbox {
     if (files !== undefined) return writePullRequest(proven.review, (sources.base ?? files.store).filesOf, command)
     // The applied policies have no change to describe.
     const layout = { command, clusterCommand: command, isWide: false, listsUsual: false, written: [], deleted: [] }
-    return writeMarkdown(layOutReview(describe(proven).review, layout))
+    return writeMarkdown(layOutReview(describe(proven).review, { ...layout, audit: auditReview(proven.review) }))
   })
   const requireProof = (session: Session): Proven => {
     const result = prove(session)

@@ -5,7 +5,7 @@ import type { Status } from '#diagnosis/context/report'
 import type { Cluster } from '#objects/model/cluster'
 import { gapMayHideKinds } from '#objects/model/gap'
 import { hasRealPods } from '#objects/model/pod'
-import { listBlockedAttempts } from '#policies/review/blocked-attempts'
+import { auditReview } from '#policies/review/audit-review'
 import type { ListedCluster } from '#policies/review/listed-cluster'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { type Review, summarizeReview } from '#policies/review/summarize-review'
@@ -90,7 +90,11 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
       apply: planned?.plan,
-      report: output === 'markdown' ? readReportFacts(decided, setting) : undefined,
+      report: output === 'markdown' ? readReportFacts(setting) : undefined,
+      audit:
+        output === 'markdown' && !decided.outcome.isUnrecorded && review.sheet === undefined
+          ? auditReview(decided)
+          : undefined,
       hasUnreadPolicies: [...cluster.gaps.values()].some(
         (gap) => gap.isTemplate && gapMayHideKinds(gap, ['NetworkPolicy']),
       ),
@@ -101,11 +105,10 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
   )
 }
 
-function readReportFacts({ outcome, reports }: ClusterReview, { origin, files }: PrintSetting): ReportFacts {
+function readReportFacts({ origin, files }: PrintSetting): ReportFacts {
   return {
     cluster: origin,
     commit: files && readCommit(files.directory),
-    attempts: listBlockedAttempts(outcome.assessment, new Set(reports.map(({ namespace }) => namespace))),
   }
 }
 

@@ -54,7 +54,7 @@ export type ReviewOptions = TeamOptions & {
   readonly isUnrecorded?: boolean | undefined
   /** Without a record, also lists the items of the applied policies that only a record can settle. Scripts read them in JSON. */
   readonly listsUnjudged?: boolean | undefined
-  /** Fills `access` and `decisions` of the report. */
+  /** Fills `decisions` of the report. */
   readonly listsAccess?: boolean | undefined
 }
 

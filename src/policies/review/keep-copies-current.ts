@@ -101,7 +101,9 @@ function isDue(given: ClusterAssessment, { namespace, written, wanted }: CopySta
 /** Whether a copy has a denial, a guarantee or `--start all`. */
 function affectsAlerts(copy: string): boolean {
   const { decisions, patterns } = parseDecisions(copy, decisionsAnnotation)
-  return [...decisions, ...patterns].some(({ verb, id }) => verb === 'deny' || id === closedCluster.id)
+  return [...decisions.filter(({ isDecline }) => !isDecline), ...patterns].some(
+    ({ verb, id }) => verb === 'deny' || id === closedCluster.id,
+  )
 }
 
 function appliedCarrierOf(applied: Cluster, carrier: Meta): Meta | undefined {

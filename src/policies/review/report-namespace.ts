@@ -32,7 +32,6 @@ import type { Need } from '#policies/needs/need'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
 import type { Outcome, ReviewOptions } from './close-namespaces'
-import { type AllowedNeed, describeAccess } from './describe-access'
 import { describeItem, type ReviewItem } from './describe-item'
 import { describeTrial, type TrialReport } from './describe-trial'
 import { unappliedCopyOf } from './keep-copies-current'
@@ -78,8 +77,7 @@ export type NamespaceReport = {
   readonly findings: readonly Finding[]
   /** The files that the decisions change or create. */
   readonly written: readonly string[]
-  /** For an audit: who may reach whom, and each stored decision. */
-  readonly access: readonly AllowedNeed[]
+  /** For an audit: each stored decision. */
   readonly decisions: readonly StatedDecision[]
 }
 
@@ -186,7 +184,6 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     written: [...(outcome.edited.paths.get(namespace) ?? [])]
       .sort()
       .map((path) => decisionsAtKey(input, path)?.path ?? view.root + path),
-    access: setting.listsAccess ? describeAccess(view, setting.isStarted) : [],
     decisions: setting.listsAccess ? parseDecisionsOf(input.decisions).decisions.map(describeDecision) : [],
   }
 }

@@ -1,16 +1,20 @@
-/** What the Markdown report adds for an auditor: what was reviewed, and the attempts that were blocked. */
+/** What the Markdown report adds for an auditor: what was reviewed, the guarantees with their evidence, the access, and its own limits. */
 
+import { joinWithLimit } from '#base/text'
 import { printDay } from '#flows/instant'
-import type { BlockedAttempts } from '#policies/review/blocked-attempts'
+import type { Audit, GuaranteeEvidence } from '#policies/review/audit-review'
+import type { GuaranteeSummary } from '#policies/review/pattern-summary'
 import type { Review } from '#policies/review/summarize-review'
+import { wordBreach } from './breach-words'
 import { type Block, field } from './layout'
-import { printCount } from './phrases'
+import { wordGuarantees } from './pattern-words'
+import { counted, firstLines, printCount } from './phrases'
+import { withReason } from './summary-words'
 
 export type ReportFacts = {
   /** Where the cluster's objects came from, in words. */
   readonly cluster: string
   readonly commit: string | undefined
-  readonly attempts: readonly BlockedAttempts[]
 }
 
 export function layOutReportHead({ reports, hasFiles }: Review, { cluster, commit }: ReportFacts): readonly Block[] {
@@ -28,7 +32,7 @@ export function layOutReportHead({ reports, hasFiles }: Review, { cluster, commi
 
 const maxRows = 100
 
-export function layOutAttempts({ attempts }: ReportFacts): readonly Block[] {
+export function layOutAttempts({ attempts }: Audit): readonly Block[] {
   if (attempts.length === 0) return []
   const rows = attempts
     .slice(0, maxRows)
@@ -37,5 +41,86 @@ export function layOutAttempts({ attempts }: ReportFacts): readonly Block[] {
   return [
     { kind: 'heading', text: 'Blocked attempts', hint: `they failed, and the applied policies deny them${share}` },
     { kind: 'table', columns: ['Connection', 'Attempts', 'First', 'Last', 'On purpose'], rows, isOptional: true },
+  ]
+}
+
+export function layOutGuaranteeEvidence(review: Review, { evidence }: Audit): readonly Block[] {
+  const rows = wordGuarantees(review).map(({ guarantee, text }) => [
+    withReason(`never ${guarantee.pattern}`, guarantee.reason),
+    guarantee.exceptions.join('; ') || 'none',
+    guarantee.state,
+    [`It ${text}`, ...wordEvidence(guarantee, evidence.get(guarantee.pattern))].join('; '),
+  ])
+  if (rows.length === 0) return []
+  return [
+    { kind: 'heading', text: 'Guarantees and their evidence' },
+    { kind: 'table', columns: ['Guarantee', 'Exceptions', 'State', 'Evidence'], rows },
+  ]
+}
+
+function wordEvidence(
+  { state, enforcement }: GuaranteeSummary,
+  evidence: GuaranteeEvidence | undefined,
+): readonly string[] {
+  const { attempts = [], breaches = [], acceptedBreaches = [] } = evidence ?? {}
+  if (breaches.length > 0)
+    return firstLines(
+      breaches.map((breach) => `${breach.title} got through: ${wordBreach(breach)}`),
+      2,
+    )
+  if (state === 'refuted') return ['an applied policy admits such a connection']
+  if (enforcement === undefined) return ['the input does not show it in the cluster']
+  if (enforcement.answer === 'no') return [enforcement.reason]
+  const count = attempts.reduce((sum, one) => sum + one.attempts, 0)
+  const lastDay = attempts
+    .map((one) => one.lastDay)
+    .sort()
+    .at(-1)
+  return [
+    enforcement.reason,
+    count === 0
+      ? 'no recorded attempt confirms it'
+      : `${counted(count, 'attempt was', 'attempts were')} blocked, the last on ${lastDay}`,
+    ...(acceptedBreaches.length === 0
+      ? []
+      : [`it was breached on ${joinWithLimit(acceptedBreaches, 3)}, which a person has accepted`]),
+  ]
+}
+
+/** The table is last, because a long report cuts it. */
+export function layOutAccess({ access }: Audit): readonly Block[] {
+  if (access.length === 0) return []
+  const rows = access.map(({ client, server, count, recordedPeers, declarations, reasons, decidedOn, lastUsed }) => [
+    client,
+    server,
+    printCount(count) + (recordedPeers.length === 0 ? '' : `, with ${joinWithLimit(recordedPeers, 3)}`),
+    declarations.join(', '),
+    reasons.join('; '),
+    decidedOn ?? 'unknown',
+    lastUsed ?? 'not in the record',
+  ])
+  return [
+    { kind: 'heading', text: 'Who may reach whom, besides cluster DNS' },
+    {
+      kind: 'table',
+      columns: ['Client', 'Server', 'Connections', 'Source', 'Decision', 'Decided on', 'Last used'],
+      rows,
+      isOptional: true,
+    },
+  ]
+}
+
+export function layOutLimits({ hasFiles, reports }: Review): readonly Block[] {
+  if (!reports.some(({ isStarted }) => isStarted)) return []
+  const limits = [
+    'That every node enforces the policies. The state "enforced" comes from the plugin and its settings, and only blocked attempts confirm it.',
+    'Anything outside the recorded period or during a gap in it. A breach is noticed only for TCP.',
+    'That no path leads through another workload. Guarantees and the table of access cover direct connections.',
+    'Anything about pods on the host network, or about a node, which always reaches its own pods.',
+    `That nothing else is possible. The table of access covers the ${hasFiles ? 'files' : 'applied policies'}, the running workloads and the closed directions, without calls between replicas.`,
+  ]
+  return [
+    { kind: 'heading', text: 'What this report does not prove' },
+    { kind: 'rows', rows: limits.map((text) => ({ text })) },
   ]
 }

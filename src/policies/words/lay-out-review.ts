@@ -8,6 +8,7 @@ import { printLength } from '#flows/recorded-period'
 import { coveredPart, printCoveredPeriod } from '#policies/coverage/covered-time'
 import { dayMicros } from '#policies/record/traffic'
 import type { ApplyPlan } from '#policies/review/apply-plan'
+import type { Audit } from '#policies/review/audit-review'
 import { rowOfWaiting } from '#policies/review/list-waiting'
 import type { NamespaceReport, StatedDecision } from '#policies/review/report-namespace'
 import { shownReportsOf } from '#policies/review/review-cluster'
@@ -18,7 +19,14 @@ import { denialResults, layOutDenials } from './denial-words'
 import { isOnTrial, maxListedItems, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
 import { layOutQuestions } from './lay-out-questions'
-import { layOutAttempts, layOutReportHead, type ReportFacts } from './lay-out-report'
+import {
+  layOutAccess,
+  layOutAttempts,
+  layOutGuaranteeEvidence,
+  layOutLimits,
+  layOutReportHead,
+  type ReportFacts,
+} from './lay-out-report'
 import { layOutSheet } from './lay-out-sheet'
 import { type Block, countLines, field, gap } from './layout'
 import { type Commands, layOutNextStep } from './next-step'
@@ -46,7 +54,8 @@ export type ReviewLayout = ItemOptions &
     readonly isBrief?: boolean
     /** Set if this command has made decisions. */
     readonly hasDecided?: boolean
-    /** Set for the report in Markdown. */
+    /** These two are set for the report in Markdown. */
+    readonly audit?: Audit | undefined
     readonly report?: ReportFacts | undefined
     /** Absent without files. */
     readonly apply?: ApplyPlan | undefined
@@ -76,6 +85,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
   return [
     verdict,
     ...(layout.report ? layOutReportHead(review, layout.report) : []),
+    ...(layout.audit ? layOutGuaranteeEvidence(review, layout.audit) : []),
     ...details,
     gap,
     ...(countLines(details) > maxLinesBeforeSummary ? [verdict] : []),
@@ -90,8 +100,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
     ...layOutTrialWarning(review.summary.patterns, layout.apply?.watch ?? []),
     ...layOutTrials([...trials.values()]),
-    ...(layout.report ? layOutAttempts(layout.report) : []),
-    ...layOutAudit(review),
+    ...(layout.audit ? layOutAudit(review, layout.audit) : []),
   ]
 }
 
@@ -294,11 +303,8 @@ function cellsOf(report: NamespaceReport): readonly string[] {
   ]
 }
 
-/**
- * Lays out the tables of decisions and of allowed connections.
- * The reports have these only if the review was asked to list them.
- */
-function layOutAudit(review: Review): readonly Block[] {
+/** Lays out the tables of attempts, of decisions and of access. */
+function layOutAudit(review: Review, audit: Audit): readonly Block[] {
   const reports = shownReportsOf(review)
   const table = (text: string, columns: readonly string[], all: readonly (readonly string[])[]): readonly Block[] => {
     const rows = [...new Map(all.map((row) => [row.join('\n'), row])).values()]
@@ -313,36 +319,21 @@ function layOutAudit(review: Review): readonly Block[] {
     reports.flatMap(({ decisions }) =>
       decisions.flatMap((one) => (one.verb === verb ? [[withReason(one.title, one.reason)]] : [])),
     )
-  const isAudit = reports.some(({ decisions, access }) => decisions.length + access.length > 0)
   const denied = (isBlocked: boolean): readonly (readonly string[])[] =>
     review.summary.denials
-      .filter(({ result }) => isAudit && (result === 'fails') === isBlocked)
+      .filter(({ result }) => (result === 'fails') === isBlocked)
       .map(({ title, reason, result }) => [withReason(title, reason), denialResults[result]])
-  const access = reports
-    .flatMap((report) => report.access)
-    .map(({ client, server, count, declarations, note = '', lastUsed = 'never' }) => [
-      client,
-      server,
-      printCount(count),
-      declarations.join(', '),
-      note,
-      lastUsed,
-    ])
   return [
+    ...layOutAttempts(audit),
     ...table('Denied, but not shown to fail', ['Connection', 'With these policies'], denied(false)),
     ...table('Blocked on purpose', ['Connection', 'With these policies'], denied(true)),
     ...table(
       'Waiting for an owner',
       ['Connection', 'Owner', 'Asked on', 'Due on'],
-      (isAudit ? review.waiting : [])
-        .map(rowOfWaiting)
-        .map(({ title, owner, since, dueOn }) => [title, owner, since, dueOn]),
+      review.waiting.map(rowOfWaiting).map(({ title, owner, since, dueOn }) => [title, owner, since, dueOn]),
     ),
     ...table('Accepted risks', ['Item'], decided('accept')),
-    ...table(
-      'Who may reach whom, besides cluster DNS',
-      ['Client', 'Server', 'Connections', 'Source', 'Decision', 'Last used'],
-      access,
-    ),
+    ...layOutLimits(review),
+    ...layOutAccess(audit),
   ]
 }

@@ -1,0 +1,57 @@
+/** What the report for an auditor adds to a review. It evaluates every pair of workloads, so only that report computes it. */
+
+import { printDay } from '#flows/instant'
+import { idOfBreach } from '#policies/assessment/find-breaches'
+import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
+import type { DescribedBreach } from '#policies/items/codes/record-contradicts'
+import { describeBreach } from '#policies/items/codes/record-contradicts'
+import { needTitle } from '#policies/needs/need'
+import type { AuditedAccess } from './audit-access'
+import { auditAccess } from './audit-access'
+import type { BlockedAttempts } from './blocked-attempts'
+import { listBlockedAttempts } from './blocked-attempts'
+import { breachesOfGuarantee, isForbiddenBy } from './claim-state'
+import type { ClusterReview } from './review-cluster'
+
+export type Audit = {
+  /** By the pattern of the guarantee. */
+  readonly evidence: ReadonlyMap<string, GuaranteeEvidence>
+  readonly attempts: readonly BlockedAttempts[]
+  readonly access: readonly AuditedAccess[]
+}
+
+export type GuaranteeEvidence = {
+  readonly attempts: readonly BlockedAttempts[]
+  readonly breaches: readonly DescribedBreach[]
+  /** The last day of each breach that a person has accepted. */
+  readonly acceptedBreaches: readonly string[]
+}
+
+export function auditReview({ outcome: { assessment }, reports, isCluster }: ClusterReview): Audit {
+  const namespaces = new Set(reports.map(({ namespace }) => namespace))
+  const closing = reports.filter(({ isStarted }) => isStarted || !isCluster)
+  const attempts = listBlockedAttempts(assessment, namespaces)
+  const evidenceOf = (guarantee: StatedPattern): GuaranteeEvidence => {
+    const forbidden = [...assessment.clusterNeeds.all.values()].filter((need) =>
+      isForbiddenBy(assessment, guarantee, need),
+    )
+    const titles = new Set(forbidden.map(needTitle))
+    return {
+      attempts: attempts.filter(({ title }) => titles.has(title)),
+      breaches: breachesOfGuarantee(assessment, guarantee).map(describeBreach),
+      acceptedBreaches: [
+        ...new Set(
+          forbidden
+            .flatMap((need) => assessment.decisions.acceptances.get(idOfBreach(need)) ?? [])
+            .flatMap(({ period }) => (period ? printDay(period.until) : [])),
+        ),
+      ],
+    }
+  }
+  return {
+    evidence: new Map(patternsWith(assessment, 'deny').map((guarantee) => [guarantee.text, evidenceOf(guarantee)])),
+    attempts,
+    access: auditAccess(assessment, new Map(closing.map(({ namespace, directions }) => [namespace, directions]))),
+  }
+}
