@@ -121,6 +121,14 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     expect((await events('ForbiddenConnection')).map(({ object }) => object.name)).toEqual(['worker-0', 'deny-data'])
   })
 
+  test('the review has its latest connection before the broker has stored that', async () => {
+    await workerSucceeds({ handshakes: 1 })
+    const [stored] = await broker().store.policyWatch.breaches()
+    const { items } = JSON.parse(await portolan('policy review -n data -o json'))
+    const [{ until }] = items.find(({ code }) => code === 'record-contradicts').facts
+    expect(Date.parse(until) * 1000).toBeGreaterThan(stored.until)
+  })
+
   test('it outlasts a later change of the policies, until it is accepted', async () => {
     const later = policyOf(
       'data',

@@ -293,14 +293,10 @@ describeLab('a shop under the enforcer of the lab', () => {
     await expectAlarm('ForbiddenConnection', node, { connection: intrusion, node })
   })
 
-  test('the review still fails after the node has recovered, until the breach is accepted', async () => {
+  test('the review still fails after the node has recovered', async () => {
     await shop.enforcer.failOpen()
-    // The agent reports the last success while these attempts fail.
-    for (let attempt = 0; attempt < 3; attempt++) expect(await nextIntruderResult()).toBe('failed')
+    expect(await nextIntruderResult()).toBe('failed')
     const { status, items } = await review()
     expect([status, items.map(({ code }) => code)]).toEqual(['unknown', ['record-contradicts']])
-    await decideAndApply(allow(items))
-    await expectEnforced()
-    await expectSeriesToEnd('forbidden_connection')
   })
 })

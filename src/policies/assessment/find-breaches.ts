@@ -138,7 +138,7 @@ export const openBreachesOf = memoize((assessment: ClusterAssessment): readonly 
       .filter(isOpen)
       .map((breach) => ({ breach, need })),
   )
-  const stored = (inventory.index.history?.breaches ?? []).filter(isOpen)
+  const stored = (inventory.index.history?.breaches ?? []).map((one) => withLatestEnd(assessment, one)).filter(isOpen)
   const namespaces = new Set(stored.flatMap((breach) => breach.namespaces))
   const needs = new Map(
     [...namespaces].flatMap((name) => clusterNeeds.byNamespace.get(name) ?? []).map((need) => [idOfBreach(need), need]),
@@ -148,6 +148,16 @@ export const openBreachesOf = memoize((assessment: ClusterAssessment): readonly 
   )
   return [...new Map(all.map((one) => [keyOfBreach(one.breach), one])).values()].reverse()
 })
+
+/** The broker updates a breach once a minute. An acceptance must also cover what the record has gained since. */
+function withLatestEnd(assessment: ClusterAssessment, stored: Breach): Breach {
+  const continues = ({ client, from }: Passage): boolean => client === stored.client && from <= stored.until
+  const ends = passagesOf(assessment)
+    .filter(({ need, passages }) => passages.some(continues) && idOfBreach(need) === stored.id)
+    .flatMap(({ need, passages }) => describeBreaches(assessment.today, { need, passages: passages.filter(continues) }))
+    .map(({ until }) => until)
+  return { ...stored, until: Math.max(stored.until, ...ends) }
+}
 
 /** An acceptance covers the time up to the end of its period, so a later breach is a new item. */
 export function isAcceptedUntil({ acceptances }: Decisions, { id, until }: Pick<Breach, 'id' | 'until'>): boolean {
