@@ -2,6 +2,7 @@
 
 import { printDay } from '#flows/instant'
 import { idOfBreach } from '#policies/assessment/find-breaches'
+import { decisionsOfWorkspace } from '#policies/assessment/workspace'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import type { DescribedBreach } from '#policies/items/codes/record-contradicts'
@@ -28,9 +29,11 @@ export type GuaranteeEvidence = {
   readonly acceptedBreaches: readonly string[]
 }
 
-export function auditReview({ outcome: { assessment }, reports, isCluster }: ClusterReview): Audit {
+export function auditReview({ outcome: { assessment }, reports, isCluster, workspace }: ClusterReview): Audit {
   const namespaces = new Set(reports.map(({ namespace }) => namespace))
   const closing = reports.filter(({ isStarted }) => isStarted || !isCluster)
+  // The decisions of this command get their date when they are written.
+  const decisions = decisionsOfWorkspace(workspace)
   const attempts = listBlockedAttempts(assessment, namespaces)
   const evidenceOf = (guarantee: StatedPattern): GuaranteeEvidence => {
     const forbidden = [...assessment.clusterNeeds.all.values()].filter((need) =>
@@ -52,6 +55,9 @@ export function auditReview({ outcome: { assessment }, reports, isCluster }: Clu
   return {
     evidence: new Map(patternsWith(assessment, 'deny').map((guarantee) => [guarantee.text, evidenceOf(guarantee)])),
     attempts,
-    access: auditAccess(assessment, new Map(closing.map(({ namespace, directions }) => [namespace, directions]))),
+    access: auditAccess(
+      { ...assessment, decisions },
+      new Map(closing.map(({ namespace, directions }) => [namespace, directions])),
+    ),
   }
 }
