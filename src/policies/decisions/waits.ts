@@ -8,7 +8,7 @@ import type { AccessLine } from '#policies/access/access-line'
 import { addressesOf, isDeclared, type Need, needTitle, type Side } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { type Decisions, titleOfDecision, type Wait } from './decisions'
-import { idOfNeed } from './ids'
+import { idOfAccess, idOfNeed } from './ids'
 import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
 
 /** After this many days without an answer, a waiting connection fails the review. */
@@ -66,4 +66,11 @@ export function rejectFutureWaits({ waits }: Decisions, clock: Instant | undefin
 /** The time by which a decision is dated. The end of the record counts only without a clock, because a flow can have a wrong time. */
 export function presentTimeOf({ clock, now }: { readonly clock: Instant | undefined; readonly now: Instant }): Instant {
   return clock ?? now
+}
+
+/** Returns the id of the wait whose range has a need, also if the record has lost the addresses or ports that were asked about. */
+export function waitIdOfRange(decisions: Decisions, need: Need): string | undefined {
+  const widening = need.group?.widening
+  const line = widening && linesWithId(decisions, idOfAccess(need, widening)).find(({ verb }) => verb === 'wait')
+  return line?.waitId ?? line?.id
 }

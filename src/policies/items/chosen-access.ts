@@ -33,7 +33,17 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { idOfAccess, idOfGroup, idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
 import { theInternet } from '#policies/needs/address-ranges'
-import { type GroupEnds, homeOf, isPing, type Need, nameOfNeed, type Side, sides, type Use } from '#policies/needs/need'
+import {
+  type End,
+  type GroupEnds,
+  homeOf,
+  isPing,
+  type Need,
+  nameOfNeed,
+  type Side,
+  sides,
+  type Use,
+} from '#policies/needs/need'
 import { releaseKeys } from '#policies/record/label-meanings'
 import { statedGroupOf } from '#policies/record/pod-groups'
 import { ownerOfPod } from '#policies/record/pod-owners'
@@ -52,7 +62,8 @@ type ChosenRule = Pick<Item, 'widening' | 'adds'> & { readonly groups: GroupEnds
 export function linesOfNeed(view: Assessed, need: Need, rule: ChosenRule): readonly AccessLine[] {
   const id = idOfAccess(need, rule.widening)
   const { client, server, ports } = id === idOfNeed(need) || !need.group ? nameOfNeed(need) : need.group.name
-  const title = `${client ?? need.source.title} → ${server ?? need.target.title}${ports}`
+  const nameOf = (end: End, ofRange: string | null): string => (end.owner === undefined && ofRange) || end.title
+  const title = `${nameOf(need.source, client)} → ${nameOf(need.target, server)}${ports}`
   const named = sides.flatMap((side) => (rule.groups[side] && statedGroupOf(view.inventory, need[side].owner)) ?? [])
   const groups = [...new Set(named.map(idOfGroup))]
   return accessOfNeed(view, need, rule).map((access) => ({ ...access, verb: 'allow', id, title, by: 'id', groups }))

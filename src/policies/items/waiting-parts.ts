@@ -3,8 +3,9 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
+import { type AccessEnd, rangeEnds } from '#policies/access/access'
 import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
-import { within } from '#policies/access/beyond'
+import { beyond, containsEnd, within } from '#policies/access/beyond'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { rulesServingIn } from '#policies/assessment/written-rules'
@@ -19,6 +20,7 @@ import type { Item, RulePart } from './item'
 import { accessOfParts, partsOfAccess } from './part-access'
 import { keyOfPart, partsOf, rulesToClose } from './rule-parts'
 import { teamOf } from './teams'
+import { accessWithdrawnBy, isAboutExactPeers } from './withdrawn-access'
 
 /** Returns the rules that only these connections use. They are not enough if a pattern or the rule for another server admits one. */
 export function partsToBlock(
@@ -30,6 +32,7 @@ export function partsToBlock(
   )
   if (isStated || callsOfTwins(view, item.connections).length > 0) return { parts: [], isEnough: false }
   const all = partsOfAllowed(view, item)
+  if (hasWiderRuleAtEachEnd(view, { ...item, parts: all })) return { parts: [], isEnough: false }
   // A range can leave out an address.
   const outside = item.connections.filter(
     ({ target }) => target.owner === undefined && (item.widening !== undefined || parseIp(target.key) === undefined),
@@ -118,4 +121,25 @@ export function callsOfTwins(view: Assessed, connections: readonly Need[]): read
 
 function isLocked(view: Assessed, { policy }: RulePart): boolean {
   return viewOfPolicy(view, policy).parsed.locks.has(printRef(policy.source.object))
+}
+
+/** True if the gate would refuse to delete the rules of these calls at either end, because those allow more. */
+function hasWiderRuleAtEachEnd(
+  { assessment }: Assessed,
+  item: Pick<Item, 'connections' | 'widening' | 'parts'>,
+): boolean {
+  const denied = { ...item, kind: 'denied' } as const
+  const addresses = isAboutExactPeers(denied)
+    ? rangeEnds(item.connections.flatMap(({ source, target }) => [source.key, target.key]))
+    : []
+  // A range loses only the address.
+  const lostOf = (end: AccessEnd): AccessEnd =>
+    (end.kind === 'range' && addresses.find((one) => containsEnd(end, one))) || end
+  const lost = accessOfParts(assessment.workspace, item.parts).map((one) => ({
+    ...one,
+    client: lostOf(one.client),
+    server: lostOf(one.server),
+  }))
+  const wider = beyond(lost, accessWithdrawnBy(assessment, denied))
+  return item.parts.every(({ policy }) => wider.some(({ direction }) => direction === policy.direction))
 }

@@ -4,7 +4,8 @@ import { type Ip, parseIp } from '#base/ip'
 import { addressBitsOf, containsIp, hostPrefix, type Prefix } from '#base/prefix'
 import type { Item, RulePart } from '#policies/items/item'
 import { addressRangeOf } from '#policies/items/rule-parts'
-import { type End, isGuessed } from '#policies/needs/need'
+import { isAboutExactPeers } from '#policies/items/withdrawn-access'
+import { type End } from '#policies/needs/need'
 
 /** With `except`, the part stays, and loses only these addresses. */
 export type ClosedPart = RulePart & { readonly except?: readonly Prefix[] }
@@ -17,11 +18,6 @@ export function partsToClose(item: Item): readonly ClosedPart[] {
     const inside = addresses.filter((ip) => ranges.some((range) => containsIp(range, ip)))
     return inside.length === 0 ? part : { ...part, except: inside.map(hostPrefix) }
   })
-}
-
-/** Whether a decision about the item concerns its recorded peers, and not a range or the internet. */
-export function isAboutExactPeers({ kind, widening, crowd, connections }: Item): boolean {
-  return kind === 'denied' && widening?.peer === undefined && crowd === undefined && !connections.some(isGuessed)
 }
 
 /** A name has no such address, because an exception would end when the name moves. */

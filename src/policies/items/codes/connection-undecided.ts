@@ -7,7 +7,7 @@ import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
-import { waitOf } from '#policies/decisions/waits'
+import { waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { firstDaysOfBulkRules } from '#policies/files/older-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
@@ -47,7 +47,10 @@ export function undecidedItems(view: Assessed): readonly Item<ConnectionUndecide
     if (!wasListed && !wasUsual && !isOnlyShared && !(hasWideRules && isNewOutsideCall(view, need))) return []
     const isListedHere = (namespacesOf(need).find((name) => judged.has(name)) ?? homeOf(need)) === namespace
     const isDecided =
-      isDeniedByUser(view, need) || decisions.acceptances.has(idOfWideAcceptance(need)) || waitOf(view, need)
+      isDeniedByUser(view, need) ||
+      decisions.acceptances.has(idOfWideAcceptance(need)) ||
+      waitOf(view, need) ||
+      waitIdOfRange(decisions, need)
     if (!isListedHere || isDecided || view.verdictOf(need).kind !== 'allowed') return []
     if (wasUsual) return bulkItem(namespace, need)
     const admitting = wideRulesAdmitting(view, need)

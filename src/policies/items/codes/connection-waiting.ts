@@ -7,10 +7,9 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { type Decisions, titleOfDecision, type Wait } from '#policies/decisions/decisions'
-import { idOfAccess } from '#policies/decisions/ids'
-import { linesOfWait, linesWithId } from '#policies/decisions/stored-ends'
-import { presentTimeOf, rejectFutureWaits, waitDays, waitOf } from '#policies/decisions/waits'
+import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
+import { linesOfWait } from '#policies/decisions/stored-ends'
+import { presentTimeOf, rejectFutureWaits, waitDays, waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
 import { isGone } from '#policies/needs/lifetime'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
@@ -176,11 +175,4 @@ function wideRulesMatching(view: Assessed, need: Need): readonly WideRule[] {
 function risksOfWideRules(view: Assessed, need: Need): readonly Risk[] {
   const titles = wideRulesMatching(view, need).flatMap(({ peerTitle }) => peerTitle || [])
   return [...new Set(titles)].map((peers) => ({ kind: 'admits-peers', peers, includesPods: false }))
-}
-
-/** Returns the id of the wait whose range has a need, also if the record has lost the addresses or ports that were asked about. */
-function waitIdOfRange(decisions: Decisions, need: Need): string | undefined {
-  const widening = need.group?.widening
-  const line = widening && linesWithId(decisions, idOfAccess(need, widening)).find(({ verb }) => verb === 'wait')
-  return line?.waitId ?? line?.id
 }

@@ -7,16 +7,17 @@ import { distinctEnds } from '#policies/access/access-text'
 import { containsEnd } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
-import { accessToClusterIps } from '#policies/items/chosen-access'
-import type { Item } from '#policies/items/item'
-import { accessOfParts } from '#policies/items/part-access'
-import { selectsOnly } from '#policies/items/rule-ends'
 import { isGuessed, type Need, type Side } from '#policies/needs/need'
 import { statedGroupOf } from '#policies/record/pod-groups'
-import { isAboutExactPeers } from './parts-to-close'
+import { accessToClusterIps } from './chosen-access'
+import type { Item } from './item'
+import { accessOfParts } from './part-access'
+import { selectsOnly } from './rule-ends'
+
+type ClosedItem = Pick<Item, 'kind' | 'parts' | 'connections' | 'widening' | 'crowd'>
 
 /** The item of a rule shows all that the rule admits. That of a connection covers only its own ends and port. */
-export function accessWithdrawnBy(assessment: ClusterAssessment, item: Item): readonly Access[] {
+export function accessWithdrawnBy(assessment: ClusterAssessment, item: ClosedItem): readonly Access[] {
   const written = accessOfParts(assessment.workspace, item.parts)
   if (item.kind !== 'denied' || item.connections.length === 0) return written
   const byOwners = groupBy(item.connections, (need) => `${need.source.owner?.key} ${need.target.owner?.key}`)
@@ -62,7 +63,7 @@ function addressesAt({ uses }: Need, side: Side): readonly string[] {
 type EndInRule = { readonly need: Need; readonly side: Side; readonly end: AccessEnd }
 
 /** True if the end of a rule is another name for one side of a connection. */
-function standsFor(assessment: ClusterAssessment, item: Item, { need, side, end }: EndInRule): boolean {
+function standsFor(assessment: ClusterAssessment, item: ClosedItem, { need, side, end }: EndInRule): boolean {
   const { owner, kind } = need[side]
   if (end.kind === 'other') return true
   if (owner !== undefined) {
@@ -75,4 +76,9 @@ function standsFor(assessment: ClusterAssessment, item: Item, { need, side, end 
   const hasLostAddress = need.uses.some(({ pair }) => pair[side].endpoint.kind !== 'address')
   if (kind === 'moving' || hasLostAddress || !isAboutExactPeers(item)) return true
   return end.kind === 'name' ? end.name !== '*' : end.kind === 'entity' && end.name !== 'world'
+}
+
+/** Whether a decision about the item concerns its recorded peers, and not a range or the internet. */
+export function isAboutExactPeers({ kind, widening, crowd, connections }: ClosedItem): boolean {
+  return kind === 'denied' && widening?.peer === undefined && crowd === undefined && !connections.some(isGuessed)
 }
