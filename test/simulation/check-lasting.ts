@@ -1,7 +1,7 @@
 /** The fifth invariant: a denial and a wait outlive their flows and the names of their workloads. */
 import { isNamedBy, type ReviewConnection } from './review-output'
 import { refute, type Session, Violation } from './session'
-import { idOf, type World } from './world'
+import { existsOn, idOf, type World } from './world'
 import { type Attempt, attemptsOn } from './world-flows'
 
 /** Answers the same with a record that lacks the denied and the waiting calls. */
@@ -11,7 +11,14 @@ export async function forgetFlows(session: Session): Promise<void> {
       ({ title }) =>
         title === `${client.id} → ${server.kind === 'pod' ? server.id : (server.name ?? server.address)}:${port}`,
     )
-  const attempts = session.attempts.filter((attempt) => !isListed(session.denied, attempt) && !isWaiting(attempt))
+  // A namespace without any workload in the input is not reviewed, so the flows of its last pod stay.
+  const inhabited = session.world.workloads
+    .filter((one) => existsOn(one, session.day))
+    .map(({ namespace }) => namespace)
+  const isLastTrace = ({ client }: Attempt): boolean => client.kind === 'pod' && !inhabited.includes(client.namespace)
+  const attempts = session.attempts.filter(
+    (attempt) => isLastTrace(attempt) || (!isListed(session.denied, attempt) && !isWaiting(attempt)),
+  )
   if (attempts.length > 0) await checkDecisions(session, 'forgetting', { attempts })
 }
 

@@ -1,6 +1,6 @@
 /** One line of `portolan-access.txt`: a decision, with the access that it is about. */
 
-import { type Access, type AccessSet, accessIn, namespaceOfEnd } from './access'
+import { type Access, type AccessEnd, type AccessSet, accessIn, namespaceOfEnd } from './access'
 
 export const accessFile = 'portolan-access.txt'
 
@@ -32,8 +32,8 @@ export type AccessLine = AccessSet & {
   readonly waitId?: string | undefined
   /** The team that was asked. */
   readonly owner?: string | undefined
-  /** The ids of the groups at its ends. */
-  readonly groups?: readonly string[] | undefined
+  /** The groups at its ends. */
+  readonly groups?: readonly AccessEnd[] | undefined
   /** Another workload had the same labels, so its selectors do not identify its workloads. */
   readonly hasSharedLabels?: boolean | undefined
 }

@@ -35,6 +35,8 @@ import {
 export type RuleAccess = Access & {
   readonly direction: Direction
   readonly policy: ObjectRef
+  /** Portolan has not created its policy. */
+  readonly isHandwritten: boolean
   readonly rulePath: string
   readonly peerPath: string
   readonly portPath: string
@@ -79,6 +81,7 @@ const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] =
         ports: [port.value],
         direction,
         policy: ref,
+        isHandwritten: policy.meta.labels['app.kubernetes.io/managed-by'] !== 'portolan',
         rulePath: path,
         peerPath: peer.path,
         portPath: port.path,

@@ -21,9 +21,11 @@ export function printAccess({ client, server, ports }: Access): string {
 }
 
 export function printAccessSet({ clients, servers, ports }: AccessSet): string {
-  const printEnds = (ends: readonly AccessEnd[]): string =>
-    sortedOnce(ends.map((end) => printAccessEnd(end))).join(' or ')
-  return `${printEnds(clients)} -> ${printEnds(servers)} on ${sortedOnce(ports.map(printPort)).join()}`
+  return `${printAccessEnds(clients)} -> ${printAccessEnds(servers)} on ${sortedOnce(ports.map(printPort)).join()}`
+}
+
+export function printAccessEnds(ends: readonly AccessEnd[]): string {
+  return sortedOnce(ends.map((end) => printAccessEnd(end))).join(' or ')
 }
 
 function sortedOnce(texts: readonly string[]): readonly string[] {
@@ -78,10 +80,14 @@ function printPort(port: AccessPort): string {
 export function parseAccessSet(text: string): AccessSet | undefined {
   const [, ofClients = '', ofServers = '', ofPorts = ''] =
     /^(.+?) -> (.+) on (\S+)$/.exec(text.trim().replaceAll(/\s+/g, ' ')) ?? []
-  const clients = parseAll(ofClients.split(' or '), parseEnd)
-  const servers = parseAll(ofServers.split(' or '), parseEnd)
+  const clients = parseAccessEnds(ofClients)
+  const servers = parseAccessEnds(ofServers)
   const ports = parseAll(ofPorts.split(','), parseAccessPort)
   return clients && servers && ports && { clients, servers, ports }
+}
+
+export function parseAccessEnds(text: string): readonly AccessEnd[] | undefined {
+  return parseAll(text.split(' or '), parseEnd)
 }
 
 function parseAll<Value>(

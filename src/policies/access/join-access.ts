@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { type Access, type AccessEnd, type AccessSet, accessIn, blocksOf, everyone } from './access'
+import type { RuleAccess } from './access-of'
 import { distinctEnds, printAccess, printAccessSet } from './access-text'
 import { containsEnd, containsPorts } from './beyond'
 import { indexAccess, isOneAddress } from './index-access'
@@ -30,19 +31,35 @@ export function joinAccess(all: readonly Access[]): readonly AccessSet[] {
 }
 
 /** Returns a lookup of the rules that serve some access: they have all of its pods, and some of its addresses and ports. */
-export function indexServingRules<Rule extends Access>(rules: readonly Rule[]): (access: Access) => readonly Rule[] {
-  const candidatesOf = indexAccess(rules)
-  const serves = (ofRule: AccessEnd, end: AccessEnd): boolean =>
-    containsEnd(ofRule, end) ||
-    (blocksOf(ofRule).length > 0 && !isOneAddress(ofRule) && end.kind !== 'everyone' && containsEnd(end, ofRule))
+export function indexServingRules(rules: readonly RuleAccess[]): (access: Access) => readonly RuleAccess[] {
+  const candidatesOf = indexAccess(
+    rules.map((rule) => ({ ...rule, ...(rule.isHandwritten && { [subjectSideOf(rule)]: everyone }), rule })),
+  )
   return (access) =>
-    candidatesOf(access).filter(
-      (rule) =>
-        (access.direction ?? rule.direction) === rule.direction &&
-        access.ports.some((port) => containsPorts(rule.ports, [port]) || containsPorts([port], rule.ports)) &&
-        serves(rule.client, access.client) &&
-        serves(rule.server, access.server),
-    )
+    candidatesOf(access)
+      .map(({ rule }) => rule)
+      .filter(
+        (rule) =>
+          (access.direction ?? rule.direction) === rule.direction &&
+          access.ports.some((port) => containsPorts(rule.ports, [port]) || containsPorts([port], rule.ports)) &&
+          servesEnd(rule, 'client', access.client) &&
+          servesEnd(rule, 'server', access.server),
+      )
+}
+
+function subjectSideOf({ direction }: RuleAccess): 'client' | 'server' {
+  return direction === 'egress' ? 'client' : 'server'
+}
+
+function servesEnd(rule: RuleAccess, side: 'client' | 'server', end: AccessEnd): boolean {
+  const own = rule[side]
+  if (containsEnd(own, end)) return true
+  // A rule can go into a handwritten policy that selects its workload by further labels.
+  const canBeNarrower =
+    own.kind === 'pods'
+      ? rule.isHandwritten && side === subjectSideOf(rule)
+      : blocksOf(own).length > 0 && !isOneAddress(own)
+  return canBeNarrower && end.kind !== 'everyone' && containsEnd(end, own)
 }
 
 /** Returns the set with only the ends and ports that pass a test, or undefined if none does. */

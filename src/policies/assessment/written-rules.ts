@@ -8,6 +8,7 @@ import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { indexServingRules } from '#policies/access/join-access'
 import type { Decisions } from '#policies/decisions/decisions'
 import { idOfAccess, idOfInternetOffer, idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
+import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { linesOfMarks } from '#policies/files/older-rules'
 import { type HasWrittenRule, homeOf, type Need, namespacesOf } from '#policies/needs/need'
@@ -78,11 +79,7 @@ export function rulesWrittenFor(
 
 /** Returns the access of the policies that Portolan has created in a namespace. */
 export function accessOfOwnPolicies(workspace: Workspace, namespace: string): readonly RuleAccess[] {
-  return accessOf(
-    policiesInFiles(workspace, namespace).filter(
-      ({ meta }) => meta.labels['app.kubernetes.io/managed-by'] === 'portolan',
-    ),
-  )
+  return accessOf(policiesInFiles(workspace, namespace)).filter(({ isHandwritten }) => !isHandwritten)
 }
 
 /** False for the line of a pattern, a baseline, a group or a denial that the decisions no longer have. */
@@ -90,7 +87,8 @@ export function isStillDecided({ patterns, groups, byId }: Decisions, line: Acce
   if (line.verb === 'deny') return byId.get(line.id)?.verb === 'deny'
   if (line.by === 'pattern') return patterns.some(({ id }) => id === line.id)
   if (line.by === 'baseline') return byId.get(line.id)?.verb === 'accept'
-  return (line.groups ?? []).every((id) => groups.some((group) => group.id === id))
+  // A wider group replaces the line of a narrower one.
+  return (line.groups ?? []).every((pods) => groups.some((group) => containsEnd(endOfLabeledPods(group), pods)))
 }
 
 /** Returns a function that leaves out the access which the user has allowed. */

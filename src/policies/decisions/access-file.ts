@@ -8,7 +8,13 @@ import { compareText, escapeControlCharacters } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { AccessSet } from '#policies/access/access'
 import { type AccessLine, accessVerbs, decisionWays, type StoredAccess } from '#policies/access/access-line'
-import { parseAccessSet, printAccessEnd, printAccessSet } from '#policies/access/access-text'
+import {
+  parseAccessEnds,
+  parseAccessSet,
+  printAccessEnd,
+  printAccessEnds,
+  printAccessSet,
+} from '#policies/access/access-text'
 import { maxLineLength, printQuotedField, readFields } from './line-fields'
 
 const format = 1
@@ -62,6 +68,8 @@ function parseAccessLine(row: string, place: string): AccessLine {
     throw badRequest(`${place}: expected a date such as 2026-12-01; ${advice}`)
   if (direction !== undefined && direction !== 'ingress' && direction !== 'egress')
     throw badRequest(`${place}: expected only=ingress or only=egress; ${advice}`)
+  const groups = fields.has('groups') ? parseAccessEnds(fields.get('groups') ?? '') : []
+  if (groups === undefined) throw badRequest(`${place}: expected groups="NAMESPACE/LABELS"; ${advice}`)
   return {
     ...access,
     verb,
@@ -72,7 +80,7 @@ function parseAccessLine(row: string, place: string): AccessLine {
     title: fields.get('for'),
     waitId: fields.get('wait'),
     owner: fields.get('owner'),
-    groups: fields.get('groups')?.split(','),
+    groups,
     hasSharedLabels: fields.get('labels') === 'shared',
     reason: fields.get('reason'),
   }
@@ -107,7 +115,7 @@ function printAccessLine(line: AccessLine): string {
     direction && `only=${direction}`,
     waitId && waitId !== id && `wait=${waitId}`,
     owner && printQuotedField('owner', owner),
-    groups.length > 0 && `groups=${groups.join()}`,
+    groups.length > 0 && printQuotedField('groups', printAccessEnds(groups)),
     hasSharedLabels && 'labels=shared',
     reason && printQuotedField('reason', reason),
   ]

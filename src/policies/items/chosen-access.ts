@@ -30,7 +30,7 @@ import { distinctEnds } from '#policies/access/access-text'
 import { endsBehind, podsWithLabels, portsBehind, tunnelEndsOf } from '#policies/access/platform-access'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { idOfAccess, idOfGroup, idOfNeed } from '#policies/decisions/ids'
+import { idOfAccess, idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import {
@@ -65,7 +65,7 @@ export function linesOfNeed(view: Assessed, need: Need, rule: ChosenRule): reado
   const nameOf = (end: End, ofRange: string | null): string => (end.owner === undefined && ofRange) || end.title
   const title = `${nameOf(need.source, client)} → ${nameOf(need.target, server)}${ports}`
   const named = sides.flatMap((side) => (rule.groups[side] && statedGroupOf(view.inventory, need[side].owner)) ?? [])
-  const groups = [...new Set(named.map(idOfGroup))]
+  const groups = named.map(endOfLabeledPods)
   return accessOfNeed(view, need, rule).map((access) => ({ ...access, verb: 'allow', id, title, by: 'id', groups }))
 }
 

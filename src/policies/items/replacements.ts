@@ -4,6 +4,7 @@ import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { Instant } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { parseInput } from '#policies/assessment/workspace'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { DecidedConnection, Decisions } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
@@ -43,7 +44,7 @@ export function idOfReplacement({ former, successor }: Replacement): string {
  * The members of a group, such as tenants, come and go without replacing each other.
  */
 export function possibleReplacements(assessment: ClusterAssessment): readonly Replacement[] {
-  const { inventory, context, judged, later = [] } = assessment
+  const { inventory, judged } = assessment
   const owners = [...inventory.byKey.values()].filter(
     (owner) =>
       judged.has(owner.namespace) &&
@@ -52,15 +53,9 @@ export function possibleReplacements(assessment: ClusterAssessment): readonly Re
       !owner.isHostNetwork &&
       groupOf(inventory, owner) === undefined,
   )
-  const isInFiles = (owner: PodOwner): boolean => later.some(({ workloads }) => workloads.has(printOwner(owner)))
-  const coming = owners.filter(
-    (owner) => !owner.isRecorded && isInFiles(owner) && !context.cluster.workloads.has(printOwner(owner)),
-  )
-  const kept = new Set(
-    [...assessment.workspace.values()]
-      .flatMap(({ rendering }) => (coming.length === 0 ? [] : workloadsOf(rendering?.deployed)))
-      .map(printOwner),
-  )
+  const deployed = new Set([...assessment.workspace].map(([name, input]) => parseInput(name, input).deployed))
+  const kept = new Set([...deployed].flatMap(workloadsOf).map(printOwner))
+  const coming = owners.filter((owner) => !owner.isRecorded && kept.has(printOwner(owner)))
   return owners.flatMap((former) => {
     const isNear = (other: PodOwner): boolean =>
       other !== former &&

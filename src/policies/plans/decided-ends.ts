@@ -26,7 +26,7 @@ export function linesOfOpenDecisions(view: Assessed, stored: readonly AccessLine
     ({ id }: { readonly id: string }): boolean =>
       !known.has(`${verb} ${id}`)
   if (!denials.some(isMissing('deny')) && !waits.some(isMissing('wait'))) return []
-  return view.needs.flatMap((need) => {
+  const ofRecorded = view.needs.flatMap((need) => {
     // A denial of all public clients has no single address.
     const denying = denialsOf(view, need)
       .filter(({ source }) => source === need.source.title)
@@ -49,6 +49,14 @@ export function linesOfOpenDecisions(view: Assessed, stored: readonly AccessLine
       ...(wait && isMissing('wait')(wait) ? linesOfWaitingNeed(view, need, wait) : []),
     ]
   })
+  // A wait that was blocked without its flows has the ends of its denial.
+  const silent = denials.filter(isMissing('deny')).filter(({ id }) => !ofRecorded.some((line) => line.id === id))
+  const ofWaits = silent.flatMap(({ id }) =>
+    stored
+      .filter(({ verb, id: own, waitId = own }) => verb === 'wait' && waitId === id)
+      .map((line): AccessLine => ({ ...line, verb: 'deny', id, reason: byId.get(id)?.reason })),
+  )
+  return [...ofRecorded, ...ofWaits]
 }
 
 /** Returns what was allowed for a need, as the lines of its wait. */

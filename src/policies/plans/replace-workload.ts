@@ -1,6 +1,7 @@
 /** Gives a renamed or moved workload the access, the denials, the waits and the patterns of the one that it replaces. */
 
 import { badRequest } from '#diagnosis/context/query-error'
+import { namespacesOfLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { type DecidedConnection, titleOfDecision } from '#policies/decisions/decisions'
@@ -9,6 +10,7 @@ import { idOfNeed, itemId } from '#policies/decisions/ids'
 import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
 import { inheritedItems } from '#policies/items/codes/workload-replaced'
+import { inheritedLinesOf } from '#policies/items/inherited-lines'
 import { unseenIdOf, unseenOf } from '#policies/items/listing'
 import {
   counterpartOf,
@@ -25,9 +27,10 @@ import { printOwner } from '#policies/record/pod-owners'
 import { allowItems } from './apply-decisions'
 import type { Choices } from './choose-items'
 import { linesOfPattern, writeStoredPatterns } from './decide-patterns'
-import { type DecisionLine, type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
+import { type DecisionLine, type Edited, editDecisions, joinPaths, removeDecisions, withChosen } from './edit-workspace'
 import type { Listing } from './find-item'
 import { rejectBrokenGuarantees } from './keep-guarantees'
+import { writeLines } from './write-lines'
 
 type ReplacingSetting = Choices & { readonly assess: Assessor }
 
@@ -79,15 +82,25 @@ export function decideReplacement(
   const renamed = assess(stored.workspace, judged)
   const stated = writeStoredPatterns(renamed, [...judged], assess)
   const between = assess(stated.workspace, judged)
-  const written = allowItems(
+  const lines = inheritedLinesOf(between, replacement).map(({ line }) => line)
+  const recorded = allowItems(
     between,
     inheritedItems(between, replacement).map((item) => ({ ...item, reason: answer.reason })),
     assess,
   )
+  const waits = lines.filter(({ verb }) => verb === 'wait')
+  const waiting = withChosen(recorded.workspace, (name) =>
+    waits.filter((line) => recorded.paths.has(name) && namespacesOfLine(line).includes(name)),
+  )
+  const writtenIds = new Set(assess(recorded.workspace, judged).decisions.access.lines.map((line) => line.id))
+  const written = writeLines(
+    assess(waiting, judged),
+    lines.filter((line) => !writtenIds.has(line.id)),
+  )
   rejectBrokenGuarantees(renamed, assess(written.workspace, judged))
   return {
     workspace: written.workspace,
-    paths: joinPaths(removed.paths, stored.paths, stated.paths, written.paths),
+    paths: joinPaths(removed.paths, stored.paths, stated.paths, recorded.paths, written.paths),
     rest,
   }
 }

@@ -113,7 +113,7 @@ function olderLines(
       const wait = linesOfWait(decisions, line.id)[0]
       return {
         ...line,
-        groups: groups.map(({ id }) => id),
+        groups: groups.map(endOfLabeledPods),
         ...(wait && { verb: wait.verb, hasSharedLabels: wait.hasSharedLabels }),
       }
     })

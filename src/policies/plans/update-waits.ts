@@ -1,9 +1,8 @@
 /** `--ask` allows an item and stores a dated line for it. Any other decision about it ends that wait. */
 
-import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import { printDay } from '#flows/instant'
-import type { AccessLine } from '#policies/access/access-line'
+import { type AccessLine, namespacesOfLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { decisionFilesOf, parseAccessOf, type Workspace } from '#policies/assessment/workspace'
@@ -15,6 +14,7 @@ import { idOfNeed, itemId } from '#policies/decisions/ids'
 import { linesOfWait } from '#policies/decisions/stored-ends'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
+import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
@@ -63,9 +63,17 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
     ...confirmationLines(before, choices),
     ...denialLines(before, choices),
   ])
-  const answers = groupBy(answeredItems(before, choices, 'allow'), ({ namespace }) => namespace)
+  const answers = answeredItems(before, choices, 'allow')
+  // With --owner, the files of the server can be another team's.
+  const isStoredIn = (namespace: string, item: ListedItem): boolean =>
+    namespace === item.namespace ||
+    (after.owner === undefined &&
+      isHeld(after, namespace) &&
+      linesOfWait(before.assessment.decisions, item.id).flatMap(namespacesOfLine).includes(namespace))
   const answersIn = (namespace: string): readonly AccessLine[] =>
-    (answers.get(namespace) ?? []).flatMap((item) => answerLines(before.assessment, item, reasons.get(item.id)))
+    answers
+      .filter((item) => isStoredIn(namespace, item))
+      .flatMap((item) => answerLines(before.assessment, item, reasons.get(item.id)))
   return {
     workspace: withChosen(withoutAnswers(added.workspace, choices.ask ?? []), answersIn),
     paths: joinPaths(ended.paths, added.paths),
@@ -164,7 +172,11 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
   const needs = ids.flatMap((id) => answeredNeeds(before, id)).filter((need) => waitOf(after, need) !== undefined)
   const hasLostRules = (id: string): boolean => {
     const lines = linesOfWait(before.assessment.decisions, id)
-    return hasServingRule(before.assessment.workspace, lines) && !hasServingRule(workspace, lines)
+    return (
+      hasServingRule(before.assessment.workspace, lines) &&
+      !hasServingRule(workspace, lines) &&
+      !waitingItems(after).some((item) => item.id === id)
+    )
   }
   const answered = [
     ...decisions.waits.filter(({ id }) => ids.includes(id) || hasLostRules(id)),

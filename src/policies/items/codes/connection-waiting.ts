@@ -52,13 +52,10 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
     )
     if (namespace === undefined) return []
     const view = viewOf(assessment, namespace)
-    if (!recorded.has(id) || assessment.isUnrecorded) {
-      const hasEnded =
-        decisions.byId.get(id)?.verb === 'deny' || (stored.length > 0 && !hasServingRule(assessment.workspace, stored))
-      if (hasEnded) return []
-      // Without a record, only the stored access shows what else needs the same rules.
-      if (assessment.isUnrecorded) return waitingItem(view, lines, [])
-    }
+    const hasEnded = (): boolean =>
+      decisions.byId.get(id)?.verb === 'deny' || (stored.length > 0 && !hasServingRule(assessment.workspace, stored))
+    // Without a record, only the stored access shows what else needs the same rules.
+    if (assessment.isUnrecorded) return hasEnded() ? [] : waitingItem(view, lines, [])
     // Its rule stays after its flows have left the record.
     const known = recorded.get(id) ?? []
     const silent = lines.filter((line) => !known.some((need) => waitOf(assessment, need) === line))
@@ -67,7 +64,8 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
       ...silent.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id }))),
     ]
     const working = needs.filter((need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need))
-    return needs.length > 0 && working.length === 0 ? [] : waitingItem(view, lines, withWholeRanges(view, working))
+    const isOver = needs.length > 0 ? working.length === 0 : hasEnded()
+    return isOver ? [] : waitingItem(view, lines, withWholeRanges(view, working))
   })
 }
 

@@ -77,3 +77,19 @@ test('a change that renames a workload lists all that it loses, with the id that
   expect((await review('--allow', replacements[0].id)).err).toBe('')
   expect((await review('--base', './base')).codes).toEqual([])
 })
+
+test('the successor also gets the calls that have left the record, and a wait stays a wait', async () => {
+  const { record, review, evaluate, read, item } = await afterRename('shop/sales')
+  const kept = calls.filter(([, , port]) => port !== 8200 && port !== 25)
+  record({
+    workloads: [...others, 'shop/sales'],
+    ended: ['shop/api'],
+    calls: [...kept, ['shop/sales', 'shop/db', 5432, [8, 9]]],
+  })
+  expect((await review('--allow', item.id)).err).toBe('')
+  expect(await evaluate('shop/deploy/sales', '10.30.0.5:8200')).toBe(0)
+  expect(await evaluate('shop/deploy/sales', 'shop/deploy/mail:25')).toBe(0)
+  expect(read('policies/shop/portolan-access.txt').match(/^\w+(?= \w+ shop.app=sales -> shop.app=mail)/gm)).toEqual([
+    'wait',
+  ])
+})

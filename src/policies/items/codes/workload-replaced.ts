@@ -1,5 +1,6 @@
 /** `workload-replaced`: a new workload may be an old one under another name, or in another namespace. Only the user knows. */
 
+import { printAccessSet } from '#policies/access/access-text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
@@ -11,6 +12,7 @@ import { choice } from '#policies/items/choices'
 import { distinctValues } from '#policies/items/facts'
 import { chosenWidening, viewOfNeed } from '#policies/items/group-access'
 import { alone } from '#policies/items/group-needs'
+import { inheritedLinesOf } from '#policies/items/inherited-lines'
 import type { AnySituation, Item, ListedItem } from '#policies/items/item'
 import { canBeAllowed, unseenIdOf } from '#policies/items/listing'
 import { admittedBy } from '#policies/items/offer'
@@ -109,6 +111,9 @@ function replacementItem(
   const allowed = allowedNeedsOfFormer(assessment, former).filter(
     (need) => !isPrediction(need) && waitOf(assessment, need) === undefined,
   )
+  const stored = inheritedLinesOf(assessment, replacement).flatMap(({ former: line }) =>
+    line.verb === 'allow' ? (line.title ?? printAccessSet(line)) : [],
+  )
   const textsOf = (wanted: StatedPattern['verb']): readonly string[] =>
     patterns.flatMap(({ verb, text }) => (verb === wanted ? text : []))
   const kind = itemKinds.find((one) => covered.some((item) => item.kind === one)) ?? 'fragile'
@@ -127,7 +132,7 @@ function replacementItem(
       kind: 'workload-replaced',
       former: printOwner(former),
       successor: printOwner(successor),
-      allowed: [...allowed.map(needTitle), ...textsOf('allow')],
+      allowed: [...new Set([...allowed.map(needTitle), ...stored]), ...textsOf('allow')],
       denied: [...new Set(denials.map((subject) => titleOfDecision({ subject })))],
       waiting: waits.map(titleOfDecision),
       guarantees: textsOf('deny'),
