@@ -293,10 +293,12 @@ describeLab('a shop under the enforcer of the lab', () => {
     await expectAlarm('ForbiddenConnection', node, { connection: intrusion, node })
   })
 
-  test('the review still fails after the node has recovered', async () => {
+  test('the review still fails after the node has recovered, until the breach is accepted', async () => {
     await shop.enforcer.failOpen()
     expect(await nextIntruderResult()).toBe('failed')
     const { status, items } = await review()
     expect([status, items.map(({ code }) => code)]).toEqual(['unknown', ['record-contradicts']])
+    await review('--allow', items[0].id)
+    expect((await review()).items.map(({ code }) => code)).not.toContain('record-contradicts')
   })
 })
