@@ -4,7 +4,7 @@ import { joinWithLimit } from '#base/text'
 import type { KnownWorkload } from '#flows/directory'
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { Item } from '#policies/items/item'
-import { counterpartOf, idOfReplacement, needsOfOwner } from '#policies/items/replacements'
+import { counterpartOf, idOfReplacement, needsOfOwner, possibleReplacements } from '#policies/items/replacements'
 import { successorsOf } from '#policies/needs/lifetime'
 import { hasOnlyFailed, isPrediction, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -54,6 +54,8 @@ export function replacedClientItems(change: Change, namespace: string): readonly
             !successors.some((successor) => isAdmitted(need, successor)),
         )
       if (successors.length === 0 || lost.length === 0) return []
+      // Without objects, a review has only the workloads of the record.
+      const possible = view.context.hasObjects ? possibleReplacements(after.enforced).map(idOfReplacement) : []
       return riskItem<ClientReplaced>(view, {
         kind: 'unseen',
         meaning: `replaced ${printOwner(client)}`,
@@ -63,7 +65,7 @@ export function replacedClientItems(change: Change, namespace: string): readonly
           kind: 'client-replaced',
           lost: lost.map(needTitle),
           replacements: successors
-            .filter(({ isScheduled }) => isScheduled === former.isScheduled)
+            .filter((successor) => possible.includes(idOfReplacement({ former, successor })))
             .map((successor) => ({ id: idOfReplacement({ former, successor }), successor: printOwner(successor) })),
         },
       })
