@@ -298,7 +298,7 @@ describeLab('a shop under the enforcer of the lab', () => {
     expect(await nextIntruderResult()).toBe('failed')
     const { status, items } = await review()
     expect([status, items.map(({ code }) => code)]).toEqual(['unknown', ['record-contradicts']])
-    await review('--allow', items[0].id)
+    await review(`--allow ${items[0].id}`)
     expect((await review()).items.map(({ code }) => code)).not.toContain('record-contradicts')
   })
 })
