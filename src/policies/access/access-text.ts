@@ -78,8 +78,9 @@ function printPort(port: AccessPort): string {
 
 /** Reads the text of `printAccessSet`. It returns undefined if any part has a mistake. */
 export function parseAccessSet(text: string): AccessSet | undefined {
-  const [, ofClients = '', ofServers = '', ofPorts = ''] =
-    /^(.+?) -> (.+) on (\S+)$/.exec(text.trim().replaceAll(/\s+/g, ' ')) ?? []
+  const [ends = '', ofPorts = '', ...afterPorts] = text.trim().replaceAll(/\s+/g, ' ').split(' on ')
+  const [ofClients = '', ofServers = '', ...afterServers] = ends.split(' -> ')
+  if (afterPorts.length + afterServers.length > 0) return undefined
   const clients = parseAccessEnds(ofClients)
   const servers = parseAccessEnds(ofServers)
   const ports = parseAll(ofPorts.split(','), parseAccessPort)
@@ -134,4 +135,13 @@ function parseAccessPort(text: string): AccessPort | undefined {
   const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(port) ?? []
   const [from, to] = [Number(first), Number(last)]
   return from <= to && to <= 65535 ? { kind: 'numbers', protocol, from, to } : undefined
+}
+
+/** Returns the part of a set whose text can be read back. A flow can have any string as a name or a protocol, which no rule has. */
+export function printablePartOf<Given extends AccessSet>(set: Given): Given | undefined {
+  const isPrintable = (end: AccessEnd): boolean =>
+    /^[!-{}~]+$/.test(printAccessEnd(end)) && parseEnd(printAccessEnd(end)) !== undefined
+  const [clients, servers] = [set.clients.filter(isPrintable), set.servers.filter(isPrintable)]
+  const ports = set.ports.filter((port) => parseAccessPort(printPort(port)) !== undefined)
+  return [clients, servers, ports].some(({ length }) => length === 0) ? undefined : { ...set, clients, servers, ports }
 }

@@ -1,6 +1,5 @@
 /** The files of each namespace that a review reads and may edit. */
 
-import { cacheRecent } from '#base/cache-recent'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
@@ -81,10 +80,8 @@ export function accessKeyOf({ path }: NamespaceInput['decisions']): string {
   return accessKeyPrefix + accessPathOf(path)
 }
 
-const parsedAccess = cacheRecent(500, (path: string) => cacheRecent(2, (text: string) => parseAccessFile(text, path)))
-
 export const parseAccessOf = memoize(({ path, access = '' }: NamespaceInput['decisions']) =>
-  parsedAccess(accessPathOf(path))(access),
+  parseAccessFile(access, accessPathOf(path)),
 )
 
 /** Returns the decisions file or the stored access for which the key of an edited file stands, or undefined for a file of policies. */

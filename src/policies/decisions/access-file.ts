@@ -14,6 +14,7 @@ import {
   printAccessEnd,
   printAccessEnds,
   printAccessSet,
+  printablePartOf,
 } from '#policies/access/access-text'
 import { maxLineLength, printQuotedField, readFields } from './line-fields'
 
@@ -93,7 +94,9 @@ function parseAccessLine(row: string, place: string): AccessLine {
 export function printAccessFile({ namespaces, lines }: StoredAccess, newline = '\n'): string {
   const rows = [
     ...namespaces.map((name) => ({ paragraph: `${name}/`, text: `namespace ${name}` })),
-    ...lines.map((line) => ({ paragraph: paragraphOf(line), text: printAccessLine(line) })),
+    ...lines
+      .flatMap((line) => printablePartOf(line) ?? [])
+      .map((line) => ({ paragraph: paragraphOf(line), text: printAccessLine(line) })),
   ]
   const paragraphs = [...groupBy(rows, ({ paragraph }) => paragraph)]
     .sort(([first], [second]) => compareText(first, second))
