@@ -10,7 +10,7 @@ import { finishReview } from './finish-review'
 import { forEachMember, groupsOf, hasMember } from './groups'
 import { isLookup, matcherOf, packetMatcherOf } from './patterns'
 import { openPullRequest } from './pull-request'
-import { type Item, isNamedBy, proposalOf } from './review-output'
+import { isNamedBy, proposalOf } from './review-output'
 import type { Step } from './scenario'
 import { refute, type Session, Violation } from './session'
 
@@ -163,12 +163,7 @@ async function removeGroup(session: Session, random: Random): Promise<void> {
   const { opened, closed } = differenceOf(session, before, after)
   const isStated = statedMatcherOf(session)
   const isStillListed = ({ id }: { id: string }): boolean => session.review.items.some((item) => item.id === id)
-  // The wait for a range of ports names only the ports that were recorded at the time.
-  const isInWaitingRange = ({ title, connections: [{ port }] }: Item): boolean =>
-    port >= 32768 && session.review.waiting.some((wait) => wait.title.startsWith(title.replace(/:.*/, ':')))
-  const unlisted = undecided
-    .filter((item) => !isStillListed(item) && !isInWaitingRange(item))
-    .flatMap(({ connections }) => connections)
+  const unlisted = undecided.filter((item) => !isStillListed(item)).flatMap(({ connections }) => connections)
   refute(
     'ungrouping-allows-undecided',
     pods,

@@ -2,13 +2,17 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import type { PortRange } from '#base/port-range'
 import { badRequest } from '#diagnosis/context/query-error'
 import { type Instant, printDay } from '#flows/instant'
+import { type AccessEnd, accessPort } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { addressesOf, isDeclared, type Need, needTitle, type Side } from '#policies/needs/need'
+import { containsEnd, containsPorts } from '#policies/access/beyond'
+import { addressesOf, type End, isDeclared, type Need, needTitle, type Side } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { type Decisions, titleOfDecision, type Wait } from './decisions'
 import { idOfAccess, idOfNeed } from './ids'
+import { endsOfOwner } from './owner-ends'
 import { type Deciding, hasTakenOver, linesOfWait, linesWithId } from './stored-ends'
 
 /** After this many days without an answer, a waiting connection fails the review. */
@@ -69,8 +73,32 @@ export function presentTimeOf({ clock, now }: { readonly clock: Instant | undefi
 }
 
 /** Returns the id of the wait whose range has a need, also if the record has lost the addresses or ports that were asked about. */
-export function waitIdOfRange(decisions: Decisions, need: Need): string | undefined {
-  const widening = need.group?.widening
-  const line = widening && linesWithId(decisions, idOfAccess(need, widening)).find(({ verb }) => verb === 'wait')
+export function waitIdOfRange({ decisions, inventory }: Deciding, need: Need): string | undefined {
+  if (decisions.waits.length === 0) return undefined
+  const { group, source, target, protocol, port } = need
+  const hasOwner = (ends: readonly AccessEnd[], { owner }: End): boolean =>
+    owner !== undefined && endsOfOwner(inventory, owner).some((own) => ends.some((end) => containsEnd(end, own)))
+  const isInside = ({ clients, servers, ports }: AccessLine): boolean =>
+    containsPorts(ports, [accessPort(protocol, port)]) &&
+    hasOwner(clients, source) &&
+    hasOwner(servers, target) &&
+    !linesWithId(decisions, idOfAccess(need, group?.widening)).some(({ verb }) => verb === 'allow')
+  const ofGroup =
+    group?.widening && linesWithId(decisions, idOfAccess(need, group.widening)).find(({ verb }) => verb === 'wait')
+  const line = ofGroup ?? (isDeclared(need) ? undefined : waitingPortRanges(decisions).find(isInside))
   return line?.waitId ?? line?.id
+}
+
+const waitingPortRanges = memoize((decisions: Decisions): readonly AccessLine[] =>
+  [...new Set(decisions.waits.map(({ id }) => id))]
+    .flatMap((id) => linesOfWait(decisions, id))
+    .filter((line) => !line.hasSharedLabels && portRangeOf([line]) !== undefined),
+)
+
+/** Returns the first range of ports that these lines have. */
+export function portRangeOf(lines: readonly AccessLine[]): PortRange | undefined {
+  return lines
+    .flatMap(({ ports }) => ports)
+    .filter((port) => port.kind === 'numbers')
+    .find(({ from, to }) => from < to)
 }

@@ -56,6 +56,7 @@ export function possibleReplacements(assessment: ClusterAssessment): readonly Re
   const deployed = new Set([...assessment.workspace].map(([name, input]) => parseInput(name, input).deployed))
   const kept = new Set([...deployed].flatMap(workloadsOf).map(printOwner))
   const coming = owners.filter((owner) => !owner.isRecorded && kept.has(printOwner(owner)))
+  const startOfOwner = memoize((owner: PodOwner) => startOf(assessment, owner))
   return owners.flatMap((former) => {
     const isNear = (other: PodOwner): boolean =>
       other !== former &&
@@ -63,10 +64,7 @@ export function possibleReplacements(assessment: ClusterAssessment): readonly Re
       (other.namespace === former.namespace || other.name === former.name)
     const candidates = isGone(assessment, former)
       ? owners.filter(
-          (other) =>
-            isNear(other) &&
-            other.running.size > 0 &&
-            startOf(assessment, other) > startOf(assessment, former) + dayMicros,
+          (other) => isNear(other) && other.running.size > 0 && startOfOwner(other) > startOfOwner(former) + dayMicros,
         )
       : coming.filter((other) => isNear(other) && !kept.has(printOwner(former)))
     return candidates.map((successor) => ({ former, successor }))

@@ -5,7 +5,7 @@ import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
 import { type AccessEnd, rangeEnds } from '#policies/access/access'
 import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
-import { beyond, containsEnd, within } from '#policies/access/beyond'
+import { compareWith, containsEnd, within } from '#policies/access/beyond'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { rulesServingIn } from '#policies/assessment/written-rules'
@@ -32,7 +32,7 @@ export function partsToBlock(
   )
   if (isStated || callsOfTwins(view, item.connections).length > 0) return { parts: [], isEnough: false }
   const all = partsOfAllowed(view, item)
-  if (hasWiderRuleAtEachEnd(view, { ...item, parts: all })) return { parts: [], isEnough: false }
+  const refused = refusedParts(view, { ...item, parts: all })
   // A range can leave out an address.
   const outside = item.connections.filter(
     ({ target }) => target.owner === undefined && (item.widening !== undefined || parseIp(target.key) === undefined),
@@ -52,7 +52,7 @@ export function partsToBlock(
       ])
       .map(keyOfPart),
   )
-  const parts = all.filter((part) => !shared.has(keyOfPart(part)) && !isLocked(view, part))
+  const parts = all.filter((part) => !shared.has(keyOfPart(part)) && !refused.includes(part) && !isLocked(view, part))
   return { parts, isEnough: parts.length > 0 && parts.length === all.length }
 }
 
@@ -123,11 +123,11 @@ function isLocked(view: Assessed, { policy }: RulePart): boolean {
   return viewOfPolicy(view, policy).parsed.locks.has(printRef(policy.source.object))
 }
 
-/** True if the gate would refuse to delete the rules of these calls at either end, because those allow more. */
-function hasWiderRuleAtEachEnd(
+/** Returns the parts that the gate would refuse to delete, because they allow more. None counts if one end can block the calls. */
+function refusedParts(
   { assessment }: Assessed,
   item: Pick<Item, 'connections' | 'widening' | 'parts'>,
-): boolean {
+): readonly RulePart[] {
   const denied = { ...item, kind: 'denied' } as const
   const addresses = isAboutExactPeers(denied)
     ? rangeEnds(item.connections.flatMap(({ source, target }) => [source.key, target.key]))
@@ -135,11 +135,14 @@ function hasWiderRuleAtEachEnd(
   // A range loses only the address.
   const lostOf = (end: AccessEnd): AccessEnd =>
     (end.kind === 'range' && addresses.find((one) => containsEnd(end, one))) || end
-  const lost = accessOfParts(assessment.workspace, item.parts).map((one) => ({
-    ...one,
-    client: lostOf(one.client),
-    server: lostOf(one.server),
-  }))
-  const wider = beyond(lost, accessWithdrawnBy(assessment, denied))
-  return item.parts.every(({ policy }) => wider.some(({ direction }) => direction === policy.direction))
+  const beyondWithdrawn = compareWith(accessWithdrawnBy(assessment, denied))
+  const wider = item.parts.filter((part) => {
+    const lost = accessOfParts(assessment.workspace, [part]).map((one) => ({
+      ...one,
+      client: lostOf(one.client),
+      server: lostOf(one.server),
+    }))
+    return beyondWithdrawn(lost).length > 0
+  })
+  return item.parts.every(({ policy }) => wider.some((part) => part.policy.direction === policy.direction)) ? wider : []
 }

@@ -3,19 +3,25 @@
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import type { AccessEnd } from '#policies/access/access'
+import { allowedBy } from '#policies/access/access-line'
 import { accessOf } from '#policies/access/access-of'
+import { containsEnd } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
 import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { cutsOfPattern } from '#policies/assessment/stated-cuts'
 import { policiesInFiles } from '#policies/assessment/workspace'
+import { beyondStored, rulesWrittenFor } from '#policies/assessment/written-rules'
 import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/decisions/decisions-text'
 import { idOfGroup } from '#policies/decisions/ids'
+import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { rulesOfAllowed } from '#policies/items/allowed-parts'
 import { allNeedsOfGroup, chosenWidening, needsOfGroup, viewOfNeed } from '#policies/items/group-access'
 import type { ListedItem, RulePart } from '#policies/items/item'
+import { partsOfAccess } from '#policies/items/part-access'
 import { beyondFiles } from '#policies/items/rule-ends'
 import { narrowestOf } from '#policies/items/rule-parts'
 import { isWantedForGroup, wasAllowed } from '#policies/items/was-allowed'
@@ -78,7 +84,12 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
     ].map(({ key }) => key),
   )
   const widenings = new Map([...passing].filter(([key]) => wanted.has(key)))
-  const replacing = replaceRules(grouped, { passing, allowed: widenings }, coveredPatterns(grouped, stated), assess)
+  const replacing = replaceRules(
+    grouped,
+    { passing, allowed: widenings, removed },
+    coveredPatterns(grouped, stated),
+    assess,
+  )
   // A rule that also serves something else stays beside that of the group.
   const isSafe =
     removed.length + forbidden.length > 0 ||
@@ -146,7 +157,7 @@ function wideningsOfPassing(assessment: ClusterAssessment, needs: readonly Need[
 /** Removes these patterns and Portolan's rules for the `passing` needs, and writes the `allowed` ones again. A pattern that says more returns. */
 function replaceRules(
   before: ClusterAssessment,
-  { passing, allowed }: Readonly<Record<'passing' | 'allowed', Allowed>>,
+  { passing, allowed, removed }: Readonly<Record<'passing' | 'allowed', Allowed>> & Pick<ChosenGroups, 'removed'>,
   patterns: readonly StatedPattern[],
   assess: Assessor,
 ): Edited {
@@ -157,7 +168,10 @@ function replaceRules(
     if (step !== undefined) edited = { workspace: step.workspace, paths: joinPaths(edited.paths, step.paths) }
   }
   for (const stated of patterns) take(withdrawPattern(current(), stated, assess))
-  const parts = groupBy(writtenParts(current(), passing), ({ policy }) => policy.source.object.namespace ?? '')
+  const parts = groupBy(
+    [...writtenParts(current(), passing), ...partsOfFormerGroups(current(), removed)],
+    ({ policy }) => policy.source.object.namespace ?? '',
+  )
   take(
     editPolicies(current(), parts.keys(), (view, edits) => removeParts(view, parts.get(view.namespace) ?? [], edits)),
   )
@@ -201,6 +215,21 @@ function writtenParts(assessment: ClusterAssessment, allowed: Allowed): readonly
       ).filter(
         ({ policy, path, bystanders = [] }) => bystanders.length === 0 && !kept.get(policy)?.some(isOfPart(path)),
       )
+    })
+}
+
+/** Returns the rules that only the stored access of these groups has, whatever passes through them today. */
+function partsOfFormerGroups(assessment: ClusterAssessment, removed: readonly LabeledPods[]): readonly RulePart[] {
+  const { decisions, workspace } = assessment
+  const isRemoved = (pods: AccessEnd): boolean => removed.some((group) => containsEnd(endOfLabeledPods(group), pods))
+  const access = allowedBy(decisions.access.lines.filter(({ groups = [] }) => groups.some(isRemoved)))
+  if (access.length === 0) return []
+  return [...workspace.keys()]
+    .filter((name) => isHeld(assessment, name))
+    .flatMap((name) => {
+      const view = viewOf(assessment, name)
+      const unneeded = beyondStored(decisions)(rulesWrittenFor(workspace, name, access))
+      return partsOfAccess(view, unneeded).filter(({ policy }) => isWrittenByPortolan(view, policy))
     })
 }
 

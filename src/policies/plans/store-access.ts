@@ -84,7 +84,7 @@ function updateAccess(write: Write, old: StoredAccess, decided: readonly string[
   ]
   // What remains of a decided rule keeps a line. A rule that a person has added gets none, so that the review lists it.
   const known = [
-    ...allowedBy([...earlier.filter((line) => isStillDecided(given.decisions, line)), ...chosen, ...ofPlatform]),
+    ...allowedBy([...earlier.filter((line) => isStillDecided(after.decisions, line)), ...chosen, ...ofPlatform]),
     ...adopted.flatMap((name) => accessOfOwnPolicies(given.workspace, name)),
   ]
   const unlisted = beyond(

@@ -175,7 +175,7 @@ function endWaits(before: Listing, after: ClusterAssessment, choices: Choices): 
     return (
       hasServingRule(before.assessment.workspace, lines) &&
       !hasServingRule(workspace, lines) &&
-      !waitingItems(after).some((item) => item.id === id)
+      !waitingItems(after).some((item) => item.id === id && item.connections.length > 0)
     )
   }
   const answered = [

@@ -50,7 +50,7 @@ export function undecidedItems(view: Assessed): readonly Item<ConnectionUndecide
       isDeniedByUser(view, need) ||
       decisions.acceptances.has(idOfWideAcceptance(need)) ||
       waitOf(view, need) ||
-      waitIdOfRange(decisions, need)
+      waitIdOfRange(view, need)
     if (!isListedHere || isDecided || view.verdictOf(need).kind !== 'allowed') return []
     if (wasUsual) return bulkItem(namespace, need)
     const admitting = wideRulesAdmitting(view, need)

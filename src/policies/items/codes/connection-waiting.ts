@@ -1,6 +1,7 @@
 /** `connection-waiting`: the user has asked the owner about a connection, which keeps its rule meanwhile. */
 
 import { groupBy } from '#base/group-by'
+import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
 import { namespacesOfLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -9,7 +10,14 @@ import { hasServingRule } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
 import { linesOfWait } from '#policies/decisions/stored-ends'
-import { presentTimeOf, rejectFutureWaits, waitDays, waitIdOfRange, waitOf } from '#policies/decisions/waits'
+import {
+  portRangeOf,
+  presentTimeOf,
+  rejectFutureWaits,
+  waitDays,
+  waitIdOfRange,
+  waitOf,
+} from '#policies/decisions/waits'
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
 import { isGone } from '#policies/needs/lifetime'
 import { type Need, needTitle, ownersOf } from '#policies/needs/need'
@@ -43,7 +51,7 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
   rejectFutureWaits(decisions, assessment.clock)
   const recorded = groupBy(
     clusterNeeds.all.values(),
-    (need) => waitOf(assessment, need)?.id ?? waitIdOfRange(decisions, need),
+    (need) => waitOf(assessment, need)?.id ?? waitIdOfRange(assessment, need),
   )
   return [...groupBy(decisions.waits, ({ id }) => id)].flatMap(([id, lines]) => {
     const stored = linesOfWait(decisions, id)
@@ -105,7 +113,9 @@ function waitingItem(
   const since = Math.min(...lines.map((line) => line.since))
   const due = since + waitDays * dayMicros
   const daysLeft = Math.ceil((due - presentTimeOf(view)) / dayMicros)
-  const widening = connections[0]?.group?.widening
+  const ports = portRangeOf(linesOfWait(view.decisions, first.id))
+  const widening =
+    connections[0]?.group?.widening ?? (ports && { text: `the ports ${printPortRange(ports, '-')}`, ports })
   const { parts, isEnough } =
     connections.length === 0 ? storedPartsToBlock(view, first.id) : partsToBlock(view, { connections, widening })
   const denial = isEnough

@@ -1,5 +1,6 @@
 /** `workload-replaced`: a new workload may be an old one under another name, or in another namespace. Only the user knows. */
 
+import { groupBy } from '#base/group-by'
 import { printAccessSet } from '#policies/access/access-text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -55,8 +56,12 @@ export function joinReplacements<Situation extends AnySituation>(
   const likely = possibleReplacements(assessment).filter(
     (one) => isGone(assessment, one.former) && isAlike(assessment, one),
   )
-  const isUnique = (one: Replacement): boolean =>
-    likely.every((other) => other === one || (other.former !== one.former && other.successor !== one.successor))
+  const pairsOf = groupBy(
+    likely.flatMap(({ former, successor }) => [former, successor]),
+    (owner) => owner,
+  )
+  const isUnique = ({ former, successor }: Replacement): boolean =>
+    [former, successor].every((owner) => pairsOf.get(owner)?.length === 1)
   const joined = new Set<Item>()
   const replacements = likely
     .filter((one) => isUnique(one) && !assessment.decisions.byId.has(idOfReplacement(one)))
