@@ -141,7 +141,8 @@ for (const hooks of ['tcx', 'clsact'] as const)
       expect(world.logged.join()).toMatch(
         /is no longer a bpffs, and the datapath pins are lost.*the agent is exiting, which detaches its TCX programs: their interfaces are unprotected/,
       )
-      expect(verdicts().ingress).toBe(hooks === 'tcx')
+      // The kernel releases the pins of a lazily unmounted bpffs in the background, and their links only after that.
+      await expect.poll(() => verdicts().ingress).toBe(hooks === 'tcx')
       mount()
       node.unlink(device)
       node.reopen()
