@@ -19,13 +19,15 @@ import type { Closure } from './find-passages'
 export function closureOfPairs(
   policyIndex: PolicyIndex,
   pairs: readonly EndpointPair[],
-): Pick<Closure, 'closedAt' | 'hasClientProxy'> {
+): Pick<Closure, 'closedAt' | 'nearbyChangeAt' | 'hasClientProxy'> {
   const { cluster } = policyIndex
   const selecting = pairs.flatMap(({ source, target }) => [
     ...policiesSelecting(policyIndex, 'egress', source.of).policies,
     ...policiesSelecting(policyIndex, 'ingress', target.of).policies,
   ])
+  const namespaces = new Set(pairs.flatMap(({ source, target }) => [source.of.namespace, target.of.namespace]))
   return {
+    nearbyChangeAt: Math.max(0, ...[...namespaces].map((name) => lastChangesOf(cluster).get(name ?? '') ?? 0)),
     closedAt: selecting.reduce(
       (time, { source }) => Math.max(time, changeTimesOf(cluster).get(printRef(source.object)) ?? 0),
       0,
@@ -48,4 +50,13 @@ const changeTimesOf = memoize((cluster: Cluster): ReadonlyMap<string, Instant> =
     return [printRef({ ...refOf(meta), kind }), parseInstant(written ?? meta.creationTimestamp ?? '') ?? 0] as const
   })
   return new Map(times)
+})
+
+const lastChangesOf = memoize((cluster: Cluster): ReadonlyMap<string, Instant> => {
+  const byNamespace = new Map<string, Instant>()
+  for (const { meta, kind } of judgedPoliciesOf(cluster)) {
+    const time = changeTimesOf(cluster).get(printRef({ ...refOf(meta), kind })) ?? 0
+    byNamespace.set(meta.namespace, Math.max(time, byNamespace.get(meta.namespace) ?? 0))
+  }
+  return byNamespace
 })

@@ -26,6 +26,8 @@ export type Passage = PodTraffic & {
 export type Closure = {
   /** The last known change of the policies that deny the connection, or zero. */
   readonly closedAt: Instant
+  /** The last write of any policy in its namespaces. That policy can have selected these pods until then. */
+  readonly nearbyChangeAt?: Instant
   /** Since when a broker has watched those policies stay the same. */
   readonly steadySince?: Instant | undefined
   /** The start of the record. Only a silence after it shows anything. */
@@ -128,8 +130,10 @@ function openingOf(success: PodTraffic, all: readonly PodTraffic[], closedAt: In
 function findOngoing(
   successes: readonly PodTraffic[],
   failures: readonly PodTraffic[],
-  { closedAt, now }: Closure,
+  closure: Closure,
 ): readonly PodTraffic[] {
+  const { now, nearbyChangeAt = 0 } = closure
+  const closedAt = Math.max(closure.closedAt, nearbyChangeAt)
   const failuresByPod = groupBy(failures, ({ client }) => client)
   const startOf = ({ client, firstSeen }: PodTraffic): Instant =>
     Math.max(firstSeen, closedAt, ...(failuresByPod.get(client) ?? []).map(({ lastSeen }) => lastSeen))

@@ -47,7 +47,11 @@ export function findNeedPassages(
     const uses = deniedUsesOf(today, need)
     if (uses.length === 0) return []
     const namespaces = ['', ...namespacesOf(need)]
-    const { closedAt, hasClientProxy } = closureOfPairs(
+    const {
+      closedAt,
+      nearbyChangeAt = 0,
+      hasClientProxy,
+    } = closureOfPairs(
       today.policyIndex,
       uses.map(({ pair }) => pair),
     )
@@ -56,6 +60,7 @@ export function findNeedPassages(
     const traffic = [...new Set(uses.map(({ fact }) => (fact && record.denied.get(fact)) ?? []))].flat()
     const passages = findPassages(traffic, {
       closedAt: Math.max(closedAt, ...trialEnds),
+      nearbyChangeAt,
       steadySince: steadySince && Math.max(...namespaces.map((name) => steadySince.get(name) ?? 0)),
       forbiddenBy: past.forbiddenBy(need),
       recordedSince: Math.min(...namespacesOf(need).map((name) => recordOf(name).period?.from ?? now)),
