@@ -144,7 +144,11 @@ describeLab('a Flux repository', () => {
     const [{ id }] = (await review(directory, ...applied, ...newClient)).items
     expect(await review(directory, ...applied, ...newClient, '--allow', id)).toMatchObject({
       status: 'ready',
-      written: ['flux/apps/desk/db/app/policy.yaml', 'flux/apps/desk/portolan-decisions.txt'],
+      written: [
+        'flux/apps/desk/db/app/policy.yaml',
+        'flux/apps/desk/portolan-access.txt',
+        'flux/apps/desk/portolan-decisions.txt',
+      ],
     })
   })
 

@@ -1,5 +1,6 @@
 /** Reads the copies of the decisions that the applied default denies carry. A copy speaks only for its own namespace. */
 
+import { utf8ToBytes } from '@noble/hashes/utils.js'
 import { printRef } from '#base/finding'
 import { matchesGlob } from '#base/glob'
 import { groupBy } from '#base/group-by'
@@ -33,7 +34,7 @@ export type DecisionsCopy = {
 export const maxCopyBytes = 100_000
 
 export function isTooLargeForCopy(text: string): boolean {
-  return new TextEncoder().encode(text).length > maxCopyBytes
+  return utf8ToBytes(text).length > maxCopyBytes
 }
 
 /** The copies by namespace. */

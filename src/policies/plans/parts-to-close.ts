@@ -5,7 +5,7 @@ import { addressBitsOf, containsIp, hostPrefix, type Prefix } from '#base/prefix
 import type { Item, RulePart } from '#policies/items/item'
 import { addressRangeOf } from '#policies/items/rule-parts'
 import { isAboutExactPeers } from '#policies/items/withdrawn-access'
-import { type End } from '#policies/needs/need'
+import type { End } from '#policies/needs/need'
 
 /** With `except`, the part stays, and loses only these addresses. */
 export type ClosedPart = RulePart & { readonly except?: readonly Prefix[] }

@@ -19,9 +19,9 @@ export function BlockList({ blocks }: { readonly blocks: readonly Block[] }): Re
           <dd>
             {block.kind === 'field' ? (
               <>
-<Lines lines={block.lines} limit={maxLines} />
-{block.code && <pre>{block.code.join('\n')}</pre>}
-</>
+                <Lines lines={block.lines} limit={maxLines} />
+                {block.code && <pre>{block.code.join('\n')}</pre>}
+              </>
             ) : (
               <>
                 {block.intro}
