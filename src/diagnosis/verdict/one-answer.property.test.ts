@@ -243,41 +243,37 @@ function answersOf(objects, { url, error }) {
 const numRuns = 250 * Number(process.env.PORTOLAN_FUZZ_FACTOR ?? 1)
 const seed = Number(process.env.PORTOLAN_SEED ?? 1)
 
-test(
-  `no two front ends contradict each other, and an unrelated object changes no verdict (seed ${seed})`,
-  () => {
-    const seen = new Set<string>()
-    fc.assert(
-      fc.property(shapes, unrelated, (shape, added) => {
-        const { status, ...answers } = answersOf(objectsOf(shape), shape)
-        for (const one of [answers.call, answers.entry, answers.replica, answers.outside]) {
-          const statuses = Object.values(one)
-          expect(statuses.includes('ok') && statuses.includes('failed'), JSON.stringify(one)).toBe(false)
-          expect(one.page).toBe(one.explain)
-          if (one.map === 'failed') expect([status, one.explain]).toEqual(['failed', 'failed'])
-          seen.add(one.explain)
-        }
-        for (const [line, asked] of [
-          [answers.lines[0], answers.call],
-          [answers.lines[1], answers.entry],
-        ]) {
-          expect(['failed', 'unknown']).toContain(line.status)
-          if (asked.explain === 'ok') expect(['check.observed-failure', 'coverage.gap']).toContain(line.code)
-          if (shape.error.startsWith('x509')) expect(line.role).toBe('hop')
-          if (shape.error === 'no such host') expect(['name', 'pods']).toContain(line.stage)
-        }
-        // Where top blames a policy for a recorded timeout, explain fails too.
-        expect([undefined, 'failed']).toContain(answers.timeout)
-        const isBroken = answers.call.map === 'failed'
-        if (isBroken) expect(answers.workload).toBe('failed')
-        if (isBroken && shape.url.startsWith('http://api')) expect(answers.service).toBe('failed')
-        const { status: _status, ...after } = answersOf([...objectsOf(shape), added], shape)
-        // One more pod changes the assumed nodes of the others, and with them the way of a packet from outside.
-        expect({ ...after, outside: { ...after.outside, path: answers.outside.path } }).toEqual(answers)
-      }),
-      { numRuns, seed, includeErrorInReport: true },
-    )
-    expect([...seen]).toEqual(expect.arrayContaining(['ok', 'warning', 'failed']))
-  },
-  numRuns * 2000,
-)
+test(`no two front ends contradict each other, and an unrelated object changes no verdict (seed ${seed})`, () => {
+  const seen = new Set<string>()
+  fc.assert(
+    fc.property(shapes, unrelated, (shape, added) => {
+      const { status, ...answers } = answersOf(objectsOf(shape), shape)
+      for (const one of [answers.call, answers.entry, answers.replica, answers.outside]) {
+        const statuses = Object.values(one)
+        expect(statuses.includes('ok') && statuses.includes('failed'), JSON.stringify(one)).toBe(false)
+        expect(one.page).toBe(one.explain)
+        if (one.map === 'failed') expect([status, one.explain]).toEqual(['failed', 'failed'])
+        seen.add(one.explain)
+      }
+      for (const [line, asked] of [
+        [answers.lines[0], answers.call],
+        [answers.lines[1], answers.entry],
+      ]) {
+        expect(['failed', 'unknown']).toContain(line.status)
+        if (asked.explain === 'ok') expect(['check.observed-failure', 'coverage.gap']).toContain(line.code)
+        if (shape.error.startsWith('x509')) expect(line.role).toBe('hop')
+        if (shape.error === 'no such host') expect(['name', 'pods']).toContain(line.stage)
+      }
+      // Where top blames a policy for a recorded timeout, explain fails too.
+      expect([undefined, 'failed']).toContain(answers.timeout)
+      const isBroken = answers.call.map === 'failed'
+      if (isBroken) expect(answers.workload).toBe('failed')
+      if (isBroken && shape.url.startsWith('http://api')) expect(answers.service).toBe('failed')
+      const { status: _status, ...after } = answersOf([...objectsOf(shape), added], shape)
+      // One more pod changes the assumed nodes of the others, and with them the way of a packet from outside.
+      expect({ ...after, outside: { ...after.outside, path: answers.outside.path } }).toEqual(answers)
+    }),
+    { numRuns, seed, includeErrorInReport: true },
+  )
+  expect([...seen]).toEqual(expect.arrayContaining(['ok', 'warning', 'failed']))
+})
