@@ -30,58 +30,54 @@ function randomEnd(random: Random): SketchedEnd {
   return { text, has: (end) => end.kind === 'pod' && `${end.pod.namespace}/${end.pod.labels.app}` === text }
 }
 
-test(
-  '--allow opens exactly its pattern, and --remove restores the access',
-  async () => {
-    for (let seed = seedOfRun(); seed < seedOfRun() + 8 * fuzzFactor; seed++) {
-      const random = randomOf(seed)
-      const calls = workloads.flatMap((client) =>
-        random
-          .some(workloads, 3)
-          .flatMap((server): Call[] => (server === client ? [] : [[client, server, random.pick([80, 443, 8080])]])),
-      )
-      const sketch: ClusterSketch = { workloads, calls }
-      const cluster = statedCluster(sketch)
-      await cluster.review('--start', 'all', '--allow', 'all')
-      const present = workloads.map((id) => {
-        const [namespace = '', name = ''] = id.split('/')
-        return { namespace, name, labels: { app: name }, ip: addressOf(sketch, id), ports: [] }
-      })
-      const ends: readonly NaiveEnd[] = [
-        ...[...present, ...randomFuturePods(random, ['x', 'y', 'z', 'later'], 6)].map(
-          (pod) => ({ kind: 'pod', pod }) as const,
-        ),
-        ...outsideIps.map((ip) => ({ kind: 'address', ip }) as const),
-      ]
-      const connections = [...connectionsAmong(ends)]
-      const access = (): readonly boolean[] => {
-        const world = worldOf(cluster.path('policies'))
-        return connections.map((one) => decideNaively(world, one) === 'allowed')
-      }
-      const original = access()
-      const drawn = [0, 1].map(() => {
-        const outside = random.pick(['client', 'server', undefined, undefined, undefined])
-        const [client, server] = ['client', 'server'].map((side) =>
-          side === outside ? randomOutsideEnd(random) : randomEnd(random),
-        )
-        return randomPattern(random, client, server)
-      })
-      const [first, second] = drawn
-      // The second pattern outlives the first, which it can overlap.
-      for (const [verb, { text }, stated] of [
-        ['allow', first, [first]],
-        ['allow', second, drawn],
-        ['remove', first, [second]],
-        ['remove', second, []],
-      ] as const) {
-        const note = `seed ${seed}: --${verb} '${text}', of ${drawn.map((one) => one.text).join(' and ')}`
-        const { code, err } = await cluster.review(`--${verb}`, text)
-        expect(code, `${note}: ${err}`).not.toBe(2)
-        const now = access()
-        const wrong = connections.find((one, at) => now[at] !== (original[at] || stated.some(({ has }) => has(one))))
-        expect(wrong, note).toBeUndefined()
-      }
+test('--allow opens exactly its pattern, and --remove restores the access', async () => {
+  for (let seed = seedOfRun(); seed < seedOfRun() + 8 * fuzzFactor; seed++) {
+    const random = randomOf(seed)
+    const calls = workloads.flatMap((client) =>
+      random
+        .some(workloads, 3)
+        .flatMap((server): Call[] => (server === client ? [] : [[client, server, random.pick([80, 443, 8080])]])),
+    )
+    const sketch: ClusterSketch = { workloads, calls }
+    const cluster = statedCluster(sketch)
+    await cluster.review('--start', 'all', '--allow', 'all')
+    const present = workloads.map((id) => {
+      const [namespace = '', name = ''] = id.split('/')
+      return { namespace, name, labels: { app: name }, ip: addressOf(sketch, id), ports: [] }
+    })
+    const ends: readonly NaiveEnd[] = [
+      ...[...present, ...randomFuturePods(random, ['x', 'y', 'z', 'later'], 6)].map(
+        (pod) => ({ kind: 'pod', pod }) as const,
+      ),
+      ...outsideIps.map((ip) => ({ kind: 'address', ip }) as const),
+    ]
+    const connections = [...connectionsAmong(ends)]
+    const access = (): readonly boolean[] => {
+      const world = worldOf(cluster.path('policies'))
+      return connections.map((one) => decideNaively(world, one) === 'allowed')
     }
-  },
-  120_000 * fuzzFactor,
-)
+    const original = access()
+    const drawn = [0, 1].map(() => {
+      const outside = random.pick(['client', 'server', undefined, undefined, undefined])
+      const [client, server] = ['client', 'server'].map((side) =>
+        side === outside ? randomOutsideEnd(random) : randomEnd(random),
+      )
+      return randomPattern(random, client, server)
+    })
+    const [first, second] = drawn
+    // The second pattern outlives the first, which it can overlap.
+    for (const [verb, { text }, stated] of [
+      ['allow', first, [first]],
+      ['allow', second, drawn],
+      ['remove', first, [second]],
+      ['remove', second, []],
+    ] as const) {
+      const note = `seed ${seed}: --${verb} '${text}', of ${drawn.map((one) => one.text).join(' and ')}`
+      const { code, err } = await cluster.review(`--${verb}`, text)
+      expect(code, `${note}: ${err}`).not.toBe(2)
+      const now = access()
+      const wrong = connections.find((one, at) => now[at] !== (original[at] || stated.some(({ has }) => has(one))))
+      expect(wrong, note).toBeUndefined()
+    }
+  }
+})

@@ -52,5 +52,4 @@ test.each(['k8s', 'cilium', 'calico'] as const)(
     }
     expect(found).toBeGreaterThan(10)
   },
-  120_000 * fuzzFactor,
 )

@@ -155,7 +155,6 @@ test.each<Variant>(['NetworkPolicy', 'admin tiers', 'Cilium', 'Calico'])(
     // Equal priorities and domain names leave some admin rules undecided.
     if (variant !== 'admin tiers') expect(counts.unknown).toBe(0)
   },
-  120_000 * fuzzFactor,
 )
 
 test('each path is as short as the reference evaluator allows, and none is missing', () => {
