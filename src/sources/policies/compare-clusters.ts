@@ -1,5 +1,6 @@
 /** Compares the clusters below a reviewed directory with each other, with their base, and with the cluster of the record. */
 
+import { accessFile } from '#policies/access/access-line'
 import { decisionsFile } from '#policies/decisions/decisions'
 import { join, relative } from '#system/paths'
 import { digestOf } from '../render-cache'
@@ -80,22 +81,28 @@ export function hasRivalAmong(cluster: RepositoryCluster, clusters: readonly Rep
 
 /** Hashes what a cluster deploys and decides. The result is the same in every checkout. */
 export function digestOfCluster(repository: GroupedRepository, cluster: RepositoryCluster): string {
-  const { root, entryPoints, ownPiecesIn, textOf } = repository
+  const { root, entryPoints, ownPiecesIn } = repository
   const outside = entriesOutside(repository, [cluster])
   const entries = entryPoints.filter(
     (entry) => cluster.entries.includes(entry) || (entry.isRelated && !outside.includes(entry)),
   )
   const own = [...ownPiecesIn(root), ...ownPiecesIn(cluster.directory)]
   const below = [ownDirectoryOf(cluster.directory), ownDirectoryOf(root)].flatMap((parent) =>
-    [...repository.marks.keys()].map((namespace) => textOf(join(parent, namespace, decisionsFile))),
+    [...repository.marks.keys()].map((namespace) => reviewTextsIn(repository, join(parent, namespace))),
   )
   return digestOf(digestOfEntries(repository, entries), own.map(contentsOf), below)
 }
 
-export function digestOfEntries({ root, textOf }: GroupedRepository, entries: readonly EntryPoint[]): string {
+export function digestOfEntries(repository: GroupedRepository, entries: readonly EntryPoint[]): string {
   const directories = new Set(entries.flatMap((entry) => [...directoriesAbove(entry)]))
-  const decisions = [...directories].flatMap((one) => (isWithin(root, one) && textOf(join(one, decisionsFile))) || [])
+  const decisions = [...directories].flatMap((one) =>
+    isWithin(repository.root, one) ? reviewTextsIn(repository, one) : [],
+  )
   return digestOf(piecesOf(entries).flatMap(contentsOf).sort(), decisions.sort())
+}
+
+function reviewTextsIn({ textOf }: GroupedRepository, directory: string): readonly string[] {
+  return [decisionsFile, accessFile].flatMap((name) => textOf(join(directory, name)) ?? [])
 }
 
 const piecesOf = (entries: readonly EntryPoint[]): readonly Piece[] => entries.flatMap(({ pieces }) => pieces)

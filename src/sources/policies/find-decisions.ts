@@ -143,7 +143,7 @@ export const directoriesOf = memoize(({ slots, definedIn }: Pick<Piece, 'slots' 
 })
 
 /** The decisions file of one directory, and the files that are probably meant as one. */
-export function listDecisionFiles(directory: string, boundary: Boundary): readonly string[] {
+function listDecisionFiles(directory: string, boundary: Boundary): readonly string[] {
   if (!boundary.contains(directory) || !isDirectory(directory)) return []
   return readdirSync(directory)
     .filter((name) => isDecisionsFile(name) || (isMisnamedDecisionsFile(name) && !/\.(?:ya?ml|json)$/i.test(name)))

@@ -1,30 +1,22 @@
 /** Finds the decisions files outside a directory that apply to it, for the commands other than the review. */
 
-import { isDecisionsFile } from '#policies/decisions/decisions'
-import { join, relative, resolve } from '#system/paths'
+import { decisionFilesOf } from '#policies/assessment/workspace'
+import { relative } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isRenderRoot } from '../render-directory'
-import { createBoundary, findGitRoot, isWithin } from '../repository/boundary'
-import { openRepository } from '../repository/open-repository'
+import { isWithin } from '../repository/boundary'
 import { readSmallFile } from '../repository/read-kustomizations'
-import { directoriesOf, listDecisionFiles } from './find-decisions'
 import { findRoot } from './find-root'
-import { slotsOf } from './trace-policies'
+import { isFile } from './trace-policies'
 
-/** They are in and above the directories that it deploys, as in the review. A plain directory inherits none. */
+/** They are those that the review of the directory reads. A plain directory inherits none. */
 export async function findInheritedDecisions(directory: string): Promise<readonly string[]> {
-  if (findGitRoot(directory) === resolve(directory) || !(await mayDeployOthers(directory))) return []
-  const root = await findRoot(directory)
-  if (relative(root, directory) === '') return []
-  const { deliveries, layout } = await (await openRepository(directory, { say: () => undefined })).read(directory)
-  const used = deliveries
-    .map((delivery) => ({ ...delivery, slots: slotsOf(delivery, layout) }))
-    .filter(({ by, slots }) => by !== undefined || slots.some(({ kind }) => kind !== 'plain'))
-  const boundary = createBoundary(root)
-  return [...new Set(used.flatMap(directoriesOf))]
-    .filter((one) => isWithin(root, one) && !isWithin(directory, one))
-    .flatMap((one) => listDecisionFiles(join(directory, relative(directory, one)), boundary))
-    .filter(isDecisionsFile)
+  if (!(await mayDeployOthers(directory)) || relative(await findRoot(directory), directory) === '') return []
+  // Import lazily, because it brings the YAML editor with it.
+  const { resolveCluster } = await import('./resolve-cluster')
+  const inputs = [...(await resolveCluster(directory, { say: () => undefined })).workspace.values()]
+  const files = [...decisionFilesOf(inputs), ...inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions)]
+  return [...new Set(files.map(({ path }) => path))].filter((path) => !isWithin(directory, path) && isFile(path))
 }
 
 /** This spares a second reading of plain manifests, and of an export, whose objects have UIDs. */
