@@ -2,6 +2,8 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { load } from 'js-yaml'
 import { describe, expect, test } from 'vitest'
+import { callTool } from '../../src/cli/mcp/call-tool'
+import { tools } from '../../src/cli/mcp/tools'
 import { checkRepository } from '../../src/sources/repository/check-repository'
 import { pageWithChart, playPage } from '../docs/play-page'
 import { describeLab } from './describe-lab'
@@ -53,6 +55,38 @@ describeLab('a repository with two clusters', () => {
       const { code } = await run(`policy eval ${client} 10.70.0.5:25 --from ./repo/clusters/${cluster}`)
       expect(code).toBe(cluster === 'staging' ? 0 : 1)
     }
+  })
+
+  test.each(['Argo CD', 'Flux with suffixes'])('%s: production gets the answers of staging', async (layout) => {
+    const { close, daily, path } = twoClusters(layout)
+    await close('staging')
+    const like = (...more: string[]) => daily('production', '--like', path('repo/clusters/staging'), ...more)
+    const { questions, items } = await like('--start', 'all')
+    const titlesOf = (topic: string): string[] =>
+      questions
+        .filter((question) => question.topic === topic)
+        .flatMap((question) => question.items)
+        .map((id) => items.find((item) => item.id === id).title.replaceAll('-production', ''))
+    expect([questions[0].topic, ...['unexplained', 'like', 'elsewhere'].map(titlesOf)]).toEqual([
+      'unexplained',
+      ['front/kiosk → tickets/db:5432'],
+      ['tickets/api → mail/sender:8080', 'tickets/api → pay.example.com:443'],
+      ['mail/sender → tickets/api:8080'],
+    ])
+    const staging = await daily('staging')
+    const offered = questions.filter(({ topic }) => topic === 'elsewhere').flatMap(({ choices }) => choices[0].args)
+    expect(await like('--start', 'all', '--allow', 'usual', ...offered)).toMatchObject({ err: '' })
+    expect(await daily('staging')).toEqual(staging)
+  })
+
+  test('--like is suggested once the other cluster has been reviewed, and refuses the root', async () => {
+    const { close, daily, run, path } = twoClusters()
+    const print = async () =>
+      (await run(`policy review ./repo/clusters/production -A --start all ${recordOf('production')}`)).out
+    expect(await print()).not.toContain('--like')
+    await close('staging', { savesDeployers: false })
+    expect((await print()).replaceAll(/\s+/g, ' ')).toMatch(/--like \S+clusters\/staging/)
+    expect((await daily('production', '--like', path('repo'))).err).toContain('it has several clusters')
   })
 
   describe('the rules for the namespace of a chart', () => {
@@ -131,6 +165,8 @@ describeLab('a repository with two clusters', () => {
       expect(await run(`check ${directory}`)).toMatchObject({ code: 0, out: expect.stringContaining('4 workloads') })
       expect((await run(`check ${directory} --base ./base/clusters/production`)).code).toBe(0)
       expect(JSON.stringify(await checkRepository(path(directory)))).not.toMatch(/staging|not in the repository/)
+      const { text } = await callTool(tools.check, {}, { from: [path(directory)] })
+      expect([text.includes('4 workloads'), /staging|not in the repository/.test(text)], text).toEqual([true, false])
     })
 
     test('stores a guarantee, which holds there and for its overlays, and not in the other cluster', async () => {

@@ -46,6 +46,11 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
         .conflicts('namespace'),
     )
     .addOption(
+      new Option('--like <dir>', "Propose the answers of another cluster's directory")
+        .argParser(asText)
+        .conflicts('base'),
+    )
+    .addOption(
       new Option('--fail-on <what>', 'Also exit with status 1 for this; may repeat')
         .choices(failures)
         .argParser(repeatableOption(asFailure)),
@@ -161,7 +166,7 @@ function rejectMisuse(
   flags: ReviewFlags,
   decisions: readonly GivenDecision[],
 ): void {
-  const { namespace, allNamespaces, start, direction, failOn, base, interactive, output, web } = flags
+  const { namespace, allNamespaces, start, direction, failOn, base, like, interactive, output, web } = flags
   const { allow, deny, remove, ask } = choicesOf(decisions)
   const hasScope = (namespace ?? allNamespaces ?? base ?? web ?? flags.owner) !== undefined
   if (!hasScope && namesRecord(flags)) throw badArgument('-n NAMESPACE or -A is required')
@@ -183,9 +188,19 @@ function rejectMisuse(
   if (interactive && !(io.isTerminal && io.hasKeyboard?.()))
     throw badArgument('-i needs a terminal; in a script or a pipe, pass the ids to --allow and --deny')
   const [flag] =
-    Object.entries({ ask, allow, deny, remove, start, direction, base, interactive, web, 'fail-on': failOn }).find(
-      ([, value]) => value !== undefined,
-    ) ?? []
+    Object.entries({
+      ask,
+      allow,
+      deny,
+      remove,
+      start,
+      direction,
+      base,
+      like,
+      interactive,
+      web,
+      'fail-on': failOn,
+    }).find(([, value]) => value !== undefined) ?? []
   if (directory === undefined && flag !== undefined)
     throw badArgument(`--${flag} needs DIR, the directory of the policy files; it may be new`)
   if (directory === undefined && flags.owner !== undefined)
@@ -194,10 +209,10 @@ function rejectMisuse(
 }
 
 function rejectFlagsForRecord(
-  { start, direction, interactive, web, owner, failOn }: ReviewFlags,
+  { start, direction, like, interactive, web, owner, failOn }: ReviewFlags,
   ask: readonly string[] | undefined,
 ): void {
-  const given = { start, direction, interactive, web, owner, ask, 'fail-on unused': failOn?.includes('unused') }
+  const given = { start, direction, like, interactive, web, owner, ask, 'fail-on unused': failOn?.includes('unused') }
   const [flag] = Object.entries(given).find(([, value]) => value) ?? []
   if (flag !== undefined)
     throw badArgument(

@@ -22,6 +22,7 @@ import { resultOfReview } from '#query/review/review-result'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
+import { closedSiblingsOf } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { readCommit } from '#sources/repository/read-commit'
 import type { ExitCode } from '../command'
@@ -36,7 +37,7 @@ export type PrintSetting = Commands & {
   readonly origin: string
   /** Undefined if the review judges the applied policies. */
   readonly files: { readonly store: PolicyStore; readonly directory: string } | undefined
-  readonly flags: ApplyFlags
+  readonly flags: ApplyFlags & { readonly like?: string | undefined }
   readonly output: string
   /** The problems of the input. */
   readonly findings: readonly Finding[]
@@ -95,6 +96,8 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
         output === 'markdown' && !decided.outcome.isUnrecorded && review.sheet === undefined
           ? auditReview(decided)
           : undefined,
+      closedSiblings:
+        files && !isUnrecorded && !setting.flags.like ? closedSiblingsOf(files.store.repository) : undefined,
       hasUnreadPolicies: [...cluster.gaps.values()].some(
         (gap) => gap.isTemplate && gapMayHideKinds(gap, ['NetworkPolicy']),
       ),

@@ -8,6 +8,7 @@ import { writeTerminal } from '#policies/words/write-terminal'
 import type { Decide, Reviews } from '#query/inbox/prove-session'
 import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review/given-decisions'
 import { inputFindings } from '#query/review/review-files'
+import { openOtherCluster } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { openAnswerStore } from '#sources/policies/saved-answers'
 import { isBlocking } from '#wire/review-sections'
@@ -56,6 +57,11 @@ export async function openReviewer(
 ): Promise<{ readonly decide: Decide; readonly findings: readonly Finding[] }> {
   const { namespace } = flags
   if (namespace !== undefined) store?.filesOf(namespace)
+  const { charts, download } = flags
+  const like =
+    flags.like === undefined || store === undefined
+      ? undefined
+      : await openOtherCluster(flags.like, store.repository.directory, { charts, download })
   const { source, request } = await openRecord(io, flags)
   const running = [...context.cluster.namespaces.keys(), ...source.directory.pods.flatMap((pod) => pod.namespace || [])]
   const candidates = candidatesIn(store ? [store] : [], namespace === undefined ? running : [namespace])
@@ -64,7 +70,7 @@ export async function openReviewer(
   const query = queryEach(candidates, (candidate) =>
     queryReviewer(
       context,
-      { ...request, skipsPreviews, inputOf: (name) => store?.candidateOf(name, candidate) ?? appliedInput() },
+      { ...request, skipsPreviews, like, inputOf: (name) => store?.candidateOf(name, candidate) ?? appliedInput() },
       source.directory,
     ),
   )

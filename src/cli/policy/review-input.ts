@@ -28,6 +28,7 @@ export type ReviewFlags = FlowSourceFlags &
     readonly namespace?: string
     readonly allNamespaces?: boolean
     readonly base?: string
+    readonly like?: string
     readonly start?: readonly string[]
     readonly interactive?: boolean
     readonly web?: boolean

@@ -39,6 +39,7 @@ export type Fact =
   /** Why several peers or ports are one decision. */
   | { readonly kind: 'grouped'; readonly reason: string }
   | BlockedFact
+  | OtherClusterFact
   | Caution
   | { readonly kind: 'lookup-refused'; readonly name: string }
   | ({ readonly kind: 'applied-policy' } & AppliedDifference)
@@ -81,6 +82,18 @@ export type BlockedFact = {
   readonly attempts: number
   readonly workedDays: number
   readonly policies: readonly string[]
+}
+
+/** `taken` and `declined` are the answers to an offer, such as a group. */
+export type OtherAnswer = 'allowed' | 'denied' | 'waiting' | 'taken' | 'declined' | 'none'
+
+/** What the cluster of `--like` has answered. With `isProposed`, the item's suggested choice follows from that. */
+export type OtherClusterFact = {
+  readonly kind: 'other-cluster'
+  readonly cluster: string
+  readonly answer: OtherAnswer
+  readonly isDeclaredHere: boolean
+  readonly isProposed: boolean
 }
 
 /** A reason why only its own id allows a connection. */

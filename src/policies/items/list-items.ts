@@ -10,6 +10,7 @@ import { itemKinds } from '#policies/decisions/ids'
 import { exceedingItems, type RuleExceeds } from '#policies/items/codes/rule-exceeds'
 import { joinReplacements, type WorkloadReplaced } from '#policies/items/codes/workload-replaced'
 import { withCheckedOffers } from './check-offers'
+import type { AccessElsewhere } from './codes/access-elsewhere'
 import { type AppliedPolicyOpen, appliedOpenItems } from './codes/applied-policy-open'
 import { type BaselineOffered, baselineItems } from './codes/baseline-offered'
 import type { ClaimRefuted } from './codes/claim-refuted'
@@ -49,6 +50,7 @@ import { wideRulesOf } from './wide-rules'
 
 /** Every code that the review of a directory or of the applied policies lists. */
 export type Situation =
+  | AccessElsewhere
   | AppliedPolicyOpen
   | BaselineOffered
   | ClaimRefuted

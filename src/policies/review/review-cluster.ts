@@ -31,6 +31,8 @@ import { closeNamespaces, judgeApplied, type Outcome, previewNamespaces, type Re
 import { judgeUnrecorded, withUnjudgedItems } from './judge-unrecorded'
 import { keepClusterClosed } from './keep-cluster-closed'
 import { keepCopiesCurrent } from './keep-copies-current'
+import { consultOtherCluster } from './like/consult-other-cluster'
+import type { OtherFiles } from './like/other-cluster'
 import { namespacesToStart } from './namespaces-to-start'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
 import { listQuestions } from './questions/list-questions'
@@ -44,6 +46,8 @@ export type ClusterRequest = ReviewOptions & {
   readonly start?: readonly string[] | undefined
   /** Set if the caller shows no items of the namespaces that stay open. Listing them takes a second evaluation of the cluster. */
   readonly skipsPreviews?: boolean | undefined
+  /** The files of another cluster, whose answers become proposals. */
+  readonly like?: OtherFiles | undefined
   /** With `appliedInput`, the review judges the applied policies. */
   readonly inputOf: (namespace: string) => NamespaceInput
 }
@@ -79,14 +83,20 @@ export function queryReviewer(context: Context, request: ClusterRequest, directo
       const evidence = collection.finish(findings)
       const assess = createAssessor(evidence)
       rejectUnknownTeam(evidence)
+      const other = request.like && consultOtherCluster(evidence, deployed, request.like)
       return (choices, earlier) => {
         const filesOf = (name: string): NamespaceInput => {
           const input = earlier?.get(name) ?? inputOf(name)
           return input.isApplied ? copiedInput(context.cluster, name) : input
         }
         const given = { ...request, ...choices, inputOf: filesOf, assess, findings, applied: context }
-        const review = (setting: ClusterSetting): ClusterReview =>
+        const decide = (setting: ClusterSetting): ClusterReview =>
           namespace === undefined ? reviewAll(evidence, setting) : reviewOne(evidence, setting, namespace)
+        const review = (setting: ClusterSetting): ClusterReview => {
+          if (other === undefined) return decide(setting)
+          const decided = decide(other.resolveOffers(setting))
+          return { ...decided, reports: other.addAnswers(decided.outcome, decided.reports) }
+        }
         if (!hasTableIds(given)) return review(withAskedAllowed(given))
         const shown = review({ ...given, allow: [], deny: [], remove: [], ask: [], except: undefined })
         return review(withAskedAllowed(expandAnswers(given, listQuestions(shown.outcome, shownReportsOf(shown)))))

@@ -13,6 +13,7 @@ import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordLack } from './lack-words'
 import type { FactLine } from './layout'
+import { wordAccessElsewhere } from './like-words'
 import {
   wordDeniedPattern,
   wordExample,
@@ -280,6 +281,7 @@ const wordings: Wordings = {
   'client-replaced': wordReplacedClient,
   'workload-replaced': wordReplacedWorkload,
   'rule-exceeds': wordExceedingRule,
+  'access-elsewhere': wordAccessElsewhere,
   'mesh-changed': ({ annotations }) => ({
     facts: [
       why("Portolan cannot judge what a mesh's own configuration does to connections"),

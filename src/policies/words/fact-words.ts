@@ -6,6 +6,7 @@ import type { AppliedDifference } from '#policies/assessment/denied-today'
 import type { BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
 import type { Irregularity } from '#policies/needs/routine'
 import type { FactLine } from './layout'
+import { wordOtherAnswer } from './like-words'
 import { counted, dayOf, firstLines, minuteOf, printCount } from './phrases'
 
 export function note(text: string): FactLine {
@@ -38,6 +39,8 @@ export function wordFact(fact: Fact): readonly FactLine[] {
         { label: 'Unusual', text: `it looks like a scan, which found ${counted(fact.openPorts, 'open port')}` },
         { label: 'Tried', text: joinWithLimit(fact.servers, 12) },
       ]
+    case 'other-cluster':
+      return wordOtherAnswer(fact)
     case 'grouped':
       return [note(fact.reason)]
     case 'blocked':

@@ -1,6 +1,7 @@
 /** The sentences after the verdict of a review. What fails now comes first. */
 
 import { joinWithLimit } from '#base/text'
+import { isOptionalQuestion } from '#policies/review/questions/question'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isBlocking } from '#wire/review-sections'
@@ -103,7 +104,7 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
     ...(blocked > 0 ? [`${counted(blocked, 'connection is', 'connections are')} blocked.`] : []),
     ...(violated > 0 ? [`${counted(violated, 'guarantee is', 'guarantees are')} violated.`] : []),
   ]
-  const open = review.questions.filter(({ topic }) => topic !== 'optional').length
+  const open = review.questions.filter((question) => !isOptionalQuestion(question)).length
   if (unit === 'questions' && open > 0) return [...failures, `${counted(open, 'question is', 'questions are')} open.`]
   const sentences = [
     ...failures,

@@ -8,6 +8,7 @@ import { isBlocking, type ReviewSection, reviewSections, sectionHeadings } from 
 import { wordFact } from './fact-words'
 import { type AnyItem, wordItem } from './item-words'
 import type { Block, ItemBlock } from './layout'
+import { wordUsualOnlyHere } from './like-words'
 import { counted, firstLines } from './phrases'
 
 export type PlacedItem = { readonly item: AnyItem; readonly period: Period | null }
@@ -55,6 +56,7 @@ export function layOutItems(placed: readonly PlacedItem[], options: ItemOptions)
 const hints: Partial<Record<ReviewSection, string>> = {
   suspicious: "new, rare or failing, so they can be an intruder's",
   usual: '--allow usual adds their rules, so that they keep working',
+  elsewhere: 'these do not affect the verdict',
   wide: 'these do not affect the verdict',
   fragile: 'these work now, and do not affect the verdict',
 }
@@ -106,11 +108,11 @@ const maxUsual = 12
 
 function layOutUsual(items: readonly AnyItem[], { isWide, listsUsual }: ItemOptions): readonly Block[] {
   if (isWide) return items.map((item) => layOutItem({ item, period: null }, true))
-  const selectors = wordSelectors(items)
+  const notes = [...wordSelectors(items), ...wordUsualOnlyHere(items)]
   if (listsUsual || items.length <= maxUsual)
-    return [{ kind: 'rows', rows: [...items.map(rowOfUsual), ...selectors.map((text) => ({ text }))] }]
+    return [{ kind: 'rows', rows: [...items.map(rowOfUsual), ...notes.map((text) => ({ text }))] }]
   const caution = `${usualCaution} -o wide lists them all.`
-  return [{ kind: 'rows', rows: [...summarizeUsual(items), ...selectors, caution].map((text) => ({ text })) }]
+  return [{ kind: 'rows', rows: [...summarizeUsual(items), ...notes, caution].map((text) => ({ text })) }]
 }
 
 export const usualCaution = 'An intruder who was there in the first three days of the record looks usual too.'

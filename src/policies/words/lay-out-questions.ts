@@ -9,14 +9,21 @@ import { counted } from './phrases'
 import { type Card, type CardAnswer, wordQuestion } from './question-words'
 import type { RowWords } from './row-words'
 
-export function headingOf({ section }: Question, { owners }: Card, place: number, total: number): Block {
+export const likeHeading = 'Like the other cluster'
+
+function topicHeadingOf({ topic, section }: Question): string {
+  return topic === 'like' ? likeHeading : sectionHeadings[section]
+}
+
+export function headingOf(question: Question, { owners }: Card, place: number, total: number): Block {
+  const { section } = question
   const hint =
     owners.length > 2
       ? counted(owners.length, 'team')
       : `${owners.length === 1 ? 'team' : 'teams'} ${joinWithLimit(owners, 2)}`
   // These are about the whole cluster, whichever namespace lists them.
   const isOfTeam = section !== 'baseline' && section !== 'unseen' && section !== 'usual'
-  return { kind: 'heading', text: `${place} of ${total}: ${sectionHeadings[section]}`, ...(isOfTeam && { hint }) }
+  return { kind: 'heading', text: `${place} of ${total}: ${topicHeadingOf(question)}`, ...(isOfTeam && { hint }) }
 }
 
 /**
@@ -52,6 +59,7 @@ function linesOfRow({ section, topic }: Question, row: RowWords, at: number): re
     (section === 'suspicious' ||
       topic === 'new-workloads' ||
       topic === 'overdue' ||
+      topic === 'like' ||
       topic === 'other-connections' ||
       topic === 'outside-servers')
   const details = [
@@ -79,7 +87,7 @@ export function layOutQuestions(questions: readonly Question[], limit: number): 
   if (later.length === 0) return cards
   const rows = later.slice(0, maxTitles).map((question, at) => ({
     id: String(limit + at + 1).padStart(2),
-    text: `${sectionHeadings[question.section]}: ${wordQuestion(question).title}`,
+    text: `${topicHeadingOf(question)}: ${wordQuestion(question).title}`,
   }))
   return [
     ...cards,

@@ -29,6 +29,7 @@ import {
 } from './lay-out-report'
 import { layOutSheet } from './lay-out-sheet'
 import { type Block, countLines, field, gap } from './layout'
+import { layOutLikeAdvice } from './like-words'
 import { type Commands, layOutNextStep } from './next-step'
 import { lacksDefaultDeny, layOutPatternSummary, layOutTrialWarning } from './pattern-words'
 import { counted, firstLines, printCount } from './phrases'
@@ -63,6 +64,8 @@ export type ReviewLayout = ItemOptions &
     readonly recordingAdvice?: string | undefined
     /** Set if a template that was not read has policies. */
     readonly hasUnreadPolicies?: boolean
+    /** The directories that `--like` could name, if it was not given. */
+    readonly closedSiblings?: readonly string[] | undefined
   }
 
 /** With more lines than this before the summary, the verdict is repeated there. */
@@ -94,6 +97,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...layOutSummaryFields(review, { isWide: layout.isWide, namesFlags: true }),
     gap,
     ...(layout.recordingAdvice ? field('Next', [layout.recordingAdvice]) : layOutNextStep(items, layout)),
+    ...(items.some(isOpenConnection) ? layOutLikeAdvice(layout.closedSiblings ?? []) : []),
     ...(review.status === 'not-started' && !layout.recordingAdvice
       ? field('Next', ['To close a namespace, review a directory with --start NAMESPACE or --start all.'])
       : []),
@@ -104,6 +108,10 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
   ]
 }
 
+function isOpenConnection({ kind, section }: PlacedItem['item']): boolean {
+  return kind === 'denied' && section !== 'usual'
+}
+
 const firstQuestions = 3
 
 /**
@@ -111,19 +119,26 @@ const firstQuestions = 3
  * After a decision, many optional items are only counted, because the user has seen them.
  */
 function layOutBriefly(review: Review, placed: readonly PlacedItem[], layout: ReviewLayout): readonly Block[] {
-  const isOptional = ({ item }: PlacedItem): boolean => !isBlocking(item) && item.section !== 'baseline'
+  const questions = review.questions.filter(({ topic }) => topic !== 'optional')
+  // The answers of another cluster are one table, which a list of items would take apart.
+  const likeAt = questions.findIndex(({ topic }) => topic === 'like')
+  const isOptional = ({ item }: PlacedItem): boolean =>
+    !isBlocking(item) && item.section !== 'baseline' && !(likeAt >= 0 && item.section === 'elsewhere')
   const [optional, required] = [placed.filter(isOptional), placed.filter((one) => !isOptional(one))]
   const unusual = required.filter(({ item }) => item.section !== 'usual').length
   const listsOptional =
-    unusual + optional.length <= maxListedItems && (!layout.hasDecided || optional.length <= firstQuestions)
+    likeAt < 0 &&
+    unusual + optional.length <= maxListedItems &&
+    (!layout.hasDecided || optional.length <= firstQuestions)
   // With --fail-on unused, they are the cause of the verdict.
   if (listsOptional || (required.length === 0 && review.status === 'not-ready')) return layOutItems(placed, layout)
-  const questions = review.questions.filter(({ topic }) => topic !== 'optional')
   const counts = [...groupBy(optional, ({ item }) => item.section)].map(
     ([section, own]) => `${sectionHeadings[section]}: ${printCount(own.length)}`,
   )
   return [
-    ...(unusual > maxListedItems ? layOutQuestions(questions, firstQuestions) : layOutItems(required, layout)),
+    ...(unusual > maxListedItems || likeAt >= 0
+      ? layOutQuestions(questions, likeAt + 1 + firstQuestions)
+      : layOutItems(required, layout)),
     gap,
     ...field(
       'Optional',

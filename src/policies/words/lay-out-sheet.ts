@@ -1,6 +1,7 @@
 /** Lays out the review for one team: what waits for it, its questions, and what each of its workloads calls. */
 
 import { joinWithLimit } from '#base/text'
+import { isOptionalQuestion } from '#policies/review/questions/question'
 import type { Review } from '#policies/review/summarize-review'
 import type { TeamCall, TeamSheet } from '#policies/review/team-sheet'
 import { wordItem } from './item-words'
@@ -21,7 +22,7 @@ export function layOutSheet(
   { command, written, deleted }: SheetLayout,
 ): readonly Block[] {
   const { status, waiting } = review
-  const questions = review.questions.filter(({ topic }) => topic !== 'optional' && topic !== 'overdue')
+  const questions = review.questions.filter((question) => !isOptionalQuestion(question) && question.topic !== 'overdue')
   const hasWork = waiting.length + questions.length > 0
   const counts = [
     ...(waiting.length === 0 ? [] : [counted(waiting.length, 'waiting connection')]),

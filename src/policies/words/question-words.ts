@@ -9,6 +9,7 @@ import {
   answerKinds,
   answersOf,
   clientsOf,
+  followedAnswerOf,
   idOfQuestion,
   itemsOf,
   onlyItemOf,
@@ -21,6 +22,7 @@ import { note } from './fact-words'
 import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { usualCaution } from './lay-out-items'
 import type { FactLine } from './layout'
+import { wordUsualOnlyHere } from './like-words'
 import { counted } from './phrases'
 import { isGeneralRisk, type RowWords, wordOtherCalls, wordRow, wordSigns } from './row-words'
 
@@ -104,6 +106,10 @@ function titleOf({ topic, rows }: Question): string {
       return `${counted(asked.length, 'call')} to one server that nothing explains`
     case 'less-unusual':
       return `${counted(asked.length, 'more call')} that nothing explains, and that look less unusual`
+    case 'like':
+      return `${asked.map(followedAnswerOf)[0]?.cluster} has answered ${counted(rows.length, 'question')} of this cluster`
+    case 'elsewhere':
+      return `The other cluster has ${counted(rows.length, 'rule')} for which this one shows no need`
     case 'new-workloads':
       return `${joinWithLimit(clients, 3)} appeared during the record, with ${counted(asked.length, 'call')}`
     case 'groups':
@@ -133,7 +139,8 @@ function titleOfUsual(items: readonly QuestionItem[]): string {
 
 function notesOf(question: Question): readonly FactLine[] {
   const items = itemsOf(question)
-  if (question.topic === 'usual') return items.some(({ recorded }) => recorded) ? [note(usualCaution)] : []
+  if (question.topic === 'usual')
+    return [...(items.some(({ recorded }) => recorded) ? [usualCaution] : []), ...wordUsualOnlyHere(items)].map(note)
   const hasNameWithoutRule = items.some(
     ({ choices, connections }) =>
       connections[0]?.destinationKind === 'name' && choices.some(({ effect }) => effect.kind === 'allow-addresses'),
@@ -215,6 +222,7 @@ function wordAllowing({ topic }: Question, { picks }: Answer): string {
       ? 'Allow them all, so that they keep working.'
       : 'Write the default deny.'
   if (topic === 'unseen') return 'Go on without them. A call that is neither recorded nor declared will fail.'
+  if (topic === 'elsewhere') return 'Write their rules here too, for example before a release that needs them.'
   if (topic === 'groups') return 'Take them all. Each rule of a member is then for its whole group.'
   if (topic === 'open-rules') return 'Keep these rules. They go on allowing all of that traffic.'
   if (topic === 'shared-peers') return 'Write each rule for every pod of every namespace that has a default deny.'

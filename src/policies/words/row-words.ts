@@ -76,6 +76,7 @@ const notedFacts: ReadonlySet<string> = new Set([
   'pod-without-owner',
   'denied-today',
   'workload-gone',
+  'other-cluster',
 ])
 
 function notesOfRow({ items: [item, second], signs }: QuestionRow): readonly string[] {

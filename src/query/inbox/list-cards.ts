@@ -8,6 +8,7 @@ import { dayMicros } from '#policies/record/traffic'
 import type { ReviewConnection } from '#policies/review/describe-item'
 import type { QuestionItem } from '#policies/review/questions/question'
 import {
+  isOptionalQuestion,
   itemsOf,
   onlyItemOf,
   type Question,
@@ -18,6 +19,7 @@ import {
 import type { ClusterReview } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
 import { wordTraffic } from '#policies/words/fact-words'
+import { likeHeading } from '#policies/words/lay-out-questions'
 import type { FactLine } from '#policies/words/layout'
 import { wordQuestion } from '#policies/words/question-words'
 import { type ReviewSection, sectionHeadings } from '#wire/review-sections'
@@ -60,6 +62,7 @@ const maxDays = 28
 
 const topicHeadings: Partial<Record<Topic, string>> = {
   overdue: 'Overdue',
+  like: likeHeading,
   'new-workloads': 'New workloads',
   groups: 'Groups',
   'outside-servers': 'Outside servers',
@@ -94,7 +97,7 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
       title,
       owners: ownersOf(items),
       namespaces: [...new Set(items.flatMap((item) => namespacesOf(item, homes.get(item))))],
-      isOptional: topic === 'optional',
+      isOptional: isOptionalQuestion(question),
       subjects: subjects.map((subject) => ({ id: subject, digest: digests.get(subject) ?? '' })),
       facts,
       rows: shown.map((row) => ({ ...describeRow(question, row, digests), owners: ownersOf(row.items) })),

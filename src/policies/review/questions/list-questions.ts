@@ -7,7 +7,15 @@ import type { Outcome } from '../close-namespaces'
 import type { NamespaceReport } from '../report-namespace'
 import { clientTables, type Table } from './client-questions'
 import { rowOf } from './propose-answers'
-import { itemsOf, type Question, type QuestionItem, type QuestionRow, type Topic, topics } from './question'
+import {
+  followedAnswerOf,
+  itemsOf,
+  type Question,
+  type QuestionItem,
+  type QuestionRow,
+  type Topic,
+  topics,
+} from './question'
 
 /**
  * Arranges the items as questions, in the order of their topics.
@@ -23,7 +31,7 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
   const ofClients = clientTables(
     outcome,
     units.filter((unit) => topicOf(unit) === 'unexplained'),
-    units.filter((unit) => unit.length === 1 && topicOf(unit) === 'outside-servers').flat(),
+    units.filter((unit) => unit.length === 1 && ownTopicOf(unit) === 'outside-servers').flat(),
   )
   const taken = new Set(ofClients.flatMap(itemsOf))
   const others = groupBy(
@@ -36,7 +44,12 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
       const [first] = itemsOf(table)
       return first === undefined
         ? []
-        : { otherCalls: [], ...table, section: first.section, period: periods.get(first) ?? null }
+        : {
+            otherCalls: [],
+            ...table,
+            section: table.topic === 'like' ? 'question' : first.section,
+            period: periods.get(first) ?? null,
+          }
     })
 }
 
@@ -64,14 +77,10 @@ function joinEvents(items: readonly QuestionItem[]): readonly RowItems[] {
   )
 }
 
-function keyOfEvent({
-  code,
-  section,
-  facts,
-  recorded,
-  choices,
-  connections: [first, second],
-}: QuestionItem): string | undefined {
+function keyOfEvent(item: QuestionItem): string | undefined {
+  const { code, section, facts, recorded, choices } = item
+  const [first, second] = item.connections
+  if (followedAnswerOf(item) !== undefined) return undefined
   if (code !== 'connection-denied' || first === undefined || second !== undefined || recorded === undefined)
     return undefined
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
@@ -83,8 +92,14 @@ function keyOfEvent({
   )
 }
 
-function topicOf([item, second]: RowItems): Topic {
+function topicOf(unit: RowItems): Topic {
+  return followedAnswerOf(unit[0]) === undefined ? ownTopicOf(unit) : 'like'
+}
+
+/** Returns the topic that the items have without the answers of another cluster. */
+function ownTopicOf([item, second]: RowItems): Topic {
   const { section, code, kind, facts, connections } = item
+  if (section === 'elsewhere') return section
   if (section === 'baseline') return 'shared-peers'
   if (code === 'group-offered') return 'groups'
   if (!isBlocking(item)) return 'optional'
@@ -109,8 +124,16 @@ const askedOneByOne: readonly Topic[] = ['blocked', 'guarantee', 'trial', 'singl
 
 function tablesOf(topic: Topic, units: readonly RowItems[]): readonly Table[] {
   if (askedOneByOne.includes(topic)) return units.map((unit) => ({ topic, rows: [rowOf(unit)] }))
+  if (topic === 'like') return [{ topic, rows: units.map((unit) => rowOf(unit)).sort(compareProposals) }]
   const joined = topic === 'outside-servers' ? [...groupBy(units.flat(), keyOfOutsideRule).values()] : units
   return [{ topic, rows: joined.map((unit) => rowOf(unit)) }]
+}
+
+/** Puts the rows first that would block a connection, and then those that would ask its owner. */
+function compareProposals(a: QuestionRow, b: QuestionRow): number {
+  const rankOf = ({ proposed, items: [{ connections }] }: QuestionRow): number =>
+    connections.length === 0 ? 3 : ['block', 'ask', 'allow'].indexOf(proposed ?? 'allow')
+  return rankOf(a) - rankOf(b)
 }
 
 /**

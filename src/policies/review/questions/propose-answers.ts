@@ -2,7 +2,14 @@
 
 import type { Risk } from '#policies/items/choices'
 import { askingChoiceOf, canBeProposed, type ReviewChoice } from '../describe-item'
-import { type AnswerKind, answerKinds, type QuestionItem, type QuestionRow, type Sign } from './question'
+import {
+  type AnswerKind,
+  answerKinds,
+  followedAnswerOf,
+  type QuestionItem,
+  type QuestionRow,
+  type Sign,
+} from './question'
 
 export function rowOf(items: QuestionRow['items'], signs: readonly Sign[] = []): QuestionRow {
   const entries = answerKinds.flatMap((kind) => {
@@ -33,13 +40,13 @@ const choosers: Readonly<Record<AnswerKind, (item: QuestionItem) => ReviewChoice
 const hasRisk = ({ risks }: ReviewChoice, kind: Risk['kind']): boolean => risks.some((risk) => risk.kind === kind)
 
 /** Returns the narrowest choice that keeps the item working: the internet for a public name, and otherwise its own rule. */
-function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
+export function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
   const allowing = item.choices.filter(({ verb }) => verb === 'allow')
   const safe = allowing.filter(
     (choice) => !hasRisk(choice, 'admits-denied') && !hasRisk(choice, 'admits-any-namespace'),
   )
   const narrowest = safe.find(({ isSuggested }) => isSuggested) ?? safe[0] ?? allowing[0]
-  if (item.section !== 'question') return narrowest
+  if (item.section !== 'question' || followedAnswerOf(item)?.answer === 'allowed') return narrowest
   const isPublicName =
     item.connections.every(({ destinationKind }) => destinationKind === 'name') &&
     allowing.some(({ effect }) => effect.kind === 'allow-internet')

@@ -2,7 +2,7 @@
 
 import type { Period } from '#flows/directory'
 import { digestOf } from '#policies/decisions/ids'
-import type { RecordedTraffic } from '#policies/items/facts'
+import type { OtherClusterFact, RecordedTraffic } from '#policies/items/facts'
 import type { Situation } from '#policies/items/list-items'
 import type { ReviewSection } from '#wire/review-sections'
 import type { ReviewChoice, ReviewItem } from '../describe-item'
@@ -14,6 +14,7 @@ export const topics = [
   'overdue',
   'unexplained',
   'less-unusual',
+  'like',
   'new-workloads',
   'trial',
   'groups',
@@ -25,6 +26,7 @@ export const topics = [
   'unseen',
   'single',
   'usual',
+  'elsewhere',
   'optional',
 ] as const
 
@@ -82,6 +84,16 @@ export type Answer = {
 
 /** The id of the question about all usual connections, and the word after `--allow` that takes them. */
 export const usualId = 'usual'
+
+/** True if the review can be READY without an answer. */
+export function isOptionalQuestion({ topic }: Pick<Question, 'topic'>): boolean {
+  return topic === 'optional' || topic === 'elsewhere'
+}
+
+/** Returns the answer of the cluster of `--like`, if the item's suggested choice follows from it. */
+export function followedAnswerOf({ facts: [, ...facts] }: QuestionItem): OtherClusterFact | undefined {
+  return facts.filter((fact) => fact.kind === 'other-cluster').find(({ isProposed }) => isProposed)
+}
 
 export function itemsOf({ rows }: Pick<Question, 'rows'>): readonly QuestionItem[] {
   return rows.flatMap(({ items }) => items)

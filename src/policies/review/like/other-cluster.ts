@@ -1,0 +1,153 @@
+/** The answers that the files of another cluster store, and the names that this cluster's workloads have there. */
+
+import { recordOf } from '#base/json'
+import { memoize } from '#base/memoize'
+import { matchesSelector } from '#objects/model/selector'
+import { type AccessEnd, namespaceNameLabel } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import type { Evidence } from '#policies/assessment/collect-evidence'
+import { decisionsOfWorkspace, markedAccessIn, type Workspace } from '#policies/assessment/workspace'
+import type { Decisions } from '#policies/decisions/decisions'
+import { endOfOwner } from '#policies/decisions/pattern-of-need'
+import { exceptionsTo, type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
+import { linesOfMarks } from '#policies/files/older-rules'
+import { type Deployed, joinDeployed } from '#policies/needs/deployed-objects'
+import { isGone } from '#policies/needs/lifetime'
+import { isPods, type Pattern, type PatternEnd, type PodsEnd } from '#policies/patterns/pattern'
+import { labelSetsOf } from '#policies/patterns/pattern-scope'
+import type { LabeledPods } from '#policies/record/pod-groups'
+import type { PodOwner } from '#policies/record/pod-owners'
+import { type ClusterMatch, matchClusters, type SourcedWorkload } from './match-clusters'
+
+/** `directory` is its entry directory, as the user named it. */
+export type OtherFiles = { readonly directory: string; readonly workspace: Workspace }
+
+export type OtherCluster = Pick<ClusterMatch, 'namespaceOf' | 'withoutClusterWords'> & {
+  readonly directory: string
+  readonly decisions: Decisions
+  /** What it has allowed for good, without its accepted risks and the exceptions to its guarantees. */
+  readonly allowed: readonly AccessLine[]
+  /** Its allowed patterns in the names of this cluster, without exceptions and addresses. */
+  readonly patterns: readonly Pattern[]
+  /** Its groups, in the namespaces of this cluster. */
+  readonly groups: readonly LabeledPods[]
+  /** Returns the `NAMESPACE/KIND/NAME` that a workload of this cluster has there. */
+  readonly keyOf: (owner: PodOwner) => string
+  /** True if an end of its access has the pods that a workload of this cluster has there. */
+  readonly selects: (end: AccessEnd, owner: PodOwner) => boolean
+  /** The present workloads of this cluster, by their namespace there. */
+  readonly ownersIn: (namespace: string) => readonly PodOwner[]
+}
+
+/** `deployed` is what the repository deploys to this cluster. */
+export function readOtherCluster(evidence: Evidence, deployed: Deployed | undefined, files: OtherFiles): OtherCluster {
+  const { directory, workspace } = files
+  const decisions = decisionsOfWorkspace(workspace)
+  const ofOther = joinDeployed(new Map([...workspace].map(([name, input]) => [name, input.rendering?.deployed])))
+  const present = [...evidence.inventory.byKey.values()].filter((owner) => !isGone(evidence, owner))
+  const ownNamespaces = [...new Set(present.map(({ namespace }) => namespace))]
+  const { workloads, namespaceOf, withoutClusterWords } = matchClusters(
+    { namespaces: ownNamespaces, workloads: sourcedWorkloadsOf(deployed) },
+    { namespaces: [...workspace.keys()], workloads: sourcedWorkloadsOf(ofOther) },
+  )
+  const counterpartOf = memoize((owner: PodOwner): Counterpart => {
+    const matched = workloads.get(owner.key)
+    return matched === undefined
+      ? { namespace: namespaceOf(owner.namespace), name: owner.name, labelSets: labelSetsOf(owner) }
+      : { namespace: matched.namespace, name: matched.name, labelSets: [matched.labels] }
+  })
+  const ownersIn = (namespace: string): readonly PodOwner[] =>
+    present.filter((owner) => counterpartOf(owner).namespace === namespace)
+  const ownNamespaceOf = (namespace: string): string | undefined => {
+    if (namespace.includes('*')) return namespace
+    const [only, second] = ownNamespaces.filter((name) => namespaceOf(name) === namespace)
+    return second === undefined ? only : undefined
+  }
+  const ownPodsOf = (end: PodsEnd): PatternEnd | undefined => {
+    if (end.kind === 'labels') {
+      const namespace = ownNamespaceOf(end.namespace)
+      return namespace === undefined ? undefined : { ...end, namespace }
+    }
+    const [only, second] = ownersIn(end.namespace).filter(
+      (owner) =>
+        counterpartOf(owner).name === end.name && [undefined, owner.kind.toLowerCase()].includes(end.workloadKind),
+    )
+    return only === undefined || second !== undefined ? undefined : endOfOwner(evidence.inventory, only)
+  }
+  const carried = carriedPatterns(evidence, decisions, (end) => (isPods(end) ? ownPodsOf(end) : end))
+  return {
+    directory,
+    decisions,
+    namespaceOf,
+    withoutClusterWords,
+    ownersIn,
+    allowed: allowedLinesOf(workspace, decisions),
+    patterns: carried,
+    groups: decisions.groups.flatMap(({ namespace, labels }) => {
+      const own = ownNamespaceOf(namespace)
+      return own === undefined ? [] : { namespace: own, labels }
+    }),
+    keyOf: (owner) => `${counterpartOf(owner).namespace}/${owner.kind}/${counterpartOf(owner).name}`,
+    selects: (end, owner) => hasPods(end, counterpartOf(owner)),
+  }
+}
+
+type Counterpart = Pick<SourcedWorkload, 'namespace' | 'name'> & {
+  readonly labelSets: readonly SourcedWorkload['labels'][]
+}
+
+function hasPods(end: AccessEnd, { namespace, labelSets }: Counterpart): boolean {
+  return (
+    end.kind === 'pods' &&
+    matchesSelector(end.namespaces, { [namespaceNameLabel]: namespace }) &&
+    labelSets.some((labels) => matchesSelector(end.pods, labels))
+  )
+}
+
+function sourcedWorkloadsOf(deployed: Deployed | undefined): readonly SourcedWorkload[] {
+  const sources = new Map(
+    (deployed?.objects ?? []).map(({ kind, value, origin }) => {
+      const { namespace, name } = recordOf(value.metadata)
+      return [`${namespace}/${kind}/${name}`, origin.file]
+    }),
+  )
+  return (deployed?.workloads ?? []).map(({ namespace, kind, name, labels }) => {
+    const key = `${namespace}/${kind}/${name}`
+    return { namespace, kind, name, labels, source: sources.get(key) ?? key }
+  })
+}
+
+/** A pattern is not among the lines, because only its own line says whether it is an exception. */
+const waysOfAnswers: ReadonlySet<AccessLine['by']> = new Set(['id', 'bulk', 'answer', 'adopted'])
+
+/** The files of a release before 0.11.0 have their answers only in their rules. */
+function allowedLinesOf(workspace: Workspace, { access, waits }: Decisions): readonly AccessLine[] {
+  const older = [...workspace.keys()].filter((namespace) => !access.namespaces.includes(namespace))
+  const marked = linesOfMarks(older.flatMap((namespace) => markedAccessIn(workspace, namespace)))
+  const waiting = new Set(waits.map(({ id }) => id))
+  return [...access.lines, ...marked].filter(
+    ({ verb, by, id, waitId = id }) => verb !== 'deny' && waysOfAnswers.has(by) && !waiting.has(waitId),
+  )
+}
+
+function carriedPatterns(
+  { inventory }: Evidence,
+  decisions: Decisions,
+  ownEndOf: (end: PatternEnd) => PatternEnd | undefined,
+): readonly Pattern[] {
+  const patterns = decisions.patterns.flatMap(({ verb, pattern }): readonly StatedPattern[] => {
+    const [client, server] = [ownEndOf(pattern.client), ownEndOf(pattern.server)]
+    return client && server && verb !== 'except'
+      ? [statePattern({ verb, pattern: { ...pattern, client, server } })]
+      : []
+  })
+  const exceptions = new Set(
+    patterns
+      .filter(({ verb }) => verb === 'deny')
+      .flatMap((guarantee) => exceptionsTo({ inventory, decisions: { patterns } }, guarantee)),
+  )
+  return patterns
+    .filter((stated) => stated.verb === 'allow' && !exceptions.has(stated))
+    .map(({ pattern }) => pattern)
+    .filter(({ client, server }) => client.kind !== 'range' && server.kind !== 'range')
+}
