@@ -1,6 +1,8 @@
 /** Plants faults that widen a rule, and checks that the gate lets none of them reach a file. */
 import { readdirSync } from 'node:fs'
-import { beforeEach, expect, test, vi } from 'vitest'
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
+import { runPortolan } from '#cli/run-portolan'
+import { quietIo, runWords } from '../support/run-words'
 import { statedCluster } from '../support/stated-cluster'
 
 const planted = vi.hoisted(() => ({
@@ -8,6 +10,16 @@ const planted = vi.hoisted(() => ({
   losesLabels: false,
   losesExclusions: false,
   isAlwaysBeyond: false,
+}))
+
+const server = vi.hoisted(() => ({ stop: undefined }))
+
+vi.mock('#cli/broker/serving', async (importOriginal) => ({
+  ...(await importOriginal()),
+  waitForInterrupt: () =>
+    new Promise((done) => {
+      server.stop = done
+    }),
 }))
 
 vi.mock('#policies/rules/render-network-policy', async (importOriginal) => {
@@ -81,4 +93,48 @@ test('every flag that adds a rule depends on the one comparison', async () => {
     ['--group', 'shop/*'],
   ])
     expect(await review(...flag), flag.join(' ')).toMatchObject(refused)
+})
+
+/** Returns the words of a review of an empty directory, whose saved answers go to a directory of the test. */
+function firstReview() {
+  const { path } = statedCluster(sketch)
+  vi.stubEnv('XDG_STATE_HOME', path('state'))
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const input = ['--from', path('cluster.yaml'), '--flows', path('flows.jsonl')]
+  return {
+    words: ['policy', 'review', path('policies'), '-A', '--start', 'all', ...input],
+    hasWritten: () => readdirSync(path('policies')).length > 0,
+  }
+}
+
+test.each([false, true])('-i depends on the one comparison (it fails: %s)', async (isAlwaysBeyond) => {
+  const { words, hasWritten } = firstReview()
+  planted.isAlwaysBeyond = isAlwaysBeyond
+  const stdin = (async function* () {
+    for (let typed = 0; typed < 12; typed++) yield new TextEncoder().encode('\n')
+  })()
+  const { out, err } = await runWords([...words, '-i'], { stdin, isTerminal: true, hasKeyboard: () => true })
+  expect(hasWritten(), out + err).toBe(!isAlwaysBeyond)
+  expect((out + err).includes('the edit would'), out + err).toBe(isAlwaysBeyond)
+})
+
+test.each([false, true])('--web depends on the one comparison (it fails: %s)', async (isAlwaysBeyond) => {
+  const { words, hasWritten } = firstReview()
+  let printed = ''
+  const out = (text: string): void => {
+    printed += text
+  }
+  const serving = runPortolan([...words, '--web'], { ...quietIo, out })
+  const url = await vi.waitFor(() => new URL(/http:\S+/.exec(printed)[0]), { timeout: 60_000 })
+  planted.isAlwaysBeyond = isAlwaysBeyond
+  const response = await fetch(`${url.origin}/api/v1/cluster-review/write`, {
+    method: 'POST',
+    headers: { authorization: `Bearer ${url.hash.replace('#token=', '')}`, 'content-type': 'application/json' },
+    body: JSON.stringify({ rounds: [[{ verb: 'allow', id: 'usual' }]] }),
+  })
+  const body = await response.text()
+  server.stop()
+  await serving
+  expect([response.status, hasWritten()], body).toEqual(isAlwaysBeyond ? [400, false] : [200, true])
+  expect(body.includes('the edit would'), body).toBe(isAlwaysBeyond)
 })

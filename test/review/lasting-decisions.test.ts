@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
+import { type Call, statedCluster } from '../support/stated-cluster'
 
 const decisions = 'portolan-decisions.txt'
 const [mailToDb, webToDb] = ['039d4032', '7197ffa5']
@@ -161,5 +162,57 @@ describe('a waiting connection', () => {
     const { review, read, path } = accessCase('two-waits-shop', { directory: 'new' })
     await review('--flows', path('future.jsonl'), '--ask', webToDb)
     expect(Date.parse(/since=(\S+)/.exec(read(decisions))[1])).toBeLessThanOrEqual(Date.now())
+  })
+})
+
+test('a wait rests while its namespace has no workload, and its rule at the server is listed as unused', async () => {
+  const shop = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 5432]] } as const
+  const rare: Call = ['lab/tool', 'shop/db', 5432, [8]]
+  const withLab = { workloads: [...shop.workloads, 'lab/tool'], calls: [...shop.calls, rare] }
+  const { review, close, record } = statedCluster(withLab)
+  const { id } = (await review('--start', 'all')).items.find(({ title }) => title === 'lab/tool → shop/db:5432')
+  await close('--ask', id)
+  record(shop)
+  expect(titlesOf(await review(), 'rule-unused').join()).toContain('app=tool')
+  record(withLab)
+  expect((await review()).waiting.map((wait) => wait.id)).toEqual([id])
+})
+
+describe('a denial without its flows, whose client has a new name and the same selector', () => {
+  const days = [1, 2, 3, 4, 5, 6, 7, 8, 9]
+
+  /** `later` are the calls of the record after the rename. */
+  async function afterRename(denied: Call, later: readonly Call[]) {
+    const usual: Call = ['shop/web', 'shop/db', 8080]
+    const workloads = ['shop/web', 'shop/db']
+    const cluster = statedCluster({ workloads, calls: [usual, denied] })
+    const { items } = await cluster.review('--start', 'all')
+    await cluster.close('--deny', items.find(({ title }) => title.endsWith(`:${denied[2]}`)).id)
+    cluster.record({ workloads, calls: [usual, ...later] })
+    for (const file of ['cluster.yaml', 'flows.jsonl'])
+      cluster.write(file, cluster.read(file).replaceAll(/(name: |"name":")web/g, '$1site'))
+    return cluster
+  }
+
+  test('is left out of a range of ports', async () => {
+    const changing = days.map((day): Call => ['shop/web', 'shop/db', 9000 + day * 1000, [day]])
+    const { review, evaluate } = await afterRename(['shop/web', 'shop/db', 9229, [1]], changing)
+    const range = (await review()).items.flatMap(({ choices }) => choices).find(({ effect }) => effect.exceptPorts)
+    await review(...range.args)
+    const verdictAt = (port: number) => evaluate('shop/deploy/site', `shop/deploy/db:${port}`)
+    expect([await verdictAt(9228), await verdictAt(9229)]).toEqual([0, 1])
+  })
+
+  test('is left out of the internet', async () => {
+    const { review, evaluate } = await afterRename(['shop/web', '21.1.1.1', 443, [1]], [])
+    expect((await review('--allow', 'shop/site -> internet:443')).err).toBe('')
+    const verdictOf = (address: string) => evaluate('shop/deploy/site', `${address}:443`)
+    expect([await verdictOf('21.1.1.2'), await verdictOf('21.1.1.1')]).toEqual([0, 1])
+  })
+
+  test('is open if a rule admits it', async () => {
+    const { review } = await afterRename(['shop/web', 'shop/db', 9229, [1]], [])
+    const result = await review('--allow', 'shop/* -> shop/db:9229')
+    expect(titlesOf(result, 'connection-admitted')).toEqual(['shop/site → shop/db:9229'])
   })
 })

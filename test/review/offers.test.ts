@@ -53,6 +53,30 @@ test('a rule that would break a guarantee is not offered', async () => {
   expect(item.evidence.join()).toContain('never shop/* -> 99.0.0.0/8')
 })
 
+test('a rule that would violate a guarantee by more than the files do is not offered', async () => {
+  const shop = shopWith(...rotating('pay.example.org'))
+  await shop.close('--allow', 'shop/db -> 99.1.0.0/16:443')
+  const item = itemOf(await shop.review('--deny', 'shop/* -> 99.0.0.0/8'), 'pay.example')
+  expect(item.choices.map(({ effect }) => effect.kind)).not.toContain('allow-internet')
+})
+
+test('the preview of an open namespace offers no rule against a guarantee', async () => {
+  const shop = shopWith(...rotating('pay.example.org'))
+  shop.write('policies/portolan-decisions.txt', 'deny shop/web -> 99.0.0.0/8\n')
+  const { namespaces } = await shop.review()
+  expect(choiceOf(itemOf(namespaces[0], 'pay.example'), 'allow-internet')).toBeUndefined()
+})
+
+test('a typed pattern whose rules would break a guarantee can only be removed', async () => {
+  const shop = shopWith()
+  await shop.close('--deny', 'shop/web -> shop/db:22')
+  const decisions = 'policies/shop/portolan-decisions.txt'
+  shop.write(decisions, `${shop.read(decisions)}allow shop/* -> shop/db:22\n`)
+  const { choices, evidence } = (await shop.review()).items.find(({ code }) => code === 'pattern-denied')
+  expect(choices.map(({ verb }) => verb)).toEqual(['remove'])
+  expect(evidence.join()).toContain('never shop/web -> shop/db:22')
+})
+
 test('a range of ports leaves out a denied port', async () => {
   const shop = shopWith(['shop/web', 'shop/db', 9229, [1]])
   await shop.close('--deny', itemOf(await shop.review('-n', 'shop'), ':9229').id)

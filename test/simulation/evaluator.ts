@@ -8,7 +8,7 @@ import { type Connection, type End, type Labels, type Platform, serviceAddressOf
 export type Policy = {
   readonly apiVersion: string
   readonly kind: string
-  readonly metadata: { readonly namespace: string; readonly name: string }
+  readonly metadata: { readonly namespace: string; readonly name: string; readonly labels?: Labels }
   readonly spec: Record<string, unknown>
 }
 export type Allows = (connection: Connection) => boolean

@@ -11,6 +11,7 @@ import { forEachMember, groupsOf, hasMember } from './groups'
 import { isLookup, matcherOf, packetMatcherOf } from './patterns'
 import { openPullRequest } from './pull-request'
 import { isNamedBy, proposalOf } from './review-output'
+import { runPrintedCommands } from './run-printed-commands'
 import type { Step } from './scenario'
 import { refute, type Session, Violation } from './session'
 
@@ -46,6 +47,7 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
     case 'retype':
       return retypeDecisions(session, random)
     case 'apply':
+      await runPrintedCommands(session)
       session.applied = session.policies()
       session.pass(random.between(1, 4))
       return session.refresh()
@@ -59,6 +61,7 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
       return openPullRequest(session, step.change, random)
     case 'finish':
       await finishReview(session, random.pick(['questions', 'questions', 'items']))
+      await runPrintedCommands(session)
       if (session.givenUp.length > 0) await checkReport(session)
   }
 }

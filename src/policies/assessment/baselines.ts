@@ -9,7 +9,7 @@ import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { DecidedConnection } from '#policies/decisions/decisions'
 import { itemId } from '#policies/decisions/ids'
-import { ownersByTitle } from '#policies/decisions/stored-ends'
+import { ownersWithTitle } from '#policies/decisions/older-titles'
 import { type Need, subjectOf, workloadEnd } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Judging } from '#policies/standing/judging'
@@ -45,7 +45,7 @@ export const takenBaselines = memoize(
       const { source, target, port, protocol } = subject
       if (!hasPortNumbers(protocol) || !isBaselineConnection(subject)) return []
       const direction = source === everyPod ? 'egress' : 'ingress'
-      return (ownersByTitle(inventory).get(direction === 'egress' ? target : source) ?? [])
+      return ownersWithTitle(inventory, direction === 'egress' ? target : source)
         .map((peer): Baseline => ({ direction, peer, port, protocol }))
         .filter((baseline) => idOfBaseline(baseline) === id)
     })

@@ -3,16 +3,13 @@
 import { memoize } from '#base/memoize'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { containsEnd } from '#policies/access/beyond'
-import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
-import { endsOfGroups, patternOfNeed } from '#policies/decisions/pattern-of-need'
-import { patternsWith, type Stating } from '#policies/decisions/stated-patterns'
-import { type Deciding, linesWithId, ownersByTitle } from '#policies/decisions/stored-ends'
+import type { Stating } from '#policies/decisions/stated-patterns'
+import { type Deciding, hasEndAt, ownersAt, storedEndsOf } from '#policies/decisions/stored-ends'
 import { waitOf } from '#policies/decisions/waits'
-import { carriedPortsOf } from '#policies/needs/carried-ports'
 import { trafficOfMember } from '#policies/needs/group-calls'
 import {
   type ClusterNeeds,
@@ -27,14 +24,13 @@ import {
   sides,
 } from '#policies/needs/need'
 import { findIrregularity, lacksExplanation } from '#policies/needs/routine'
-import { parsePattern } from '#policies/patterns/parse-pattern'
-import type { Pattern } from '#policies/patterns/pattern'
 import { isMember, isStated, membersOfSet, type PodGroup } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import { injectedLabel } from '#policies/record/revisions'
 import { judgeNeed, type NeedVerdict } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import type { Evidence } from './collect-evidence'
+import { isForbiddenToGroup } from './forbidden-calls'
 
 type GroupRuleSources = Deciding &
   Stating &
@@ -64,7 +60,7 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
     (call: GroupCall) =>
       call.needs.some((need) => isDeniedByUser(sources, need) && !isInRange(need)) ||
       admitsDenial(sources, call) ||
-      breaksGuarantee(sources, call),
+      isForbiddenToGroup(sources, call),
   )
   const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
     const { groupCall } = need
@@ -101,20 +97,6 @@ export function idOfMemberRule(need: Need): string {
   return idOfNeed(need, 'fragile', ' for one member')
 }
 
-function breaksGuarantee(sources: GroupRuleSources, { needs: [need], groups }: GroupCall): boolean {
-  if (need === undefined || patternsWith(sources, 'deny').length === 0) return false
-  const { inventory } = sources
-  const ends = endsOfGroups(groups)
-  const clients = isForAnyClient(need) ? outsideClients : [ends.source]
-  // The rule for a mesh's tunnel opens every port of each member.
-  const isTunnel = need.uses.some((use) => carriedPortsOf(inventory, use, 'possible').length > 0)
-  const patterns = clients
-    .flatMap((source) => patternOfNeed(inventory, need, need.group?.widening, { ...ends, source }) ?? [])
-    .map((text) => parsePattern(text, 'a group'))
-    .map((pattern): Pattern => (isTunnel ? { ...pattern, ports: { ranges: 'any', protocol: 'TCP' } } : pattern))
-  return guaranteeBrokenBy(sources, patterns) !== undefined
-}
-
 function isUnexplainedCall({ clusterNeeds, namespaces, recordOf }: GroupRuleSources, need: Need): boolean {
   const namespace = namespacesOf(need).find((name) => namespaces.has(name))
   if (namespace === undefined || isDeclared(need)) return false
@@ -138,20 +120,17 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
 }
 
 /** True if the group's rule would admit a stored denial, whether or not the record still has its flows. */
-function admitsDenial({ decisions, inventory }: GroupRuleSources, { needs: [need], groups }: GroupCall): boolean {
+function admitsDenial(sources: GroupRuleSources, { needs: [need], groups }: GroupCall): boolean {
   if (need === undefined || isInRange(need)) return false
   const isAt = (denial: Denial, side: Side): boolean => {
     const group = groups[side]
-    if (group === undefined) return denial[side] === need[side].title
-    const stored = linesWithId(decisions, denial.id).flatMap(({ clients, servers }) =>
-      side === 'source' ? clients : servers,
-    )
+    if (group === undefined) return hasEndAt(sources, denial, side, need[side])
     return (
-      (ownersByTitle(inventory).get(denial[side]) ?? []).some((owner) => isMember(group, owner)) ||
-      stored.some((end) => containsEnd(endOfLabeledPods(group), end))
+      storedEndsOf(sources.decisions, denial, side).some((end) => containsEnd(endOfLabeledPods(group), end)) ||
+      ownersAt(sources, denial, side).some((owner) => isMember(group, owner))
     )
   }
-  return decisions.denials.some(
+  return sources.decisions.denials.some(
     (denial) =>
       denial.port === need.port && denial.protocol === need.protocol && sides.every((side) => isAt(denial, side)),
   )

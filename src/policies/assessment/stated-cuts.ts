@@ -4,7 +4,10 @@ import { isGlob } from '#base/glob'
 import { addressBitsOf } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import type { Denial } from '#policies/decisions/decisions'
 import { patternsWith } from '#policies/decisions/stated-patterns'
+import { type Deciding, hasEndAt } from '#policies/decisions/stored-ends'
+import { type Side, workloadEnd } from '#policies/needs/need'
 import { isPods, type Pattern, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portProtocols, singlePort, subtractPorts } from '#policies/patterns/port-sets'
@@ -24,7 +27,8 @@ import { type Assessed, isHeld } from './namespace-view'
  * `*` stands for the pods of the namespaces that the files have. A named namespace counts wherever its policies are.
  */
 export function cutsOfPattern(
-  assessment: Judging & Pick<ClusterAssessment, 'context' | 'decisions' | 'judged' | 'later' | 'workspace'>,
+  assessment: Judging &
+    Pick<ClusterAssessment, 'context' | 'decisions' | 'judged' | 'later' | 'unlisted' | 'workspace'>,
   pattern: Pattern,
 ): readonly PolicyCheck[] {
   const named = legsOfPattern(populationOf(assessment), pattern)
@@ -45,7 +49,7 @@ export function namespacesWithRulesOf(assessment: ClusterAssessment, pattern: Pa
 
 /** The ports on which the user has denied the peer of a check, if that is one address in the pattern's range. */
 function deniedPorts(
-  { decisions, inventory }: Pick<ClusterAssessment, 'decisions' | 'inventory'>,
+  deciding: Deciding,
   pattern: Pattern,
   { direction, owner, peer: { range } }: PolicyCheck,
 ): readonly PortRanges[] {
@@ -55,13 +59,14 @@ function deniedPorts(
   if (other.kind !== 'range' || other.prefix.length === range.length) return []
   const address = printRange(range)
   // A future pod shares its rule with the present pods of the pattern.
-  const owners = owner === undefined ? ownersOfEnd(inventory, own) : [owner]
-  const titles = new Set(owners.map(({ namespace, name }) => `${namespace}/${name}`))
-  return decisions.denials
-    .filter(({ source, target, addresses }) =>
+  const owners = owner === undefined ? ownersOfEnd(deciding.inventory, own) : [owner]
+  const hasOwnerAt = (denial: Denial, side: Side): boolean =>
+    owners.some((one) => hasEndAt(deciding, denial, side, workloadEnd(one)))
+  return deciding.decisions.denials
+    .filter((denial) =>
       direction === 'egress'
-        ? titles.has(source) && [target, ...addresses].includes(address)
-        : titles.has(target) && source === address,
+        ? [denial.target, ...denial.addresses].includes(address) && hasOwnerAt(denial, 'source')
+        : denial.source === address && hasOwnerAt(denial, 'target'),
     )
     .flatMap(({ port, protocol }) =>
       portProtocols.filter((one) => one === protocol).map((one) => singlePort(one, port)),

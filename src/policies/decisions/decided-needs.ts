@@ -19,7 +19,8 @@ import {
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
 import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
 import { formerProxyNeeds, type ItemKind, idsOfNeed, itemId, membersOf, mergedEnd } from './ids'
-import { type Deciding, hasTakenOver, linesWithId, ownersByTitle } from './stored-ends'
+import { ownersWithTitle } from './older-titles'
+import { type Deciding, hasTakenOver } from './stored-ends'
 
 /** Whether the user denied a need, or removed its rule after its last connection. */
 export function isDecided(deciding: Deciding, need: Need): boolean {
@@ -94,33 +95,29 @@ export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
   const ids = idsOfNeed(need)
   // Two workloads of different kinds can have one name, and then only the id tells them apart.
   const isUnique = (title: string): boolean =>
-    (ownersByTitle(deciding.inventory).get(title) ?? []).filter((one) => !isGone(deciding, one) && one.kind !== 'Pod')
-      .length < 2
+    ownersWithTitle(deciding.inventory, title).filter((one) => !isGone(deciding, one) && one.kind !== 'Pod').length < 2
   const isTitled = (end: End, title: string): boolean =>
     (end.title === title && isUnique(title)) || mergedEnd(end)?.title === title
-  const isRenamed = (side: Side, id: string, title: string): boolean =>
-    hasTakenOver(deciding, need, side, {
-      title,
-      lines: linesWithId(deciding.decisions, id).filter(({ verb }) => verb === 'deny'),
-    })
-  const isSource = ({ id, source: title }: Denial): boolean =>
-    isTitled(source, title) ||
-    isRenamed('source', id, title) ||
-    (source.kind === 'public' && (title === publicClients || (title === failedPublicClients && hasOnlyFailed(need))))
+  const isAt = (denial: Denial, side: Side): boolean =>
+    hasTakenOver(deciding, denial, side, need) || isTitled(need[side], denial[side])
+  const isPublicClient = ({ source: title }: Denial): boolean =>
+    source.kind === 'public' && (title === publicClients || (title === failedPublicClients && hasOnlyFailed(need)))
   // Many names share the addresses of a CDN.
   const isDeniedAddress = (address: string): boolean => denials.some((one) => one.target === address)
-  const isTarget = ({ id, target: title, addresses }: Denial): boolean =>
-    isTitled(target, title) ||
-    isRenamed('target', id, title) ||
-    (target.kind === 'name'
+  const hasAddress = ({ target: title, addresses }: Denial): boolean =>
+    target.kind === 'name'
       ? !isDeclared(need) && addressesOf(need).includes(title) && addressesOf(need).every(isDeniedAddress)
-      : target.owner === undefined && addresses.includes(target.title))
+      : target.owner === undefined && addresses.includes(target.title)
   const hasId = (denial: Denial): boolean =>
     ids.includes(denial.id) &&
     [source, ...membersOf(source), ...formerProxyNeeds(need).map((one) => one.source)].some(
       ({ title }) => title === denial.source,
     )
-  return denials.filter((denial) => (isSource(denial) && isTarget(denial)) || hasId(denial))
+  return denials.filter(
+    (denial) =>
+      ((isAt(denial, 'source') || isPublicClient(denial)) && (isAt(denial, 'target') || hasAddress(denial))) ||
+      hasId(denial),
+  )
 }
 
 const indexOf = memoize(({ denials, all }: Decisions) => ({

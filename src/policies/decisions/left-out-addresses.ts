@@ -7,22 +7,20 @@ import type { Pattern } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
 import { portsOfNeed } from './pattern-of-need'
-import type { Deciding } from './stored-ends'
+import { type Deciding, hasEndAt } from './stored-ends'
 
 /**
  * Returns the public addresses that the user has denied to the pattern's client on the pattern's port.
  * A pattern for several workloads or ports has none, because an exception would close more than was denied.
  */
-export function addressesLeftOutOf(
-  { decisions, inventory }: Pick<Deciding, 'decisions' | 'inventory'>,
-  pattern: Pattern,
-): readonly Ip[] {
+export function addressesLeftOutOf(deciding: Deciding, pattern: Pattern): readonly Ip[] {
   const { client, server } = pattern
   if (client.kind !== 'workload' || server.kind !== 'internet') return []
-  const [owner, other] = ownersOfEnd(inventory, client)
+  const [owner, other] = ownersOfEnd(deciding.inventory, client)
   if (owner === undefined || other !== undefined) return []
-  const denials = decisions.denials
-    .filter(({ source, target }) => source === workloadEnd(owner).title && classifyAddress(target) === 'internet')
+  const denials = deciding.decisions.denials
+    .filter(({ target }) => classifyAddress(target) === 'internet')
+    .filter((denial) => hasEndAt(deciding, denial, 'source', workloadEnd(owner)))
     .filter((denial) => {
       const ports = portsOfNeed(denial)
       return (
@@ -32,10 +30,6 @@ export function addressesLeftOutOf(
   return [...new Set(denials.map(({ target }) => target))].sort().flatMap((address) => parseIp(address) ?? [])
 }
 
-export function leavesOutNeed(
-  deciding: Pick<Deciding, 'decisions' | 'inventory'>,
-  pattern: Pattern,
-  { target }: Need,
-): boolean {
+export function leavesOutNeed(deciding: Deciding, pattern: Pattern, { target }: Need): boolean {
   return addressesLeftOutOf(deciding, pattern).map(printIp).includes(target.key)
 }

@@ -3,6 +3,7 @@
 import { parsePrefixOrIp } from '#base/prefix'
 import { theInternet } from '#policies/needs/address-ranges'
 import type { End, Need, Side, Widening } from '#policies/needs/need'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type PatternEnd, type PatternPorts, printPattern } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { portProtocols } from '#policies/patterns/port-sets'
@@ -30,6 +31,11 @@ export function patternOfNeed(
   if (client === undefined || server === undefined || ports === undefined) return undefined
   return isPods(client) || isPods(server) ? printPattern({ client, server, ports }) : undefined
 }
+
+/** No pattern names any client, so these stand for it. Whether a pod gets through also depends on its own egress. */
+export const outsideClients = ['nodes', 'api-server', '0.0.0.0/0'].map(
+  (text) => parsePattern(`${text} -> *`, 'an offer').client,
+)
 
 export function endsOfGroups(groups: Partial<Record<Side, LabeledPods>>): Partial<Record<Side, PatternEnd>> {
   return Object.fromEntries(

@@ -1,15 +1,23 @@
-/** Looks up the stored access, and follows a denial or a wait to a workload that has taken over the selector of its own. */
+/** Finds the ends of a denial or a wait: by their stored selectors, and by the titles in its line. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import type { AccessLine, StoredAccess } from '#policies/access/access-line'
+import { type AccessEnd, namespaceOfEnd } from '#policies/access/access'
+import { type AccessLine, namespacesOfLine, type StoredAccess } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
 import { isGone, type Lifetimes } from '#policies/needs/lifetime'
-import type { Need, Side } from '#policies/needs/need'
-import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
-import type { Decisions } from './decisions'
+import type { End, Need, Side } from '#policies/needs/need'
+import type { PodOwner } from '#policies/record/pod-owners'
+import type { DecidedConnection, Decisions, Wait } from './decisions'
 import { idOfNeed } from './ids'
+import { namespaceInTitle, namespacesInSubject, ownersWithTitle } from './older-titles'
 import { endsOfOwner } from './owner-ends'
+
+export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
+
+/** The connection of a denial or a wait. One that the running command denies has no id yet. */
+export type StoredConnection = DecidedConnection & { readonly id?: string }
 
 const linesById = memoize(({ lines }: StoredAccess) => groupBy(lines, ({ id }) => id))
 
@@ -28,34 +36,76 @@ export function linesOfWait({ access }: Decisions, id: string): readonly AccessL
   return linesByWait(access).get(id) ?? []
 }
 
+function linesOfConnection(decisions: Decisions, { id }: StoredConnection): readonly AccessLine[] {
+  if (id === undefined) return []
+  const denying = linesWithId(decisions, id).filter(({ verb }) => verb === 'deny')
+  return denying.length > 0 ? denying : linesOfWait(decisions, id)
+}
+
+const endsAt = (side: Side, { clients, servers }: AccessLine): readonly AccessEnd[] =>
+  side === 'source' ? clients : servers
+
+export function storedEndsOf(decisions: Decisions, decided: StoredConnection, side: Side): readonly AccessEnd[] {
+  return linesOfConnection(decisions, decided).flatMap((line) => endsAt(side, line))
+}
+
 /**
- * True if one end of a need is a decision's workload under a new name: no workload has the old name any more, and this one has
- * the stored selector. No policy can tell the two apart.
+ * Returns the workloads that have the stored selector of one end under another name. No policy can tell them from the decided one.
+ * It has none while that workload keeps both its name and its selector, or if another one shared its labels at the time.
  */
-export function hasTakenOver(
-  deciding: Deciding,
-  need: Need,
-  side: Side,
-  decided: { readonly title: string; readonly lines: readonly AccessLine[] },
-): boolean {
+export function successorsAt(deciding: Deciding, decided: StoredConnection, side: Side): readonly PodOwner[] {
+  const known = knownSuccessors(deciding.decisions)(deciding.inventory)
+  return getOrAdd(known, `${decided.id} ${side} ${decided[side]}`, () => findSuccessors(deciding, decided, side))
+}
+
+const knownSuccessors = memoize((_decisions: Decisions) =>
+  memoize((_inventory: Deciding['inventory']) => new Map<string, readonly PodOwner[]>()),
+)
+
+function findSuccessors(deciding: Deciding, decided: StoredConnection, side: Side): readonly PodOwner[] {
   const { inventory, decisions } = deciding
-  const { owner } = need[side]
-  if (owner === undefined || decided.lines.length === 0) return false
-  const own = endsOfOwner(inventory, owner).map((end) => printAccessEnd(end))
-  const hasSelector = decided.lines
+  const stored = linesOfConnection(decisions, decided)
     .filter(({ hasSharedLabels }) => !hasSharedLabels)
-    .flatMap(({ clients, servers }) => (side === 'source' ? clients : servers))
-    .some((end) => own.includes(printAccessEnd(end)))
+    .flatMap((line) => endsAt(side, line))
+  const selectors = new Set(stored.map((end) => printAccessEnd(end)))
+  const hasSelector = (owner: PodOwner): boolean =>
+    endsOfOwner(inventory, owner).some((end) => selectors.has(printAccessEnd(end)))
+  const named = ownersWithTitle(inventory, decided[side])
+  if (stored.length === 0 || named.some((owner) => !isGone(deciding, owner) && hasSelector(owner))) return []
+  return [...new Set(stored.flatMap((end) => namespaceOfEnd(end) ?? []))]
+    .flatMap((namespace) => inventory.byLabel.get(namespace) ?? [])
+    .filter((owner) => !named.includes(owner) && hasSelector(owner))
+}
+
+/** Returns the workloads at one end. One that keeps its name and gets other labels keeps its decisions. */
+export function ownersAt(deciding: Deciding, decided: StoredConnection, side: Side): readonly PodOwner[] {
+  return [...successorsAt(deciding, decided, side), ...ownersWithTitle(deciding.inventory, decided[side])]
+}
+
+/** True if a workload, an address or a name is at one end of a decided connection. */
+export function hasEndAt(deciding: Deciding, decided: StoredConnection, side: Side, end: End): boolean {
+  return isSuccessorAt(deciding, decided, side, end) || end.title === decided[side]
+}
+
+function isSuccessorAt(deciding: Deciding, decided: StoredConnection, side: Side, { owner }: End): boolean {
+  return owner !== undefined && successorsAt(deciding, decided, side).some(({ key }) => key === owner.key)
+}
+
+/** True if one end of a need is a successor of the decided workload, and the user has not allowed that need since. */
+export function hasTakenOver(deciding: Deciding, decided: StoredConnection, side: Side, need: Need): boolean {
   return (
-    hasSelector &&
-    (ownersByTitle(inventory).get(decided.title) ?? []).every((former) => isGone(deciding, former)) &&
-    !linesWithId(decisions, idOfNeed(need)).some(({ verb }) => verb === 'allow')
+    isSuccessorAt(deciding, decided, side, need[side]) &&
+    !linesWithId(deciding.decisions, idOfNeed(need)).some(({ verb }) => verb === 'allow')
   )
 }
 
-export const ownersByTitle = memoize(
-  ({ byKey }: PodOwners): ReadonlyMap<string, readonly PodOwner[]> =>
-    groupBy(byKey.values(), ({ namespace, name }) => `${namespace}/${name}`),
-)
+/** Returns the namespace of one end, or undefined if that is outside the cluster. */
+export function namespaceAt(decisions: Decisions, decided: StoredConnection, side: Side): string | undefined {
+  const [stored] = storedEndsOf(decisions, decided, side).flatMap((end) => namespaceOfEnd(end) ?? [])
+  return stored ?? namespaceInTitle(decided[side])
+}
 
-export type Deciding = Pick<Lifetimes, 'inventory' | 'unlisted'> & { readonly decisions: Decisions }
+/** Returns the namespaces of a wait's ends, the client's first. */
+export function namespacesOfWait(decisions: Decisions, { id, subject }: Wait): readonly string[] {
+  return [...linesOfWait(decisions, id).flatMap(namespacesOfLine), ...namespacesInSubject(subject)]
+}

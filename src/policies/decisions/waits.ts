@@ -28,9 +28,8 @@ export function waitOf(deciding: Deciding, need: Need): Wait | undefined {
 
 function hasSameEnds(deciding: Deciding, { id, subject }: Wait, need: Need): boolean {
   if (typeof subject === 'string' || subject.protocol !== need.protocol) return false
-  const lines = linesOfWait(deciding.decisions, id)
   const isSame = (side: Side): boolean =>
-    need[side].title === subject[side] || hasTakenOver(deciding, need, side, { title: subject[side], lines })
+    hasTakenOver(deciding, { ...subject, id }, side, need) || need[side].title === subject[side]
   if (!isSame('source')) return false
   if (isSame('target')) return true
   // Many names can share an address, so this excludes one that is declared or has a decision of its own.

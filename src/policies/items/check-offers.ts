@@ -1,46 +1,39 @@
-/** Tests the choices of an item against the denials and the guarantees, before it is listed. */
+/** Tests the choices of an item against the denials, before it is listed. */
 
 import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { guaranteeBrokenBy, isForAnyClient, outsideClients } from '#policies/decisions/broken-guarantee'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import type { DecidedConnection } from '#policies/decisions/decisions'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
-import { patternOfNeed } from '#policies/decisions/pattern-of-need'
-import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
+import { outsideClients, patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { overlapsNeed } from '#policies/decisions/stated-patterns'
+import { type Deciding, hasEndAt, type StoredConnection } from '#policies/decisions/stored-ends'
 import { needsOfSilentDenials } from '#policies/items/codes/connection-admitted'
-import { type Need, needTitle } from '#policies/needs/need'
+import { type Need, needTitle, sides } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { Choice } from './choices'
-import { distinctValues, type Fact } from './facts'
 import { type Item, offersOf } from './item'
 import { admittedBy } from './offer'
 
-/** Returns the item without the choices that would break a guarantee. One that undoes a denial says so. */
+/** Returns the item with choices that say which denials they undo or leave out. */
 export function withCheckedOffers<Checked extends Item>(assessment: ClusterAssessment, item: Checked): Checked {
-  const hasLimits = assessment.decisions.denials.length > 0 || patternsWith(assessment, 'deny').length > 0
-  if (!hasLimits || !offersOf(item).some(canAdmitOthers)) return item
-  const broken: Fact[] = []
+  if (assessment.decisions.denials.length === 0 || !offersOf(item).some(canAdmitOthers)) return item
   const check = <Offer extends Item>(offer: Offer): Offer => {
     if (!canAdmitOthers(offer)) return offer
     const patterns = patternsOf(assessment, offer)
-    const guarantee = guaranteeBrokenBy(assessment, patterns)
-    if (guarantee === undefined)
-      return { ...offer, choices: offer.choices.map((own) => withDenials(assessment, offer, patterns, own)) }
-    broken.push({ kind: 'offer-against-guarantee', guarantee: guarantee.text })
-    return { ...offer, takenBy: undefined, choices: offer.choices.filter(({ verb }) => verb !== 'allow') }
+    return { ...offer, choices: offer.choices.map((own) => withDenials(assessment, offer, patterns, own)) }
   }
-  const checked = {
+  return {
     ...check(item),
     ...(item.alternative && { alternative: check(item.alternative) }),
     ...(item.furtherOffers && { furtherOffers: item.furtherOffers.map(check) }),
   }
-  return { ...checked, facts: [...item.facts, ...distinctValues(broken)] }
 }
+
+const isForAnyClient = ({ source }: Need): boolean => source.role === 'any-client'
 
 const widerEffects: ReadonlySet<Choice['effect']['kind']> = new Set([
   'allow-addresses',
@@ -61,7 +54,8 @@ function patternsOf(assessment: ClusterAssessment, offer: Item): readonly Patter
   return texts.map((text) => parsePattern(text, 'an offer'))
 }
 
-function canAdmitOthers({ kind, choices, connections }: Item): boolean {
+/** True if the rules of an offer are wider than its connections. */
+export function canAdmitOthers({ kind, choices, connections }: Item): boolean {
   if (kind === 'denied' && connections.some(isForAnyClient)) return true
   return choices.some(
     ({ effect, risks }) => widerEffects.has(effect.kind) || risks.some((risk) => risk.kind === 'admits-every-address'),
@@ -69,10 +63,15 @@ function canAdmitOthers({ kind, choices, connections }: Item): boolean {
 }
 
 /** The sorted ports of a range that the user has denied between the ends of a need. */
-export function deniedPortsIn(range: PortRange, need: Need, denials: readonly DecidedConnection[]): readonly number[] {
+export function deniedPortsIn(
+  deciding: Deciding,
+  range: PortRange,
+  need: Need,
+  denials: readonly StoredConnection[] = deciding.decisions.denials,
+): readonly number[] {
   const between = denials.filter(
-    ({ source, target, protocol }) =>
-      source === need.source.title && target === need.target.title && protocol === need.protocol,
+    (denial) =>
+      denial.protocol === need.protocol && sides.every((side) => hasEndAt(deciding, denial, side, need[side])),
   )
   return [...new Set(between.map(({ port }) => port))].filter((port) => hasPort(range, port)).sort((a, b) => a - b)
 }
@@ -82,7 +81,7 @@ function withDenials(assessment: ClusterAssessment, offer: Item, patterns: reado
   if (own.verb !== 'allow' || need === undefined) return own
   const widening = offer.patterns === undefined ? (offer.members?.[0] ?? offer).widening : undefined
   if (widening?.ports !== undefined && own.effect.kind === 'allow-range') {
-    const exceptPorts = deniedPortsIn(widening.ports, need, assessment.decisions.denials)
+    const exceptPorts = deniedPortsIn(assessment, widening.ports, need)
     return exceptPorts.length === 0 ? own : { ...own, effect: { ...own.effect, exceptPorts } }
   }
   // A range can leave out a denied address, but not a name, whose address can change.

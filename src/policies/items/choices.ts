@@ -98,7 +98,7 @@ export type Risk =
   | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
   /** The user has blocked these, and the rule cannot leave them out. */
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
-  /** This guarantee forbids a part of the pattern, so the edit can be refused. */
+  /** Releases up to 0.10.0 listed a choice that this guarantee could refuse. Their JSON has it. */
   | { readonly kind: 'overlaps-guarantee'; readonly guarantee: string }
   /** A rule leaves out this range of an allowed `internet`. Stating `guarantee` keeps it that way. */
   | { readonly kind: 'overrides-exception'; readonly range: string; readonly guarantee: string }

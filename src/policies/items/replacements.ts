@@ -43,7 +43,7 @@ export function idOfReplacement({ former, successor }: Replacement): string {
  * Returns each pair of a workload that has left the cluster or the files, and a newer one in its namespace or with its name.
  * The members of a group, such as tenants, come and go without replacing each other.
  */
-export function possibleReplacements(assessment: ClusterAssessment): readonly Replacement[] {
+export const possibleReplacements = memoize((assessment: ClusterAssessment): readonly Replacement[] => {
   const { inventory, judged } = assessment
   const owners = [...inventory.byKey.values()].filter(
     (owner) =>
@@ -69,7 +69,20 @@ export function possibleReplacements(assessment: ClusterAssessment): readonly Re
       : coming.filter((other) => isNear(other) && !kept.has(printOwner(former)))
     return candidates.map((successor) => ({ former, successor }))
   })
-}
+})
+
+/** Returns the recorded connections of the replaced workloads, as their confirmed successors would have them. */
+export const needsTakenOver = memoize((assessment: ClusterAssessment): readonly Need[] =>
+  possibleReplacements(assessment)
+    .filter((replacement) => assessment.decisions.acceptances.has(idOfReplacement(replacement)))
+    .flatMap((replacement) =>
+      needsOfOwner(assessment, replacement.former)
+        .filter((need) => isRecorded(need) && !hasOnlyFailed(need))
+        .filter((need) => ownersOf(need).every((owner) => owner.key === replacement.former.key || !isGone(assessment, owner)))
+        .map((need) => counterpartOf(assessment, replacement, need))
+        .filter(({ key }) => !assessment.clusterNeeds.all.has(key)),
+    ),
+)
 
 /** The time of a workload's first flow, which is infinite if it has none. */
 function startOf(assessment: ClusterAssessment, owner: PodOwner): Instant {

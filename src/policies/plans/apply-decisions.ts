@@ -145,7 +145,7 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
       chooseRules(
         viewOf(between, item.namespace),
         item,
-        { allowed, denied },
+        { allowed, denied, deciding: between },
         { by: routine.has(item) ? 'bulk' : 'id', reason: item.reason },
       ),
     ),

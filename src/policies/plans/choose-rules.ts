@@ -14,6 +14,7 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
+import { hasEndAt } from '#policies/decisions/stored-ends'
 import { linesOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
@@ -29,6 +30,7 @@ import {
   type Need,
   needTitle,
   rulesOfUse,
+  sides,
   workloadEnd,
 } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
@@ -108,12 +110,14 @@ export function chooseRules(
 }
 
 /** True if the same command denies the call to another member, whom a rule for the group would admit. */
-function isDeniedToMember({ groupCall, group }: Need, { denied }: RunDecisions): boolean {
+function isDeniedToMember({ groupCall, group }: Need, { denied, deciding }: RunDecisions): boolean {
   if (groupCall === undefined || group?.widening?.ports !== undefined) return false
   return denied.some((one) =>
     groupCall.needs.some(
-      ({ source, target, port, protocol }) =>
-        one.source === source.title && one.target === target.title && one.port === port && one.protocol === protocol,
+      (need) =>
+        one.port === need.port &&
+        one.protocol === need.protocol &&
+        sides.every((side) => hasEndAt(deciding, one, side, need[side])),
     ),
   )
 }

@@ -3,7 +3,7 @@
 import { type Ip, parseIp, printIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { containsIp, hostPrefix } from '#base/prefix'
-import type { DecidedConnection } from '#policies/decisions/decisions'
+import { type Deciding, hasEndAt, type StoredConnection } from '#policies/decisions/stored-ends'
 import { deniedPortsIn } from '#policies/items/check-offers'
 import type { Need, Side, Widening } from '#policies/needs/need'
 import type { RulePeer } from '#policies/rules/rule-draft'
@@ -12,7 +12,8 @@ export type RunDecisions = {
   /** Every need that this run allows. */
   readonly allowed: ReadonlySet<Need>
   /** The stored denials, and those of this run. */
-  readonly denied: readonly DecidedConnection[]
+  readonly denied: readonly StoredConnection[]
+  readonly deciding: Deciding
 }
 
 /** The wide peer that replaces the end `far` of a need. A denial is for one port, so a rule for a port range gets no exception. */
@@ -20,7 +21,7 @@ export function exceptDenied(
   { peer, ports }: Widening,
   need: Need,
   far: Side,
-  { allowed, denied }: RunDecisions,
+  { allowed, denied, deciding }: RunDecisions,
 ): RulePeer | undefined {
   if (peer?.kind !== 'ranges' || ports !== undefined) return peer
   const near = far === 'source' ? 'target' : 'source'
@@ -31,7 +32,9 @@ export function exceptDenied(
     [...allowed].some(
       (other) => isAtPort(other) && other[near].key === need[near].key && hasAddress(other, far, address),
     )
-  const titles = denied.flatMap((denial) => (isAtPort(denial) && denial[near] === need[near].title ? denial[far] : []))
+  const titles = denied.flatMap((denial) =>
+    isAtPort(denial) && hasEndAt(deciding, denial, near, need[near]) ? denial[far] : [],
+  )
   const addresses = [...new Set(titles)]
     .sort()
     .flatMap((title) => parseIp(title) ?? [])
@@ -52,8 +55,12 @@ export function withoutAddresses(peer: RulePeer, addresses: readonly Ip[]): Rule
 }
 
 /** Returns the parts of a range that remain without the ports that the user has denied between the ends of a need. */
-export function withoutDeniedPorts(range: PortRange, need: Need, { denied }: RunDecisions): readonly PortRange[] {
-  const holes = deniedPortsIn(range, need, denied)
+export function withoutDeniedPorts(
+  range: PortRange,
+  need: Need,
+  { denied, deciding }: RunDecisions,
+): readonly PortRange[] {
+  const holes = deniedPortsIn(deciding, range, need, denied)
   return [range.from - 1, ...holes]
     .map((before, at) => ({ from: before + 1, to: (holes[at] ?? range.to + 1) - 1 }))
     .filter(({ from, to }) => from <= to)

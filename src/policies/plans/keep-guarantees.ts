@@ -2,7 +2,7 @@
 
 import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
+import { findAddedViolation, judgeGuarantee } from '#policies/assessment/judge-guarantees'
 import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import type { Example } from '#policies/reach/find-possible'
@@ -10,7 +10,7 @@ import type { Example } from '#policies/reach/find-possible'
 export type BrokenGuarantee = { readonly guarantee: StatedPattern; readonly example: Example }
 
 /** Returns the first guarantee that the files have kept, and that the edit breaks. */
-export function findBrokenGuarantee(
+function findBrokenGuarantee(
   before: Pick<ClusterAssessment, 'policyIndex'>,
   after: ClusterAssessment,
 ): BrokenGuarantee | undefined {
@@ -22,6 +22,21 @@ export function findBrokenGuarantee(
       judgeGuarantee(after, guarantee, [['files', before.policyIndex]]).kind !== 'violated'
     )
       return { guarantee, example: verdict.example }
+  }
+  return undefined
+}
+
+/** Returns the first guarantee that the edit breaks, or that it violates by more connections than before. */
+export function findWorsenedGuarantee(
+  before: ClusterAssessment,
+  after: ClusterAssessment,
+): BrokenGuarantee | undefined {
+  const broken = findBrokenGuarantee(before, after)
+  if (broken !== undefined || before.policyIndex === after.policyIndex) return broken
+  for (const guarantee of patternsWith(after, 'deny')) {
+    if (judgeGuarantee(after, guarantee, [['files', after.policyIndex]]).kind === 'holds') continue
+    const added = findAddedViolation(before, after, guarantee)
+    if (added.kind === 'allowed') return { guarantee, example: added.example }
   }
   return undefined
 }

@@ -24,7 +24,7 @@ import { withoutAddresses } from './except-denied'
 export type PatternRules = { readonly rules: readonly RuleDraftAddition[]; readonly needsCilium: boolean }
 
 export function rulesOfPattern(
-  view: Pick<Assessed, 'context' | 'decisions' | 'inventory' | 'policyIndex'>,
+  view: Pick<Assessed, 'context' | 'decisions' | 'inventory' | 'policyIndex' | 'unlisted'>,
   stated: StatedPattern,
   direction: Direction,
 ): PatternRules {

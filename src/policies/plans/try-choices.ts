@@ -2,19 +2,26 @@
 
 import { matchesGlob } from '#base/glob'
 import { memoize } from '#base/memoize'
+import { containsPrefix, type Prefix, parsePrefixOrIp, prefixesOverlap } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import { QueryError } from '#diagnosis/context/query-error'
-import { type AccessEnd, type AccessPort, type AccessSet, namespaceOfEnd } from '#policies/access/access'
+import { type AccessEnd, type AccessPort, type AccessSet, blocksOf, namespaceOfEnd } from '#policies/access/access'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { patternsWith } from '#policies/decisions/stated-patterns'
+import { patternsWith, type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
+import { canAdmitOthers } from '#policies/items/check-offers'
 import { accessOfNeed } from '#policies/items/chosen-access'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import { distinctValues, type Fact } from '#policies/items/facts'
 import { type Item, type ListedItem, offersOf, verbsOf } from '#policies/items/item'
+import { accessOfPattern } from '#policies/items/pattern-access'
+import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { portsOfPattern } from '#policies/patterns/port-sets'
+import { ownRangesOf } from '#policies/rules/own-ranges'
 import { allowItems } from './apply-decisions'
-import { type BrokenGuarantee, findBrokenGuarantee } from './keep-guarantees'
+import { type BrokenGuarantee, findWorsenedGuarantee } from './keep-guarantees'
+import { writePattern } from './write-pattern'
 
 type Candidate = { readonly offer: Item; readonly namespace: string }
 
@@ -35,18 +42,25 @@ export function withTriedChoices<Listed extends ListedItem>(
       ? { ...offer, takenBy: undefined, choices: offer.choices.filter(({ verb }) => verb !== 'allow') }
       : offer
   return items.map((item) => {
-    const [first] = offersOf(item).flatMap((offer) => broken.get(offer) ?? [])
-    if (first === undefined) return item
-    const { client, server, ports } = describeExample(first.example)
-    const fact: Fact = { kind: 'rule-against-guarantee', guarantee: first.guarantee.text, client, server, ports }
+    const facts = offersOf(item).flatMap((offer) => {
+      const found = broken.get(offer)
+      return found === undefined ? [] : factOf(offer, found)
+    })
+    if (facts.length === 0) return item
     return {
       ...checked(item),
       ...(item.alternative && { alternative: checked(item.alternative) }),
       ...(item.furtherOffers && { furtherOffers: item.furtherOffers.map(checked) }),
-      section: item.section === 'usual' ? 'question' : item.section,
-      facts: distinctValues([...item.facts, fact]),
+      section: item.section === 'usual' && broken.has(item) ? 'question' : item.section,
+      facts: distinctValues([...item.facts, ...facts]),
     }
   })
+}
+
+function factOf(offer: Item, { guarantee, example }: BrokenGuarantee): Fact {
+  if (canAdmitOthers(offer)) return { kind: 'offer-against-guarantee', guarantee: guarantee.text }
+  const { client, server, ports } = describeExample(example)
+  return { kind: 'rule-against-guarantee', guarantee: guarantee.text, client, server, ports }
 }
 
 /** Returns each offer that breaks a guarantee. Most break none, so it tries all together, and then halves. */
@@ -73,8 +87,12 @@ function tryWrite(
   assess: Assessor,
 ): BrokenGuarantee | 'written' | 'refused' {
   try {
-    const { workspace } = allowItems(assessment, candidates.flatMap(writtenItemsOf), assess)
-    return findBrokenGuarantee(assessment, assess(workspace, assessment.judged)) ?? 'written'
+    // The patterns are not stored, because one that is narrower than a guarantee would become its exception unasked.
+    const stated = candidates
+      .flatMap((candidate) => writtenPatternsOf(assessment, candidate))
+      .reduce((current, one) => assess(writePattern(current, one, assess).workspace, current.judged), assessment)
+    const { workspace } = allowItems(stated, candidates.flatMap(writtenItemsOf), assess)
+    return findWorsenedGuarantee(assessment, assess(workspace, assessment.judged)) ?? 'written'
   } catch (error) {
     if (error instanceof QueryError) return 'refused'
     throw error
@@ -83,8 +101,20 @@ function tryWrite(
 
 /** Returns the items whose connections get rules if the offer is allowed. */
 function writtenItemsOf({ offer, namespace }: Candidate): readonly ListedItem[] {
-  if (!verbsOf(offer).includes('allow') || (offer.patterns ?? offer.groups ?? offer.offer) !== undefined) return []
-  return (offer.members ?? [offer]).filter(({ adds }) => adds !== undefined).map((member) => ({ namespace, ...member }))
+  if (!verbsOf(offer).includes('allow') || (offer.patterns ?? offer.offer) !== undefined) return []
+  const leavesOf = (item: Item): readonly Item[] => item.members?.flatMap(leavesOf) ?? [item]
+  return leavesOf(offer)
+    .filter(({ adds }) => adds !== undefined)
+    .map((member) => ({ namespace, ...member }))
+}
+
+/** Returns the patterns that get rules if the offer is allowed: its own, or the stored one that has its id. */
+function writtenPatternsOf(assessment: ClusterAssessment, { offer }: Candidate): readonly StatedPattern[] {
+  if (!verbsOf(offer).includes('allow')) return []
+  return (
+    offer.patterns?.map((text) => statePattern({ verb: 'allow', pattern: parsePattern(text, 'an offer') })) ??
+    patternsWith(assessment, 'allow').filter(({ id }) => id === offer.id)
+  )
 }
 
 /** False if the access of an offer is certainly outside a pattern. */
@@ -98,27 +128,42 @@ function isNear(assessment: ClusterAssessment, candidate: Candidate, pattern: Pa
         protocol === port.protocol && ranges.some(({ from, to }) => from <= port.to && port.from <= to),
     )
   return accessOfCandidate(assessment)(candidate).some(({ clients, servers, ports }) => {
-    const hasClient = clients.some((end) => mayOverlap(end, pattern.client))
-    const hasServer = servers.some((end) => mayOverlap(end, pattern.server))
+    const hasClient = clients.some((end) => mayOverlap(assessment, end, pattern.client))
+    const hasServer = servers.some((end) => mayOverlap(assessment, end, pattern.server))
     // A mesh carries every port in its tunnel, and a waypoint stands in for one end.
     return inventory.mesh === undefined ? hasClient && hasServer && ports.some(hasPort) : hasClient || hasServer
   })
 }
 
 const accessOfCandidate = memoize((assessment: ClusterAssessment) =>
-  memoize((candidate: Candidate): readonly AccessSet[] =>
-    writtenItemsOf(candidate).flatMap((item) =>
+  memoize((candidate: Candidate): readonly AccessSet[] => [
+    ...writtenPatternsOf(assessment, candidate).flatMap(({ pattern }) => accessOfPattern(assessment, pattern)),
+    ...writtenItemsOf(candidate).flatMap((item) =>
       item.connections.flatMap((need) =>
         accessOfNeed(viewOf(assessment, item.namespace), need, { ...item, groups: assessment.namedGroupsOf(need) }),
       ),
     ),
-  ),
+  ]),
 )
 
-/** A range can have the address of a pod. */
-function mayOverlap(end: AccessEnd, stated: PatternEnd): boolean {
-  if (!isPods(stated)) return end.kind !== 'pods' || stated.kind === 'range'
+function mayOverlap(assessment: ClusterAssessment, end: AccessEnd, stated: PatternEnd): boolean {
+  if (stated.kind === 'range' && blocksOf(end).length > 0)
+    return blocksOf(end).some(
+      ({ cidr, except }) =>
+        prefixesOverlap(cidr, stated.prefix) && !except.some((range) => containsPrefix(range, stated.prefix)),
+    )
+  if (!isPods(stated)) return end.kind !== 'pods' || (stated.kind === 'range' && mayHavePods(assessment)(stated.prefix))
   if (end.kind !== 'pods') return end.kind !== 'name' && end.kind !== 'internet'
   const namespace = namespaceOfEnd(end)
   return namespace === undefined || matchesGlob(stated.namespace, namespace)
 }
+
+/** Tests whether a range can have the address of a pod. */
+const mayHavePods = memoize(({ context, inventory }: ClusterAssessment) =>
+  memoize((prefix: Prefix): boolean => {
+    const ofPods = inventory.index.pods.flatMap(({ addresses }) =>
+      addresses.flatMap((one) => parsePrefixOrIp(one) ?? []),
+    )
+    return [...privateRanges, ...ownRangesOf(context), ...ofPods].some((range) => prefixesOverlap(range, prefix))
+  }),
+)

@@ -111,7 +111,12 @@ export function closeNamespaces(
   if (paths.size > 0) rejectNewCounterexamples(given, assessment)
   return {
     ...outcome,
-    items: [...items, ...withCounterexamples(assessment, ofPatterns, { namespace: setting.namespace })],
+    items: [
+      ...items,
+      ...withCounterexamples(assessment, withTriedChoices(assessment, ofPatterns, setting.assess), {
+        namespace: setting.namespace,
+      }),
+    ],
     allowedNow: stated?.allowed ?? [],
     groupedNow: assessment.decisions.groups.filter(({ id }) => !given.decisions.groups.some((old) => old.id === id)),
     edited: finishWrite(given, assessment, { ...edited, paths }),
@@ -270,7 +275,9 @@ function repair(
   rejectBrokenGuarantees(before.assessment, after.assessment)
   return {
     ...after,
-    items: after.items.map((item) => (closing.assumed.has(item.namespace) ? withoutDnsDenial(item) : item)),
+    items: withTriedChoices(after.assessment, after.items, setting.assess).map((item) =>
+      closing.assumed.has(item.namespace) ? withoutDnsDenial(item) : item,
+    ),
     repeatable: repeatableOf(before, setting),
     edited: { workspace, paths: joinPaths(decided.paths, paths) },
     isRepair: true,
@@ -316,7 +323,12 @@ export function previewNamespaces(
       main.workspace,
     )
   }
-  return new Map(names.map((name) => [name, preview(name)]))
+  const previews = names.map((name) => [name, preview(name)] as const)
+  const listed = previews.flatMap(([, { items }]) => items)
+  const tried = new Map(withTriedChoices(all, listed, setting.assess).map((item, at) => [listed[at], item]))
+  return new Map(
+    previews.map(([name, one]) => [name, { ...one, items: one.items.map((item) => tried.get(item) ?? item) }]),
+  )
 }
 
 type Closing = Edited & Pick<Outcome, 'closed' | 'assumed'>

@@ -29,6 +29,7 @@ import { decidePatterns } from '#policies/plans/decide-patterns'
 import { type Edited, joinPaths } from '#policies/plans/edit-workspace'
 import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
+import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
 import { directions } from '#policies/standing/judge-need'
 import type { Outcome } from './close-namespaces'
@@ -55,7 +56,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   )
   return {
     ...after,
-    items: [...after.items, ...ofPatterns],
+    items: [...after.items, ...withTriedChoices(assessment, ofPatterns, assess)],
     allowedNow: stated?.allowed ?? [],
     edited: finishWrite(given, assessment, {
       workspace,

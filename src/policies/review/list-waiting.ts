@@ -6,19 +6,29 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { withCheckedOffers } from '#policies/items/check-offers'
 import { type ConnectionWaiting, waitingItems } from '#policies/items/codes/connection-waiting'
+import type { ListedItem } from '#policies/items/item'
 import { describeItem, type ReviewItem } from './describe-item'
 
 export type Waiting = { readonly item: ReviewItem<ConnectionWaiting>; readonly period: Period | null }
 
-/** Lists the connections that wait for their owners, the oldest first. With `--owner`, it has only those of that team. */
-export function listWaiting(assessment: ClusterAssessment): readonly Waiting[] {
+/**
+ * Lists the connections that wait for their owners, the oldest first. With `--owner`, it has only those of that team.
+ * `listed` are the items of the review, whose choices have been tried.
+ */
+export function listWaiting(assessment: ClusterAssessment, listed: readonly ListedItem[] = []): readonly Waiting[] {
+  const tried = new Map(listed.filter(isWaiting).map((item) => [item.id, item]))
   return waitingItems(assessment)
     .toSorted((a, b) => compareText(a.situation.since, b.situation.since) || compareText(a.title, b.title))
     .map((item) => {
       const view = viewOf(assessment, item.namespace)
-      return { item: describeItem(view, withCheckedOffers(assessment, item)), period: view.period ?? null }
+      const checked = tried.get(item.id) ?? withCheckedOffers(assessment, item)
+      return { item: describeItem(view, checked), period: view.period ?? null }
     })
     .filter(({ item }) => assessment.owner === undefined || item.owners.includes(assessment.owner))
+}
+
+function isWaiting(item: ListedItem): item is ListedItem<ConnectionWaiting> {
+  return item.situation.kind === 'connection-waiting'
 }
 
 export type WaitingRow = Pick<ConnectionWaiting, 'owner' | 'since' | 'dueOn' | 'daysLeft'> & {

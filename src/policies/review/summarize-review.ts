@@ -69,7 +69,7 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
     hasFiles: [...assessment.workspace.values()].some(({ isApplied }) => !isApplied),
     reports,
     questions: listQuestions(outcome, shownReportsOf({ reports, isCluster })),
-    waiting: listWaiting(assessment),
+    waiting: listWaiting(assessment, outcome.items),
     ...(assessment.owner !== undefined && { sheet: describeTeam(assessment, assessment.owner) }),
     exposure: {
       applied: effective.policyIndex === assessment.policyIndex ? files : measureExposure(effective, scope),

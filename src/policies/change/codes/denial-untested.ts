@@ -3,19 +3,19 @@
 import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
-import { parsePrefixOrIp } from '#base/prefix'
 import { joinWithLimit } from '#base/text'
-import type { PolicyRule } from '#network/policy/rules/policy-rule'
+import type { Direction, PolicyRule } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { denialsOf } from '#policies/decisions/decided-needs'
 import { type Denial, titleOfDecision } from '#policies/decisions/decisions'
+import { parseTitledEnd } from '#policies/decisions/older-titles'
 import { portsOfNeed } from '#policies/decisions/pattern-of-need'
+import { namespaceAt } from '#policies/decisions/stored-ends'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { needsOfDenial } from '#policies/items/codes/connection-admitted'
 import { describeExample, type ExampleConnection } from '#policies/items/codes/guarantee-violated'
 import type { ListedItem } from '#policies/items/item'
-import { publicClients, theApiServer, theNodes } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { type Example, findPossible, judgePair } from '#policies/reach/find-possible'
@@ -67,13 +67,15 @@ export function untestedDenialNotes(change: Change): readonly Finding[] {
 }
 
 /** True if a changed policy at one end of a denial has an allow rule that can include its port. */
-function mayOpenPort({ after, policies }: Change, { source, target, port }: Denial): boolean {
+function mayOpenPort({ after, policies }: Change, denial: Denial): boolean {
+  const namespaceOf = (direction: Direction): string | undefined =>
+    namespaceAt(after.lasting.decisions, denial, direction === 'egress' ? 'source' : 'target')
   const mayHavePort = ({ ports }: PolicyRule): boolean =>
-    ports === 'any' || ports.some((one) => one.kind !== 'range' || hasPort(one.range, port))
+    ports === 'any' || ports.some((one) => one.kind !== 'range' || hasPort(one.range, denial.port))
   return after.lasting.policyIndex.policies.some(
     ({ source: { object }, direction, rules }) =>
       policies.has(printRef(object)) &&
-      (!object.namespace || (direction === 'egress' ? source : target).startsWith(`${object.namespace}/`)) &&
+      (!object.namespace || namespaceOf(direction) === object.namespace) &&
       rules.some((rule) => rule.action === 'allow' && mayHavePort(rule)),
   )
 }
@@ -110,29 +112,19 @@ function isTestedByNeeds(assessment: ClusterAssessment, namespace: string, denia
 
 /** Returns patterns that include the denied connection: one for its server, and one for each address that the server's name had. */
 function patternsOfDenial(inventory: PodInventory, denial: Denial): readonly Pattern[] {
-  const client = endOfTitle(inventory, denial.source)
+  const client = patternEndOf(inventory, denial.source)
   const ports = portsOfNeed(denial)
   if (client === undefined || ports === undefined) return []
   return [denial.target, ...denial.addresses]
-    .flatMap((title) => endOfTitle(inventory, title) ?? [])
+    .flatMap((title) => patternEndOf(inventory, title) ?? [])
     .map((server) => ({ client, server, ports }))
 }
 
-const endsByTitle: ReadonlyMap<string, PatternEnd> = new Map([
-  [theApiServer, { kind: 'api-server' }],
-  [theNodes, { kind: 'nodes' }],
-  [publicClients, { kind: 'internet' }],
-])
-
-/** Returns the end that a denial names. A denial stores no labels, so an absent workload can be any pod of its namespace. */
-function endOfTitle(inventory: PodInventory, title: string): PatternEnd | undefined {
-  const prefix = parsePrefixOrIp(title)
-  if (prefix !== undefined) return { kind: 'range', prefix }
-  if (title.includes(' ')) return endsByTitle.get(title)
-  const [namespace = '', name] = title.split('/')
-  if (name === undefined) return { kind: 'name', name: title }
-  const workload = { kind: 'workload', namespace, name } as const
-  return ownersOfEnd(inventory, workload).length > 0 ? workload : { kind: 'labels', namespace, labels: {} }
+/** Returns the end that a denial names. An absent workload can return with other labels, so it can be any pod of its namespace. */
+function patternEndOf(inventory: PodInventory, title: string): PatternEnd | undefined {
+  const end = parseTitledEnd(title)
+  if (end?.kind !== 'workload' || ownersOfEnd(inventory, end).length > 0) return end
+  return { kind: 'labels', namespace: end.namespace, labels: {} }
 }
 
 function newAccessIn({ before }: Change, pattern: Pattern): ReachQuestion {

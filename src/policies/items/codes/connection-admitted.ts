@@ -1,7 +1,8 @@
 /** `connection-admitted`: the user denied a connection, and a rule admits it nevertheless. */
 
 import { groupBy } from '#base/group-by'
-import { parseIp } from '#base/ip'
+import { printIp } from '#base/ip'
+import { addressBitsOf } from '#base/prefix'
 import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
@@ -9,11 +10,13 @@ import { decisionsOf, denialsOf, isDeniedByUser } from '#policies/decisions/deci
 import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
+import { parseTitledEnd } from '#policies/decisions/older-titles'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
-import { ownersByTitle } from '#policies/decisions/stored-ends'
+import { namespaceAt, ownersAt, successorsAt } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { statedCallOf } from '#policies/needs/group-calls'
+import { isGone } from '#policies/needs/lifetime'
 import {
   addNeed,
   anyAddress,
@@ -22,9 +25,11 @@ import {
   type Need,
   namespacesOf,
   needTitle,
-  publicClients,
+  type Side,
+  sides,
   subjectOf,
 } from '#policies/needs/need'
+import type { PodOwner } from '#policies/record/pod-owners'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
@@ -153,25 +158,21 @@ function withWithdrawal(
 /** Returns the needs of the namespace's denials that match no recorded or declared connection. */
 export function needsOfSilentDenials(assessed: Assessed): readonly Need[] {
   const { decisions, needs, namespace } = assessed
-  const own = decisions.denials.filter(({ source, target }) =>
-    [source, target].some((end) => end.startsWith(`${namespace}/`)),
-  )
+  const own = decisions.denials.filter((one) => sides.some((side) => namespaceAt(decisions, one, side) === namespace))
   if (own.length === 0) return []
   const recorded = new Set(needs.flatMap((need) => denialsOf(assessed, need)))
   return own.filter((denial) => !recorded.has(denial)).flatMap((denial) => needsOfDenial(assessed, denial))
 }
 
 /** Builds the needs of a denial that the record no longer has, so that it is still tested against the files. */
-export function needsOfDenial(
-  assessed: Assessed,
-  { source, target, port, protocol, addresses }: Denial,
-): readonly Need[] {
+export function needsOfDenial(assessed: Assessed, denial: Denial): readonly Need[] {
+  const { port, protocol } = denial
   if (!hasPortNumbers(protocol)) return []
-  const placesOf = (title: string): ReturnType<typeof declaredPlaces> =>
-    endsOfTitle(assessed, title, addresses).flatMap((end) => declaredPlaces(assessed, end, { protocol, port }))
+  const placesAt = (side: Side): ReturnType<typeof declaredPlaces> =>
+    declaredEndsAt(assessed, denial, side).flatMap((end) => declaredPlaces(assessed, end, { protocol, port }))
   const needs = new Map<string, Need>()
-  for (const from of placesOf(source))
-    for (const to of placesOf(target)) {
+  for (const from of placesAt('source'))
+    for (const to of placesAt('target')) {
       const pair = { source: from.endpoint, target: to.endpoint, protocol, port }
       addNeed(needs, { source: from.end, target: to.end, protocol, port }).uses.push({
         pair,
@@ -181,27 +182,37 @@ export function needsOfDenial(
   return [...needs.values()].filter(({ key }) => !assessed.clusterNeeds.all.has(key))
 }
 
-function endsOfTitle(
-  assessed: Pick<Assessed, 'inventory' | 'namespace'>,
-  title: string,
-  addresses: readonly string[],
-): readonly DeclaredEnd[] {
-  const [owner, twin] = ownersByTitle(assessed.inventory).get(title) ?? []
-  if (owner !== undefined) {
-    const { namespace, name, kind } = owner
-    const [labels] = owner.running.size > 0 ? owner.running.values() : owner.labelSets.values()
-    return twin || !labels ? [] : [{ kind: 'pod', pod: { namespace, name, workload: { kind, name }, labels } }]
+function declaredEndsAt(assessed: Assessed, denial: Denial, side: Side): readonly DeclaredEnd[] {
+  const successors = successorsAt(assessed, denial, side).filter((owner) => !isGone(assessed, owner))
+  if (successors.length > 0) return successors.flatMap(podEndOf)
+  const [owner, twin] = ownersAt(assessed, denial, side)
+  if (owner !== undefined) return twin === undefined ? podEndOf(owner) : []
+  const end = parseTitledEnd(denial[side])
+  switch (end?.kind) {
+    case 'internet':
+      return [{ kind: 'peer', peer: { kind: 'address', address: anyAddress } }]
+    case 'range': {
+      const { ip, length } = end.prefix
+      return length < addressBitsOf(ip.family)
+        ? []
+        : [{ kind: 'peer', peer: { kind: 'address', address: printIp(ip) } }]
+    }
+    case 'name': {
+      const addresses = denial.addresses.length > 0 ? denial.addresses : ['']
+      if (!/^[\w-]+(?:\.[\w-]+)+$/.test(end.name)) return []
+      return addresses.map((address) => ({ kind: 'peer', peer: { kind: 'fqdn', name: end.name, address } }))
+    }
+    // No pod has the labels of the deleted one, but a rule for its whole namespace would admit the next.
+    case 'workload':
+      return end.namespace === assessed.namespace ? [] : [{ kind: 'namespace', namespace: end.namespace }]
+    default:
+      return []
   }
-  if (title === publicClients || parseIp(title) !== undefined)
-    return [{ kind: 'peer', peer: { kind: 'address', address: title === publicClients ? anyAddress : title } }]
-  if (/^[\w-]+(?:\.[\w-]+)+$/.test(title))
-    return (addresses.length > 0 ? addresses : ['']).map((address) => ({
-      kind: 'peer',
-      peer: { kind: 'fqdn', name: title, address },
-    }))
-  // The labels of a deleted pod are lost, but a rule for its whole namespace would admit the next one.
-  const [, namespace] = /^([a-z0-9-]+)\/[^/ ]+$/.exec(title) ?? []
-  return namespace === undefined || namespace === assessed.namespace ? [] : [{ kind: 'namespace', namespace }]
+}
+
+function podEndOf({ namespace, name, kind, running, labelSets }: PodOwner): readonly DeclaredEnd[] {
+  const [labels] = running.size > 0 ? running.values() : labelSets.values()
+  return labels === undefined ? [] : [{ kind: 'pod', pod: { namespace, name, workload: { kind, name }, labels } }]
 }
 
 /** True if a rule for the internet admits a need. That includes a name whose address was never recorded. */

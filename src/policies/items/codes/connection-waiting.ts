@@ -3,13 +3,12 @@
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
-import { namespacesOfLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
-import { linesOfWait } from '#policies/decisions/stored-ends'
+import { linesOfWait, namespacesOfWait } from '#policies/decisions/stored-ends'
 import {
   portRangeOf,
   presentTimeOf,
@@ -55,9 +54,7 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
   )
   return [...groupBy(decisions.waits, ({ id }) => id)].flatMap(([id, lines]) => {
     const stored = linesOfWait(decisions, id)
-    const namespace = [...stored.flatMap(namespacesOfLine), ...lines.flatMap(namespacesOfWait)].find((name) =>
-      judged.has(name),
-    )
+    const namespace = lines.flatMap((line) => namespacesOfWait(decisions, line)).find((name) => judged.has(name))
     if (namespace === undefined) return []
     const view = viewOf(assessment, namespace)
     const hasEnded = (): boolean =>
@@ -80,11 +77,6 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
 /** True for a wait that is not over. The summary lists it, and the items do not. */
 export function isWaitingInTime({ situation, kind }: Item): boolean {
   return situation.kind === 'connection-waiting' && kind !== 'open'
-}
-
-/** This is for a wait of an earlier release, which has no stored ends. */
-function namespacesOfWait(wait: Wait): readonly string[] {
-  return [...titleOfDecision(wait).matchAll(/(?:^|→ )([a-z\d-]+)\//g)].flatMap(([, namespace]) => namespace ?? [])
 }
 
 /** Adds the later addresses or ports that the range of a waiting connection has admitted. */

@@ -4,7 +4,6 @@ import { containsIp, printPrefix } from '#base/prefix'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { guaranteeBrokenBy } from '#policies/decisions/broken-guarantee'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { blockedDenialsOf } from '#policies/items/check-offers'
 import { type Pattern, printPattern } from '#policies/patterns/pattern'
@@ -29,11 +28,7 @@ export function deniedPatternItem(
   { id, text, reason, places, pattern }: StatedPattern,
   cut: PolicyCheck,
 ): Item<PatternDenied> {
-  const guarantee = guaranteeBrokenBy(assessment, [pattern])?.text
-  const risks: readonly Risk[] = [
-    ...(guarantee === undefined ? [] : [{ kind: 'overlaps-guarantee', guarantee } as const]),
-    ...overriddenException(assessment, pattern, cut),
-  ]
+  const risks = overriddenException(assessment, pattern, cut)
   const allowing = { ...choice('allow', { kind: 'allow-pattern' }, risks), isSuggested: risks.length === 0 }
   const denied = blockedDenialsOf(assessment)
   return {

@@ -28,6 +28,7 @@ import { type AnySituation, type Item, type ListedItem, type RulePart, verbsOf }
 import { joinedFields, joinItems } from '../join-items'
 import { unseenOf } from '../listing'
 import { lacksOf } from '../record-lacks'
+import { needsTakenOver } from '../replacements'
 import { allowingRules, isRarelyRecorded, keyOfPart, pathOfRule, peerParts, prefixOf } from '../rule-parts'
 import { portMatchTitle, ruleTitle, selectorText, soleTitle, subjectTitle } from '../rule-titles'
 import { wideRulesOf } from '../wide-rules'
@@ -176,7 +177,11 @@ function usageOf(view: Assessed): Usage {
         if (need.isIdle) addToGroup(past, keyOfPart(part), need)
         else used.add(keyOfPart(part))
   }
-  for (const { policy, rule, peers, ports } of servingRulesOf(view))
+  // A successor has had no occasion to make the rare calls of the workload that it replaces.
+  const inherited = needsTakenOver(view.assessment)
+    .filter((need) => need.lastSeen >= view.since)
+    .flatMap((need) => allowingRules(view, need, ownDirections(view, need)).flatMap(({ matched }) => matched))
+  for (const { policy, rule, peers, ports } of [...servingRulesOf(view), ...inherited])
     for (const part of [...peerParts(policy, rule, peers), ...ports.map(({ path }) => ({ policy, path }))])
       used.add(keyOfPart(part))
   const owners = podNetworkOwners(inventory)

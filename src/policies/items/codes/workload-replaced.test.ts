@@ -93,3 +93,10 @@ test('the successor also gets the calls that have left the record, and a wait st
     'wait',
   ])
 })
+
+test('an inherited rule is not unused while the former workload has used it lately', async () => {
+  const { review, item } = await afterRename('shop/sales')
+  const { items } = await review('--allow', item.id)
+  const unused = items.filter(({ code }) => code === 'rule-unused').map(({ title }) => title)
+  expect(unused.filter((title) => title.includes('sales'))).toEqual([])
+})

@@ -1,26 +1,41 @@
-/** Tests a wider rule against the guarantees, before it is offered or written. */
+/**
+ * Finds the calls whose rule must not name a group, because a guarantee forbids them to some of its pods.
+ * This chooses the ends of a rule, for an offer and for its write alike. Only `keep-guarantees.ts` judges the written rules.
+ */
 
 import { matchesGlob } from '#base/glob'
 import { printIp } from '#base/ip'
 import { prefixesOverlap } from '#base/prefix'
 import { classifyAddress } from '#flows/address'
-import type { Need } from '#policies/needs/need'
+import { endsOfGroups, outsideClients, patternOfNeed } from '#policies/decisions/pattern-of-need'
+import { exceptionsTo, patternsWith, type Stating } from '#policies/decisions/stated-patterns'
+import { carriedPortsOf } from '#policies/needs/carried-ports'
+import type { GroupCall } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern } from '#policies/patterns/port-sets'
-import { exceptionsTo, patternsWith, type StatedPattern, type Stating } from './stated-patterns'
 
-/** Returns the first guarantee that rules for these patterns would break. */
-export function guaranteeBrokenBy(stating: Stating, patterns: readonly Pattern[]): StatedPattern | undefined {
-  const { inventory } = stating
-  return patternsWith(stating, 'deny').find((guarantee) =>
-    patterns.some(
+export function isForbiddenToGroup(stating: Stating, call: GroupCall): boolean {
+  return patternsWith(stating, 'deny').some((guarantee) =>
+    patternsOfCall(stating, call).some(
       (pattern) =>
         overlaps(stating, pattern, guarantee.pattern) &&
-        !exceptionsTo(stating, guarantee).some((exception) => isWithinPattern(inventory, pattern, exception.pattern)),
+        !exceptionsTo(stating, guarantee).some((one) => isWithinPattern(stating.inventory, pattern, one.pattern)),
     ),
   )
+}
+
+function patternsOfCall({ inventory }: Stating, { needs: [need], groups }: GroupCall): readonly Pattern[] {
+  if (need === undefined) return []
+  const ends = endsOfGroups(groups)
+  const clients = need.source.role === 'any-client' ? outsideClients : [ends.source]
+  // The rule for a mesh's tunnel opens every port of each member.
+  const isTunnel = need.uses.some((use) => carriedPortsOf(inventory, use, 'possible').length > 0)
+  return clients
+    .flatMap((source) => patternOfNeed(inventory, need, need.group?.widening, { ...ends, source }) ?? [])
+    .map((text) => parsePattern(text, 'a group'))
+    .map((pattern): Pattern => (isTunnel ? { ...pattern, ports: { ranges: 'any', protocol: 'TCP' } } : pattern))
 }
 
 function overlaps(stating: Stating, offered: Pattern, forbidden: Pattern): boolean {
@@ -49,10 +64,3 @@ function mayBePublic(end: PatternEnd): boolean {
   if (end.kind !== 'range') return end.kind === 'internet' || end.kind === 'name'
   return end.prefix.length === 0 || classifyAddress(printIp(end.prefix.ip)) === 'internet'
 }
-
-export const isForAnyClient = ({ source }: Need): boolean => source.role === 'any-client'
-
-/** No pattern names any client, so these stand for it. Whether a pod gets through also depends on its own egress. */
-export const outsideClients = ['nodes', 'api-server', '0.0.0.0/0'].map(
-  (text) => parsePattern(`${text} -> *`, 'an offer').client,
-)
