@@ -111,7 +111,7 @@ test.each([false, true])('-i depends on the one comparison (it fails: %s)', asyn
   const { words, hasWritten } = firstReview()
   planted.isAlwaysBeyond = isAlwaysBeyond
   const stdin = (async function* () {
-    for (let typed = 0; typed < 12; typed++) yield new TextEncoder().encode('\n')
+    for (const key of ['a', 'a', 'a', 'a', '']) yield new TextEncoder().encode(`${key}\n`)
   })()
   const { out, err } = await runWords([...words, '-i'], { stdin, isTerminal: true, hasKeyboard: () => true })
   expect(hasWritten(), out + err).toBe(!isAlwaysBeyond)

@@ -78,3 +78,8 @@ test('a file with nearly the name of the decisions is misnamed, unless it is a b
   const others = ['a/portolan-decisions.txt', 'portolan-decisions.txt.orig', 'portolan.txt']
   expect([...misnamed, ...others].filter(isMisnamedDecisionsFile)).toEqual(misnamed)
 })
+
+test.each(['decline', 'deny'])('a declined offer is not a denial, also as "%s"', (verb) => {
+  for (const subject of ['monitoring/prometheus → every pod:9102', 'Group shop/part=search'])
+    expect(parse(`${verb} 0123abcd ${subject}`).decisions).toMatchObject([{ isDecline: true }])
+})

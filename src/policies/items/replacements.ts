@@ -78,7 +78,9 @@ export const needsTakenOver = memoize((assessment: ClusterAssessment): readonly 
     .flatMap((replacement) =>
       needsOfOwner(assessment, replacement.former)
         .filter((need) => isRecorded(need) && !hasOnlyFailed(need))
-        .filter((need) => ownersOf(need).every((owner) => owner.key === replacement.former.key || !isGone(assessment, owner)))
+        .filter((need) =>
+          ownersOf(need).every((owner) => owner.key === replacement.former.key || !isGone(assessment, owner)),
+        )
         .map((need) => counterpartOf(assessment, replacement, need))
         .filter(({ key }) => !assessment.clusterNeeds.all.has(key)),
     ),

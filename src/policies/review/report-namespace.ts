@@ -21,6 +21,7 @@ import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
+import { awaitsFiles } from '#policies/items/codes/applied-policy-open'
 import { isWaitingInTime } from '#policies/items/codes/connection-waiting'
 import { isViolatedBesideFiles } from '#policies/items/codes/guarantee-violated'
 import { trialsOf } from '#policies/items/codes/trial-forgotten'
@@ -112,22 +113,26 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const blind = blindFindings(view, setting.findings)
   const lacksFlows = period === undefined && !isSilenceAccepted(view)
   const { isUnrecorded = false, unjudged } = outcome
-  const ofItems = isUnrecorded
-    ? statusWithoutRecord(
-        view,
-        items.filter(({ id }) => !unjudged?.has(id)),
-      )
-    : statusOf(
-        view,
-        items.filter((item) => !isViolatedBesideFiles(item)),
-        setting,
-        blind.length > 0 || lacksFlows,
-      )
+  const statusFor = (some: typeof items): ReviewStatus =>
+    isUnrecorded
+      ? statusWithoutRecord(
+          view,
+          some.filter(({ id }) => !unjudged?.has(id)),
+        )
+      : statusOf(
+          view,
+          some.filter((item) => !isViolatedBesideFiles(item)),
+          setting,
+          blind.length > 0 || lacksFlows,
+        )
   const files = setting.files.get(namespace) ?? input
   const { unrendered, unread = [] } = view.parsed.sources
   // If none of its policies was read, only the cluster can show a fault.
   const isUnread = unrendered.length > 0 && !hasOwnPolicies(namespace, files)
-  const ofFiles = isUnread && !items.some(({ section }) => section === 'blocked') ? 'unknown' : ofItems
+  const ofFiles = isUnread && !items.some(({ section }) => section === 'blocked') ? 'unknown' : statusFor(items)
+  const isApplicable =
+    ofFiles === 'ready' ||
+    (!isUnread && items.some(awaitsFiles) && statusFor(items.filter((item) => !awaitsFiles(item))) === 'ready')
   const unapplied = unappliedOf(namespace, files, setting)
   const enforcement = enforcementOfNamespace(view)
   const isIgnored = setting.isStarted && enforcement.answer === 'no'
@@ -163,7 +168,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     leftOut: view.leftOut.flatMap(({ namespace: own, ...policy }) =>
       own === namespace || !judged.has(own) ? policy : [],
     ),
-    ...(ofFiles === 'ready' && judged.has(namespace) && !input.isApplied && { rollout: rolloutOrderOf(view) }),
+    ...(isApplicable && judged.has(namespace) && !input.isApplied && { rollout: rolloutOrderOf(view) }),
     trials: trialsOf(view).map((trial) => describeTrial(view, trial)),
     period: period ?? null,
     ...(covered && { covered }),

@@ -181,10 +181,16 @@ const wordings: Wordings = {
     facts: [why('these rules let it call other workloads on every port, and let them call it')],
     accepting: 'Keep the rules. They go on allowing every port.',
   }),
-  'applied-policy-open': ({ admits }) => ({
+  'applied-policy-open': ({ admits, neededBy }) => ({
     facts: [
       ...firstLines(admits, 3).map((text) => ({ label: 'Admits', text })),
       note('the files lack it, and nothing shows that a deployment deletes it'),
+      ...(neededBy.length === 0
+        ? []
+        : [
+            note(`until the files are applied, only this policy admits ${joinWithLimit(neededBy, 3)}`),
+            fix('apply the files first, and the next review prints the command that deletes it'),
+          ]),
     ],
     accepting: 'Leave it in the cluster. It goes on allowing that traffic.',
   }),

@@ -141,7 +141,7 @@ const irregularities = {
 
 const purposes = {
   'start-trial': 'let it run on trial, which records what it really calls:',
-  'delete-policy': 'apply the files first, and then delete it from the cluster:',
+  'delete-policy': 'delete it from the cluster:',
 } as const
 
 export function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }: RecordedTraffic): string {

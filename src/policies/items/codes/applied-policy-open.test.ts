@@ -1,6 +1,8 @@
+import { readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { open } from '../../../../test/support/review-cases'
 import { withCode } from '../../../../test/support/routine-review'
+import { statedCluster } from '../../../../test/support/stated-cluster'
 
 test('an applied policy that the files lack, and that opens the namespace, has the command that deletes it', async () => {
   const { review } = open('code/wide-rule')
@@ -11,4 +13,21 @@ test('an applied policy that the files lack, and that opens the namespace, has t
     expect.stringMatching(/^kubectl delete networkpolicy -n shop /),
   ])
   expect((await review('--allow', item.id)).status).toBe('ready')
+})
+
+test('the command is not printed while a connection needs the policy, and the files can be applied first', async () => {
+  const policy = (name: string, spec: string): string =>
+    `---\n{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: ${name}}, spec: ${spec}}\n`
+  const objects =
+    policy('old', '{podSelector: {matchLabels: {app: db}}, ingress: [{}]}') +
+    policy('deny', '{podSelector: {}, policyTypes: [Ingress]}')
+  const sketch = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 5432]], objects } as const
+  const { close, print, record, read, path } = statedCluster(sketch)
+  await close()
+  const before = await print()
+  expect([before.code, before.out.includes('kubectl apply')]).toEqual([1, true])
+  expect(before.out).not.toMatch(/kubectl delete networkpolicy -n shop old|Do not apply/)
+  const files = readdirSync(path('policies/shop')).filter((name) => name.endsWith('.yaml'))
+  record({ ...sketch, objects: objects + files.map((name) => `---\n${read(`policies/shop/${name}`)}`).join('') })
+  expect((await print()).out).toContain('kubectl delete networkpolicy -n shop old')
 })

@@ -17,12 +17,12 @@ import { type Assessed, ownDirections, viewOf } from '#policies/assessment/names
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { itemId } from '#policies/decisions/ids'
 import { beyondFiles } from '#policies/items/rule-ends'
-import { needTitle } from '#policies/needs/need'
+import { isCurrent, type Need, needTitle } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import { acceptance } from '../choices'
 import type { Fact } from '../facts'
 import type { Item, RulePart } from '../item'
-import { allowingRules, partsOf } from '../rule-parts'
+import { type AllowingRules, allowingRules, partsOf } from '../rule-parts'
 import { selectsEveryPod } from '../rule-titles'
 import { type WideRule, wideRulesOf } from '../wide-rules'
 import { openItems } from './rule-open'
@@ -32,6 +32,8 @@ export type AppliedPolicyOpen = {
   readonly kind: 'applied-policy-open'
   readonly policy: string
   readonly admits: readonly string[]
+  /** The wanted connections that only this policy admits until the files are applied. */
+  readonly neededBy: readonly string[]
 }
 
 /** Something that a policy leaves open. */
@@ -48,20 +50,43 @@ export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[
   const openings = [...wideOpenings(applied, closed), ...deniedOpenings(applied)]
   return [...groupBy(openings, policyOf)].flatMap(([policy, all]) => {
     if (!staying.has(policy) || isWithinFiles(assessed, policy)) return []
+    const neededBy = dependentsOf(assessed, applied, policy).map(needTitle)
     const isBlocking = all.some((opening) => opening.isBlocking)
     return {
       id: itemId('open', namespace, `applied ${policy}`),
       kind: isBlocking ? 'open' : 'fragile',
       section: isBlocking ? 'open' : 'wide',
       title: `the applied ${policy} bypasses the default deny`,
-      situation: { kind: 'applied-policy-open', policy, admits: all.map(({ title }) => title) },
-      facts: deletionOf(all[0]),
+      situation: { kind: 'applied-policy-open', policy, admits: all.map(({ title }) => title), neededBy },
+      facts: neededBy.length === 0 ? deletionOf(all[0]) : [],
       choices: [acceptance],
       connections: [],
       parts: [],
       accepts: all.flatMap(({ accepts = [] }) => accepts),
     }
   })
+}
+
+/** True for such an item whose policy cannot be deleted before the files are applied. It must not hold them back. */
+export function awaitsFiles({ situation }: Item): boolean {
+  return situation.kind === 'applied-policy-open' && (situation as AppliedPolicyOpen).neededBy.length > 0
+}
+
+/** Returns the needs that the files allow, and that no other applied policy admits. */
+function dependentsOf(files: Assessed, applied: Assessed, policy: string): readonly Need[] {
+  const isOnlyRule = ({ matched }: AllowingRules): boolean =>
+    matched.length > 0 && matched.every((rule) => printRef(rule.policy.source.object) === policy)
+  return files.needs.filter(
+    (need) =>
+      isCurrent(need) &&
+      files.standingOf(need) === 'allowed' &&
+      applied.verdictOf(need).kind === 'allowed' &&
+      ownDirections(applied, need).some(
+        (direction) =>
+          allowingRules(applied, need, [direction]).some(isOnlyRule) &&
+          allowingRules(files, need, [direction]).some(({ matched }) => matched.length > 0),
+      ),
+  )
 }
 
 const underAppliedPolicies = memoize((assessment: ClusterAssessment) =>
