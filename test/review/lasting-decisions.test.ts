@@ -36,6 +36,11 @@ test('an applied policy that a group has replaced is no bypass', async () => {
   expect([result.code, titlesOf(result, 'applied-policy-open')]).toEqual([0, []])
 })
 
+test('the advice to delete such a policy follows the commands that apply the files', async () => {
+  const { out } = await accessCase('group-entrance').print('--group', 'shop/*')
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(/kubectl apply .* nothing prunes it: .* Keep it until the files/)
+})
+
 test('a change that widens a selector is not verified', async () => {
   const { print, path } = accessCase('any-namespace')
   const { out } = await print('--base', path('base'))
@@ -214,5 +219,40 @@ describe('a denial without its flows, whose client has a new name and the same s
     const { review } = await afterRename(['shop/web', 'shop/db', 9229, [1]], [])
     const result = await review('--allow', 'shop/* -> shop/db:9229')
     expect(titlesOf(result, 'connection-admitted')).toEqual(['shop/site → shop/db:9229'])
+  })
+})
+
+describe('a wait between two namespaces', () => {
+  const sketch = {
+    workloads: ['shop/web', 'shop/db', 'lab/tool'],
+    calls: [
+      ['shop/web', 'shop/db', 5432],
+      ['lab/tool', 'shop/db', 5432, [8]],
+    ],
+  } as const
+
+  async function waiting() {
+    const cluster = statedCluster(sketch)
+    const { items } = await cluster.review('--start', 'all')
+    const { id } = items.find(({ title }) => title === 'lab/tool → shop/db:5432')
+    await cluster.close('--ask', id)
+    return { ...cluster, id }
+  }
+
+  test("is over in the auditor's report after its owner's answer, which leaves the server's files as they are", async () => {
+    const { review, print, id } = await waiting()
+    await review('--owner', 'lab', '--allow', id, '--reason', 'monthly report')
+    const { out } = await print('-o', 'markdown')
+    expect(out).toContain('monthly report')
+    expect(out).not.toContain('waits for its owner')
+  })
+
+  test('goes on after its client has got a new selector under the same name', async () => {
+    const { review, write, read, evaluate, id } = await waiting()
+    for (const file of ['cluster.yaml', 'flows.jsonl'])
+      write(file, read(file).replaceAll('app: tool', 'name: tool').replaceAll('"app":"tool"', '"name":"tool"'))
+    expect((await review('--allow', id)).waiting.map((wait) => wait.id)).toEqual([id])
+    expect((await review('--deny', id)).err).toBe('')
+    expect(await evaluate('lab/deploy/tool', 'shop/deploy/db:5432')).toBe(1)
   })
 })

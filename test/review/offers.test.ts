@@ -61,7 +61,10 @@ test('a rule that would violate a guarantee by more than the files do is not off
 })
 
 test('the preview of an open namespace offers no rule against a guarantee', async () => {
-  const cluster = statedCluster({ workloads: ['lab/tool', ...workloads], calls: [usual, ...rotating('pay.example.org')] })
+  const cluster = statedCluster({
+    workloads: ['lab/tool', ...workloads],
+    calls: [usual, ...rotating('pay.example.org')],
+  })
   cluster.write('policies/portolan-decisions.txt', 'deny * -> 99.0.0.0/8\n')
   const preview = (await cluster.review()).namespaces.find(({ namespace }) => namespace === 'shop')
   expect(choiceOf(itemOf(preview, 'pay.example'), 'allow-internet')).toBeUndefined()

@@ -18,7 +18,7 @@ import {
   type Wait,
 } from '#policies/decisions/decisions'
 import { type DecisionsFile, parseDecisions } from '#policies/decisions/decisions-text'
-import { unansweredWaits } from '#policies/decisions/waits'
+import { unansweredWaits, withAnswers } from '#policies/decisions/waits'
 import { findMarkedAccess, linesOfMarks, type MarkedAccess } from '#policies/files/older-rules'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
@@ -122,7 +122,7 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   return {
     ...decisions,
     waits,
-    access: { namespaces, lines: [...lines, ...linesOfOlderWaits(workspace, waits, lines)] },
+    access: { namespaces, lines: [...withAnswers(lines, waits), ...linesOfOlderWaits(workspace, waits, lines)] },
   }
 }
 

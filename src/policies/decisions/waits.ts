@@ -48,13 +48,27 @@ const indexWaits = memoize(({ waits }: Decisions) => ({
 
 /** Returns the waits that have no stored answer. A merge can bring back an answered line, and a shared file keeps it. */
 export function unansweredWaits(waits: readonly Wait[], lines: readonly AccessLine[]): readonly Wait[] {
-  const answers = groupBy(
-    lines.filter(({ verb, by }) => verb === 'allow' && by === 'answer'),
-    ({ id, waitId = id }) => waitId,
-  )
+  const answers = answersById(lines)
   const isAnswered = (wait: Wait): boolean =>
     (answers.get(wait.id) ?? []).some(({ date }) => date === undefined || date >= printDay(wait.since))
   return waits.filter((wait) => !isAnswered(wait))
+}
+
+/** Returns the lines with the answer in place of each wait that is over. An answer with `--owner` leaves the server's line as it is. */
+export function withAnswers(lines: readonly AccessLine[], unanswered: readonly Wait[]): readonly AccessLine[] {
+  const answers = answersById(lines)
+  for (const { id } of unanswered) answers.delete(id)
+  return lines.map((line) => {
+    const [answer] = (line.verb === 'wait' && answers.get(line.waitId ?? line.id)) || []
+    return answer ? { ...line, verb: 'allow', by: 'answer', date: answer.date, reason: answer.reason } : line
+  })
+}
+
+function answersById(lines: readonly AccessLine[]): Map<string, readonly AccessLine[]> {
+  return groupBy(
+    lines.filter(({ verb, by }) => verb === 'allow' && by === 'answer'),
+    ({ id, waitId = id }) => waitId,
+  )
 }
 
 /** Throws for a wait that would never be due, as after a mistyped year. One day allows for another time zone. */

@@ -63,7 +63,7 @@ function factOf(offer: Item, { guarantee, example }: BrokenGuarantee): Fact {
   return { kind: 'rule-against-guarantee', guarantee: guarantee.text, client, server, ports }
 }
 
-/** Returns each offer that breaks a guarantee. Most break none, so it tries all together, and then halves. */
+/** Returns each offer that breaks a guarantee. Most break none, so it tries all together first. */
 function findBreaking(
   assessment: ClusterAssessment,
   candidates: readonly Candidate[],
@@ -74,10 +74,15 @@ function findBreaking(
   const result = tryWrite(assessment, candidates, assess)
   if (result === 'written') return []
   if (second === undefined) return result === 'refused' ? [] : [[first.offer, result]]
+  return splitCandidates(candidates).flatMap((part) => findBreaking(assessment, part, assess))
+}
+
+/** A wide offer is the likely cause, so each is tried alone. The others are halved. */
+function splitCandidates(candidates: readonly Candidate[]): readonly (readonly Candidate[])[] {
+  const wide = candidates.filter(({ offer }) => canAdmitOthers(offer))
+  if (wide.length > 0) return [...wide.map((one) => [one]), candidates.filter((one) => !wide.includes(one))]
   const middle = Math.ceil(candidates.length / 2)
-  return [candidates.slice(0, middle), candidates.slice(middle)].flatMap((half) =>
-    findBreaking(assessment, half, assess),
-  )
+  return [candidates.slice(0, middle), candidates.slice(middle)]
 }
 
 /** Returns the guarantee that the rules would break. A write that is `refused` for another reason reports that itself. */

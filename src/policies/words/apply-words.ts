@@ -9,7 +9,22 @@ export function layOutApplyPlan(plan: ApplyPlan): readonly Block[] {
   const { due, endTrial } = plan
   const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
   const drafts = due.flatMap(layOutDeployer)
-  return [...state, ...drafts, ...(endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial))]
+  const steps = endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial)
+  return [...state, ...drafts, ...steps, ...field('Delete', wordDeletions(plan))]
+}
+
+/** This comes last, because a connection can need such a policy until the cluster has the files. */
+function wordDeletions({ due, leftOut, waiting, others }: ApplyPlan): readonly string[] {
+  const names = leftOut.flatMap(({ policy, isDropped, isPruned }) => (isDropped && !isPruned ? policy : []))
+  if (names.length === 0) return []
+  const isPending = due.length + waiting.length + others.length > 0
+  return [
+    ...listed('No longer in the files, and nothing prunes it:', names),
+    ...(isPending
+      ? ['Keep it until the files of its namespace are applied, because connections can still need it.']
+      : []),
+    `Unless it is in an excluded path or another directory, ${isPending ? 'then ' : ''}delete it from the cluster.`,
+  ]
 }
 
 function layOutDeployer({ deployer, separate }: Deployment): readonly Block[] {
@@ -61,10 +76,6 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
       namesOf(({ isPruned }) => isPruned),
     ),
     ...listed(
-      'No longer in the files, and nothing prunes it. Unless it is in an excluded path or another directory, delete it from the cluster:',
-      namesOf(({ isDropped, isPruned }) => isDropped && !isPruned),
-    ),
-    ...listed(
       'Applied by an unknown owner, so each connection must work with and without it:',
       namesOf(({ isDropped }) => !isDropped),
     ),
@@ -76,7 +87,7 @@ function wordDifferences({ due, leftOut, isApplied, waiting, unreviewed }: Apply
         `The files of ${namespace} have other changes too. Review them with -n ${namespace} before you apply them.`,
     ),
   ]
-  return isApplied && differences.length === 0 ? ['It has the policies of the files.'] : differences
+  return isApplied && leftOut.length + differences.length === 0 ? ['It has the policies of the files.'] : differences
 }
 
 function wordDeployers({ due, endTrial }: ApplyPlan): readonly string[] {

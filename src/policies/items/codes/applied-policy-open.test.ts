@@ -4,14 +4,11 @@ import { open } from '../../../../test/support/review-cases'
 import { withCode } from '../../../../test/support/routine-review'
 import { statedCluster } from '../../../../test/support/stated-cluster'
 
-test('an applied policy that the files lack, and that opens the namespace, has the command that deletes it', async () => {
+test('an applied policy that the files lack, and that opens the namespace, names the connections that need it', async () => {
   const { review } = open('code/wide-rule')
   const result = await review()
   const [item] = withCode(result, 'applied-policy-open')
-  expect([result.status, item.command]).toEqual([
-    'not-ready',
-    expect.stringMatching(/^kubectl delete networkpolicy -n shop /),
-  ])
+  expect([result.status, item.facts[0].neededBy]).toEqual(['not-ready', ['tools/shell → shop/db:5432']])
   expect((await review('--allow', item.id)).status).toBe('ready')
 })
 

@@ -100,3 +100,21 @@ test('an inherited rule is not unused while the former workload has used it late
   const unused = items.filter(({ code }) => code === 'rule-unused').map(({ title }) => title)
   expect(unused.filter((title) => title.includes('sales'))).toEqual([])
 })
+
+test('a rename and a move at the same time are two questions, although both workloads call one server', async () => {
+  const before = ['front/web', 'core/report']
+  const after = ['front/store', 'front/report']
+  const callsOf = (clients: string[], days: number[]) => clients.map((one): Call => [one, 'core/api', 8080, days])
+  const { close, record, review } = statedCluster({ workloads: ['core/api', ...before], calls: callsOf(before, early) })
+  await close('--allow', 'all')
+  record({
+    workloads: ['core/api', ...after],
+    ended: before,
+    calls: [...callsOf(before, early), ...callsOf(after, [8, 9])],
+  })
+  const replaced = (await review()).items.filter(({ code }) => code === 'workload-replaced')
+  expect(replaced.map(({ title }) => title).sort()).toEqual([
+    'Deployment front/report may replace Deployment core/report',
+    'Deployment front/store may replace Deployment front/web',
+  ])
+})

@@ -53,9 +53,12 @@ export function joinReplacements<Situation extends AnySituation>(
   items: readonly ListedItem<Situation>[],
 ): readonly ListedItem<Situation | WorkloadReplaced>[] {
   // A workload that only the files lack can be deployed from elsewhere. The review of a change shows whether it was removed.
-  const likely = possibleReplacements(assessment).filter(
+  const alike = possibleReplacements(assessment).filter(
     (one) => isGone(assessment, one.former) && isAlike(assessment, one),
   )
+  // A workload that has moved under its name is not the successor of another, nor replaced by one.
+  const moved = new Set(alike.filter(hasOneName).flatMap(({ former, successor }) => [former, successor]))
+  const likely = alike.filter((one) => hasOneName(one) || !(moved.has(one.former) || moved.has(one.successor)))
   const pairsOf = groupBy(
     likely.flatMap(({ former, successor }) => [former, successor]),
     (owner) => owner,
@@ -76,10 +79,12 @@ export function joinReplacements<Situation extends AnySituation>(
   return [...items.filter((item) => !joined.has(item)), ...replacements]
 }
 
+const hasOneName = ({ former, successor }: Replacement): boolean => former.name === successor.name
+
 /** True if the two have one name, or if most connections of the successor are those of the former workload. */
 function isAlike(assessment: ClusterAssessment, replacement: Replacement): boolean {
   const { former, successor } = replacement
-  if (former.name === successor.name) return true
+  if (hasOneName(replacement)) return true
   const own = needsOfOwner(assessment, successor).filter(({ group }) => !group?.isStandard)
   const counterparts = new Set(
     needsOfOwner(assessment, former).map((need) => counterpartOf(assessment, replacement, need)),
