@@ -189,10 +189,9 @@ describeLab('a shop under the enforcer of the lab', () => {
     await expectEnforced()
   })
 
-  test('one choice brings the decisions to the cluster', async () => {
-    const { items } = await review()
-    expect(items).toMatchObject([{ code: 'decisions-uncopied' }])
-    await decideAndApply(allow(items))
+  test('the decisions have reached the cluster with the policies', async () => {
+    expect((await review()).items).toEqual([])
+    expect(await shell('kubectl -n data get networkpolicy -o json')).toContain(intrusion)
   })
 
   test('the intruder fails, and gets an Event', async () => {

@@ -98,7 +98,7 @@ describe('a waiting connection', () => {
     expect(read(decisions)).not.toContain(`wait ${id}`)
     expect(read(decisions)).toMatch(/^deny /m)
     const policies = readdirSync(path('policies')).filter((file) => file.endsWith('.yaml'))
-    expect(policies.map(read).join()).not.toContain(id)
+    expect(policies.map(read).join()).not.toMatch(new RegExp(`#.*${id}|wait ${id}`))
   })
 
   test('keeps its owner after a rename, and after a deletion', async () => {

@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { parsePolicies } from '../support/plain-network-policy'
 import { analyze } from '#query/analyze'
 import { closed, decisions, market, never, policyText, reporting, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
@@ -9,9 +10,10 @@ const [anyone, ownTeam] = ['* -> payments/db:5432', 'payments/* -> payments/db:5
 describe('--except', () => {
   test('makes a guarantee hold without a rule, until --remove takes it back', async () => {
     const cluster = await closed()
-    const before = policyText(cluster)
+    const specs = () => parsePolicies([policyText(cluster)]).map(({ spec }) => spec)
+    const before = specs()
     const { code, summary } = await cluster.review('--deny', anyone, '--except', ownTeam)
-    expect([code, policyText(cluster)]).toEqual([0, before])
+    expect([code, specs()]).toEqual([0, before])
     expect(summary.patterns).toMatchObject({ guarantees: [{ status: 'holds', exceptions: [ownTeam] }], allowed: [] })
     expect(cluster.read(decisions)).toContain(`except ${ownTeam} | from="${anyone}"`)
     expect((await cluster.review('--remove', ownTeam)).codes).toEqual(['guarantee-violated'])

@@ -349,9 +349,10 @@ test('answering a wait with the internet does not repeat an existing rule for th
   const { shop, addressId, allowInternet } = await withOutsideCalls('calico')
   await shop.decide(...allowInternet)
   expect(await shop.decide('--ask', addressId)).toBeUndefined()
-  const before = shop.policies()
+  const specs = () => shop.policies().map(({ spec }) => spec)
+  const before = specs()
   expect(await shop.decide(...allowInternet)).toBeUndefined()
-  expect([shop.policies(), shop.review.waiting]).toEqual([before, []])
+  expect([specs(), shop.review.waiting]).toEqual([before, []])
 })
 
 /** A repair has edited `data`, which protects only its database, and the cluster does not have that edit yet. */

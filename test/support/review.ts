@@ -103,7 +103,7 @@ export function reviewer(setting: Setting) {
     const query = queryReview(context, { namespace, files: given, ...request }, withStarts(setting))
     query.add(setting.flows)
     const { result, changed } = query.finish([])
-    for (const [path, text] of changed) files.set(path, text.replace(accepted, ''))
+    for (const [path, text] of changed) files.set(path, path === decisionsFile ? text.replace(accepted, '') : text)
     return result
   }
   const list = (request?: Partial<ReviewRequest>) => run(request).items.map(({ kind, title }) => `${kind} ${title}`)

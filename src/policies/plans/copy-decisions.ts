@@ -12,6 +12,7 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { defaultDenyName } from '#policies/assessment/namespace-view'
 import type { NamespaceInput } from '#policies/assessment/workspace'
 import { parseDecisionsOf } from '#policies/assessment/workspace'
+import { closedCluster } from '#policies/decisions/closed-cluster'
 import type { Decision } from '#policies/decisions/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/decisions/decisions-text'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
@@ -22,7 +23,10 @@ import type { Edits } from './edit-policy'
 import { editPolicy } from './edit-policy'
 import { defaultDenyLabel } from './write-rules'
 
-/** Returns the lines that concern a namespace, sorted and without their reasons. It is empty if there is none. */
+/**
+ * Returns the lines that concern a namespace, sorted and without their reasons. It is empty if there is none.
+ * A declined offer is left out, because it changes nothing in a cluster.
+ */
 export function printCopy(
   stating: Pick<Assessed, 'decisions' | 'inventory'>,
   namespace: string,
@@ -38,13 +42,21 @@ export function printCopy(
     typeof subject === 'string'
       ? subject.split(/[^a-z\d-]+/).includes(namespace) || (ownIds.has(id) && !subject.includes('/'))
       : connectsTo(subject, namespace)
+  // Each copy with --start all judges the open namespaces by itself, so that no other team can silence it.
+  const isClusterWide = (decision: Decision): boolean => ownIds.has(closedCluster.id) && acceptsOpenNamespace(decision)
   const decided = [
     ...[...guarantees, ...exceptions].map(printWithoutReason),
     // Two files can disagree about an id, and one file may not.
     ...all
-      .filter((decision) => concerns(decision) && byId.get(decision.id)?.verb === decision.verb)
+      .filter(({ isDecline }) => !isDecline)
+      .filter(
+        (decision) => (concerns(decision) || isClusterWide(decision)) && byId.get(decision.id)?.verb === decision.verb,
+      )
       .map((decision) => printDecision({ ...decision, reason: undefined })),
-    ...waits.filter(concerns).map((wait) => printWait({ ...wait, reason: undefined })),
+    // A merge can bring back the line of a wait that a denial has answered.
+    ...waits
+      .filter((wait) => concerns(wait) && byId.get(wait.id)?.verb !== 'deny')
+      .map((wait) => printWait({ ...wait, reason: undefined })),
   ]
   if (decided.length === 0) return ''
   // The ids and the ends of the other lines depend on these.
@@ -59,6 +71,11 @@ export function printCopy(
     .sort()
     .join('\n')
     .replaceAll(/[{$](?=\{)/g, '$& ')}\n`
+}
+
+/** An acceptance stores only its id and this description. The namespace need not be in the review. */
+function acceptsOpenNamespace({ verb, subject }: Decision): boolean {
+  return verb === 'accept' && typeof subject === 'string' && /^(?:the )?namespaces? .+ (?:is|are) open$/.test(subject)
 }
 
 function printWithoutReason(stated: StatedPattern): string {

@@ -1,4 +1,4 @@
-/** Updates the copies of the decisions that a command has changed, and lists those that are missing or stale. */
+/** Writes the copies of the decisions that a command has changed, and lists those that are missing or stale. */
 
 import type { Finding } from '#base/finding'
 import { printRef } from '#base/finding'
@@ -49,15 +49,25 @@ export function keepCopiesCurrent(
   // Until the default deny is applied, no cluster misses its copy.
   const isMissed = ({ written, wanted, carrier }: CopyState): boolean =>
     written !== '' || (appliedCarrierOf(applied, carrier)?.uid !== undefined && affectsAlerts(wanted))
-  const outdated = [...new Set([...after.judged, ...edited.paths.keys()])]
+  const hasDecided = edited.paths.size > 0
+  // With -n, a decision can also concern the namespace at its other end.
+  const outdated = [...(hasDecided ? edited.workspace.keys() : after.judged)]
     .flatMap((namespace) => copyStateOf(after, namespace) ?? [])
-    .filter((state) => state.written !== state.wanted && (isChosen || isMissed(state)) && isEditable(after, state))
+    .filter(({ written, wanted }) => !hasSameLines(written, wanted))
+  const isListed = (state: CopyState): boolean => after.judged.has(state.namespace) && isMissed(state)
+  const isDue = (state: CopyState): boolean => {
+    const { namespace } = state
+    if (isChosen && after.judged.has(namespace)) return true
+    // A default deny that is only assumed is not to be written.
+    if (!hasDecided || outcome.assumed.has(namespace)) return false
+    // A team's answer changes no file of another team.
+    if (!edited.paths.has(namespace)) return given.owner === undefined && isChangedSince(given, state)
+    return isChangedSince(given, state) || (isMissed(state) && !outcome.isRepair)
+  }
   const due = new Map(
-    outdated
-      .filter((state) => isChosen || (edited.paths.size > 0 && isDue(given, state)))
-      .map((state) => [state.namespace, state]),
+    outdated.filter((state) => isDue(state) && isEditable(after, state)).map((state) => [state.namespace, state]),
   )
-  const left = outdated.filter(({ namespace }) => !due.has(namespace) && after.judged.has(namespace))
+  const left = outdated.filter((state) => !due.has(state.namespace) && isListed(state) && isEditable(after, state))
   const missing = left.filter(({ written }) => written === '')
   const namesOf = (states: readonly CopyState[]): readonly string[] => states.map(({ namespace }) => namespace)
   const items = [
@@ -85,25 +95,30 @@ function copyStateOf(assessment: ClusterAssessment, namespace: string): CopyStat
   }
 }
 
-function isEditable({ workspace }: ClusterAssessment, { namespace, carrier, wanted }: CopyState): boolean {
+function isEditable({ workspace, judged }: ClusterAssessment, { namespace, carrier, wanted }: CopyState): boolean {
   const input = workspace.get(namespace)
   return (
     input !== undefined &&
+    (!input.isOutside || judged.has(namespace)) &&
     writeCopy({ files: input.files, parsed: parseInput(namespace, input) }, new Map(), carrier, wanted)
   )
 }
 
-/** A command updates a copy whose decisions it has changed. Only the item's choice writes the first one. */
-function isDue(given: ClusterAssessment, { namespace, written, wanted }: CopyState): boolean {
-  return written !== '' && copyStateOf(given, namespace)?.wanted !== wanted
+/** Whether the command has closed the namespace, or changed a decision about it. Other namespaces keep their files. */
+function isChangedSince(given: ClusterAssessment, { namespace, wanted }: CopyState): boolean {
+  return copyStateOf(given, namespace)?.wanted !== wanted
+}
+
+/** A merge that keeps both sides of a conflict can change the order of the lines, and repeat one. */
+function hasSameLines(first: string, second: string): boolean {
+  const linesOf = (copy: string): string => [...new Set(copy.trim().split('\n'))].sort().join('\n')
+  return linesOf(first) === linesOf(second)
 }
 
 /** Whether a copy has a denial, a guarantee or `--start all`. */
 function affectsAlerts(copy: string): boolean {
   const { decisions, patterns } = parseDecisions(copy, decisionsAnnotation)
-  return [...decisions.filter(({ isDecline }) => !isDecline), ...patterns].some(
-    ({ verb, id }) => verb === 'deny' || id === closedCluster.id,
-  )
+  return [...decisions, ...patterns].some(({ verb, id }) => verb === 'deny' || id === closedCluster.id)
 }
 
 function appliedCarrierOf(applied: Cluster, carrier: Meta): Meta | undefined {

@@ -1,4 +1,4 @@
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs'
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
@@ -39,7 +39,48 @@ test('a decision updates the copies of its ends, without its reason', async () =
   const before = copyIn(root, 'data')
   const after = await review('--deny', 'sandbox/* -> shop/orders', '--reason', 'a private remark')
   expect(copyIn(root, 'sandbox')).toContain('deny sandbox/* -> shop/orders\n')
-  expect([copyIn(root, 'data'), situationIn(after).missing]).toEqual([before, ['shop']])
+  expect(copyIn(root, 'shop')).toContain('deny sandbox/* -> shop/orders\n')
+  expect(copyIn(root, 'shop')).not.toContain('private')
+  expect([copyIn(root, 'data'), situationIn(after)]).toEqual([before, undefined])
+})
+
+test('a decision writes the first copy of its ends, and of no other namespace', async () => {
+  const { review, root } = closedCluster()
+  await review()
+  expect(['data', 'sandbox', 'shop'].flatMap((name) => copyIn(root, name) ?? [])).toEqual([])
+  const after = await review('--deny', 'sandbox/* -> shop/orders')
+  expect(copyIn(root, 'sandbox')).toContain('deny sandbox/* -> data/*\n')
+  expect([copyIn(root, 'data'), situationIn(after).missing]).toEqual([undefined, ['data']])
+})
+
+test('a decision with -n reaches the copy at its other end', async () => {
+  const { review, root, objects } = await copiedCluster()
+  const input = ['--flows', caseFile('base'), ...objects]
+  await runWords(['policy', 'review', root, '-n', 'sandbox', ...input, '--deny', 'sandbox/* -> shop/orders'])
+  expect(copyIn(root, 'shop')).toContain('deny sandbox/* -> shop/orders\n')
+  expect(situationIn(await review())).toBeUndefined()
+})
+
+test('closing a namespace writes the decisions that concern it', async () => {
+  const { review, root } = closedCluster()
+  rmSync(carrierIn(root, 'data'))
+  await review('--allow', 'all')
+  expect(copyIn(root, 'data')).toContain('deny sandbox/* -> data/*\n')
+})
+
+test('each copy with --start all has the accepted open namespaces', async () => {
+  const { review, root } = closedCluster()
+  const line = 'accept 12345678 namespace labs is open'
+  appendFileSync(join(root, 'data/portolan-decisions.txt'), `${line}\n`)
+  await review('--allow', uncopiedId)
+  expect(copyIn(root, 'sandbox')).toContain(line)
+})
+
+test('a copy is current with its lines in any order, as a merge can leave them', async () => {
+  const { review, root } = await copiedCluster()
+  const carrier = carrierIn(root, 'data')
+  writeFileSync(carrier, readFileSync(carrier, 'utf8').replace(/( +deny .*\n)( +deny .*\n)/, '$2$1$2'))
+  expect(situationIn(await review())).toBeUndefined()
 })
 
 test('a typed line makes the copy stale, and a file with CRLF keeps its line endings', async () => {
