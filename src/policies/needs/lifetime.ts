@@ -128,6 +128,6 @@ export function isDeletedPod(
   return inventory.index.pods.some(({ isDead }) => !isDead)
 }
 
-function isNamespaceDeleted({ index }: PodInventory, namespace: string): boolean {
+export function isNamespaceDeleted({ index }: PodInventory, namespace: string): boolean {
   return (index.namespacesByName.get(namespace)?.deletedAt ?? null) !== null
 }

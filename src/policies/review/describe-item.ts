@@ -13,6 +13,7 @@ import { admittedBy } from '#policies/items/offer'
 import { groupRisks } from '#policies/items/side-effects'
 import { teamsOf } from '#policies/items/teams'
 import type { End, Need } from '#policies/needs/need'
+import { isDeclared } from '#policies/needs/need'
 import type { ReviewSection } from '#wire/review-sections'
 
 export type ReviewItem<Situation extends AnySituation> = {
@@ -86,7 +87,7 @@ export function describeItem<Situation extends AnySituation>(
   const isLocked = rules.some(({ lock }) => lock !== undefined)
   const own = choicesOf(view, item).filter(({ verb }) => verb !== 'remove' || !isLocked)
   const recorded = recordedTrafficOf(item.connections)
-  return withAskingChoice({
+  const described: ReviewItem<Situation> = {
     id,
     owners: item.owners ?? teamsOf(view, item.connections, view.namespace),
     canWait: !view.input.isApplied && canWait(item),
@@ -106,13 +107,29 @@ export function describeItem<Situation extends AnySituation>(
     connections: item.connections.slice(0, maxConnections).map(describeConnection),
     ...(recorded && { recorded }),
     rules,
-  })
+  }
+  return withAskingChoice(described, () => item.connections.some((need) => isOutsider(view, need)))
+}
+
+/** True for a call from another namespace to a port that other clients declare in their settings. */
+function isOutsider({ clusterNeeds }: Assessed, need: Need): boolean {
+  const { source, target, port } = need
+  if (source.owner === undefined || target.owner === undefined) return false
+  return (
+    source.owner.namespace !== target.owner.namespace &&
+    (clusterNeeds.byNamespace.get(target.owner.namespace) ?? []).some(
+      (other) => other.target.key === target.key && other.port === port && isDeclared(other),
+    )
+  )
 }
 
 const statesGroup = ({ effect }: ReviewChoice): boolean => effect.kind === 'state-group'
 
 /** Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's. */
-function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described): Described {
+function withAskingChoice<Described extends ReviewItem<AnySituation>>(
+  item: Described,
+  isOfOutsider: () => boolean,
+): Described {
   const [, ...facts] = item.facts
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
   const isDoubtful =
@@ -123,7 +140,7 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Desc
   const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
   if (asking === undefined) return item
   // A short record leaves every connection in doubt, which is no reason to send them all to their owners.
-  const standsOut = item.section === 'suspicious' || why !== 'short-record'
+  const standsOut = item.section === 'suspicious' || why !== 'short-record' || isOfOutsider()
   const isSuggested = standsOut && !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
   return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
 }

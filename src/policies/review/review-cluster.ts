@@ -18,6 +18,7 @@ import { onlyAddsAccess } from '#policies/files/deployed-state'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { joinDeployed } from '#policies/needs/deployed-objects'
+import { isNamespaceDeleted } from '#policies/needs/lifetime'
 import { homeOf, namespacesOf } from '#policies/needs/need'
 import { podEndsOf } from '#policies/patterns/pattern'
 import type { Choices } from '#policies/plans/choose-items'
@@ -210,7 +211,9 @@ function reviewAll(evidence: Evidence, setting: ClusterSetting): ClusterReview {
     reportNamespace(listed, name, { ...setting, files: outcome.edited.workspace, isStarted: started.has(name) })
   const previewed = setting.skipsPreviews ? waiting.filter((name) => reportOf(name, outcome).affectsStatus) : waiting
   const previews = previewNamespaces(outcome.assessment, previewed, setting)
-  const reports = names.map((name) => reportOf(name, previews.get(name) ?? outcome))
+  const reports = names
+    .filter((name) => started.has(name) || troubled.has(name) || !isNamespaceDeleted(evidence.inventory, name))
+    .map((name) => reportOf(name, previews.get(name) ?? outcome))
   return {
     ...outcome.edited,
     outcome,
