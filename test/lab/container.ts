@@ -27,7 +27,8 @@ export async function startContainer(
   { image }: ContainerOptions = {},
 ): Promise<LabProcess> {
   const env = await resolveEnv(lab, pod, container)
-  for (const prefix of image?.prefixes ?? []) env.PATH += `:${join(prefix, 'bin')}`
+  // The pinned programs come first, because the machine can have other versions of them.
+  for (const prefix of (image?.prefixes ?? []).toReversed()) env.PATH = `${join(prefix, 'bin')}:${env.PATH}`
   const command = [...(container.command ?? entrypoint), ...(container.args ?? [])].map((word: string) =>
     word.replace(/\$\((\w+)\)/g, (whole, name) => env[name] ?? whole),
   )
