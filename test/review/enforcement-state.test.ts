@@ -107,3 +107,68 @@ test.each(['192.0.2.254', '10.99.0.1'])('the denial of %s does not close an open
   const { started } = await review('--from', write('guardrail.yaml', guardrail), ...withFiles('open-egress.yaml'))
   expect(started.find(({ namespace }) => namespace === 'shop').enforced).toEqual(['ingress'])
 })
+
+test.each([
+  ['10.99.0.0/16', 0],
+  ['10.244.9.0/24', 3],
+])('with pod CIDRs on the nodes, the denial of %s gives the status %i', async (range, code) => {
+  const { review, write } = closedCluster()
+  const guardrail = readFileSync(caseFile('address-guardrail.yaml'), 'utf8').replace('192.0.2.254/32', range)
+  const nodes = [1, 2].map(
+    (number) =>
+      `{apiVersion: v1, kind: Node, metadata: {name: node-${number}}, spec: {podCIDRs: [10.244.${number}.0/24]}, status: {addresses: [{type: InternalIP, address: 10.8.0.1${number}}]}}`,
+  )
+  expect((await review(...daily, '--from', write('more.yaml', [guardrail, ...nodes].join('\n---\n')))).code).toBe(code)
+})
+
+describe('with the AWS agent turned on', () => {
+  function onEks(...more: readonly string[]) {
+    const { review, write } = closedCluster(null)
+    const agents = readFileSync(caseFile('plugins/aws-off.yaml'), 'utf8').replaceAll('policy=false', 'policy=true')
+    return review(...daily, '--from', write('eks.yaml', [agents, ...more].join('\n---\n')))
+  }
+  const fargateNode = (name: string): string =>
+    `{apiVersion: v1, kind: Node, metadata: {name: ${name}, labels: {eks.amazonaws.com/compute-type: fargate}}}`
+  const shopOf = ({ started }) => started.find(({ namespace }) => namespace === 'shop')
+
+  test('the daily job passes', async () => {
+    expect(await onEks()).toMatchObject({ code: 0, guarantee: { state: 'enforced' } })
+  })
+
+  test('a controller that is turned off enforces nothing', async () => {
+    const config = `{apiVersion: v1, kind: ConfigMap, metadata: {namespace: kube-system, name: amazon-vpc-cni}, data: {enable-network-policy-controller: 'false'}}`
+    expect(await onEks(config)).toMatchObject({ code: 1, guarantee: { enforcement: { answer: 'no' } } })
+  })
+
+  test('a namespace on Fargate is not closed', async () => {
+    const review = await onEks(fargateNode('node-1'), fargateNode('node-2'))
+    expect(review).toMatchObject({ code: 1, guarantee: { state: 'applied', enforcement: { answer: 'no' } } })
+    expect(shopOf(review)).toMatchObject({ enforced: [], enforcement: { reason: expect.stringContaining('of shop') } })
+  })
+
+  test('one pod on Fargate changes the words of its own namespace only', async () => {
+    const pod = `{apiVersion: v1, kind: Pod, metadata: {namespace: shop, name: extra}, spec: {nodeName: far, containers: [{name: c, image: x}]}}`
+    const review = await onEks(fargateNode('far'), pod)
+    expect([shopOf(review).enforcement.answer, review.guarantee.state]).toEqual(['unknown', 'enforced'])
+  })
+})
+
+test('a node with a pod network and without the policy agent gets a warning', async () => {
+  const { review, write } = closedCluster('flannel')
+  const agents = readFileSync(caseFile('plugins/knp.yaml'), 'utf8')
+    .split('---\n')
+    .filter((text) => !text.includes('nodeName: node-2'))
+  expect(await review('--from', write('agents.yaml', agents.join('---\n')))).toMatchObject({
+    guarantee: { state: 'applied' },
+    warnings: expect.stringContaining('has no pod on node-2'),
+  })
+})
+
+test('a namespace is not called closed while the applied version of a policy admits everyone', async () => {
+  const { print, write } = closedCluster()
+  const edited = `{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: sandbox, name: files-statefulset, uid: a}, spec: {podSelector: {matchLabels: {app: files}}, ingress: [{}]}}`
+  const { out } = await print('--from', write('edited.yaml', edited))
+  expect(out.replaceAll(/\s+/g, ' ')).toContain(
+    'closed only once these files are applied. In the cluster, everyone is admitted by NetworkPolicy sandbox/files-statefulset.',
+  )
+})

@@ -343,11 +343,13 @@ export const plugins: readonly PluginRow[] = [
   },
 ]
 
+export const fargateLabel = ['eks.amazonaws.com/compute-type', 'fargate'] as const
+
 /** Nodes with one of these labels, such as virtual and Windows nodes, do not run the usual agent pods. */
 export const agentlessNodeLabels: readonly (readonly [key: string, value: string])[] = [
   ['kubernetes.io/os', 'windows'],
   ['type', 'virtual-kubelet'],
-  ['eks.amazonaws.com/compute-type', 'fargate'],
+  fargateLabel,
   ['eks.amazonaws.com/compute-type', 'auto'],
 ]
 

@@ -170,6 +170,8 @@ export const policyAgents: readonly PolicyAgentRow[] = [
     title: 'the AWS network policy agent',
     agent: 'aws-policy-agent',
     flag: { name: 'enable-network-policy', byDefault: 'false' },
+    // The controller writes the PolicyEndpoints, from which the agent takes its rules.
+    offSetting: { configMap: 'amazon-vpc-cni', key: 'enable-network-policy-controller', value: 'false' },
     newPod: 'allowed',
     deviations: {
       seesClusterIps: 'pkg/resolvers/endpoints.go of amazon-network-policy-controller-k8s',

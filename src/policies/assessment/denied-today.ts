@@ -70,9 +70,11 @@ export function enforcementOfNamespace(assessed: Assessed): PolicyEnforcement {
     return enforcementOfClaim(
       assessed,
       (policies) => closedToday({ today: policies, unlabeledPod }).length === closed.length,
+      assessed.namespace,
     )
   const written = directions.flatMap((direction) => policiesSelecting(policyIndex, direction, unlabeledPod.of).policies)
   return enforcementOf(today.policyIndex.cluster, {
+    namespace: assessed.namespace,
     kind: written.find(({ isolates }) => isolates)?.source.object.kind ?? 'NetworkPolicy',
   })
 }

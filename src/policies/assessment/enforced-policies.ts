@@ -28,9 +28,13 @@ export function effectiveToday(applied: AppliedPolicies): Subset {
 export function enforcementOfClaim(
   applied: AppliedPolicies,
   holdsUnder: (policies: Judging) => boolean,
+  namespace?: string,
 ): PolicyEnforcement {
   const { cluster } = applied.today.policyIndex
-  const answers = distinctAnswersOf(cluster)
+  // Several answers can be alike, and that of the claim's own namespace has the best reason.
+  const own = namespace === undefined ? [] : [enforcementOf(cluster, { kind: 'NetworkPolicy', namespace })]
+  const all = distinctAnswersOf(cluster)
+  const answers = [...own.filter((one) => all.includes(one)), ...all]
   const [ignored, doubtful, enforced] = (['no', 'unknown', 'yes'] as const).map((wanted) =>
     answers.find(({ answer }) => answer === wanted),
   )

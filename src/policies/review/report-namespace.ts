@@ -21,7 +21,7 @@ import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
-import { awaitsFiles } from '#policies/items/codes/applied-policy-open'
+import { awaitsFiles, policiesOpenedInCluster } from '#policies/items/codes/applied-policy-open'
 import { isWaitingInTime } from '#policies/items/codes/connection-waiting'
 import { isViolatedBesideFiles } from '#policies/items/codes/guarantee-violated'
 import { trialsOf } from '#policies/items/codes/trial-forgotten'
@@ -60,6 +60,8 @@ export type NamespaceReport = {
   readonly enforcement: PolicyEnforcement
   /** The policies of the files that the cluster lacks. It is null if the input does not show the applied ones. */
   readonly unapplied: readonly string[] | null
+  /** The applied policies that admit everyone, unlike their files. */
+  readonly openedBy: readonly string[]
   /** Set if `--fail-on unapplied` has changed the status, or would have. */
   readonly failsAsUnapplied: boolean
   readonly leftOut: readonly LeftOutPolicy[]
@@ -134,6 +136,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     ofFiles === 'ready' ||
     (!isUnread && items.some(awaitsFiles) && statusFor(items.filter((item) => !awaitsFiles(item))) === 'ready')
   const unapplied = unappliedOf(namespace, files, setting)
+  const enforced = enforcedToday(view)
   const enforcement = enforcementOfNamespace(view)
   const isIgnored = setting.isStarted && enforcement.answer === 'no'
   const failsAsUnapplied = setting.failOn?.includes('unapplied') === true && (isIgnored || unapplied?.length !== 0)
@@ -158,7 +161,8 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     unrendered,
     unread: unread.map(({ name }) => name),
     directions: outcome.closed.get(namespace) ?? [],
-    enforced: enforcedToday(view),
+    enforced,
+    openedBy: setting.isStarted ? policiesOpenedInCluster(view, enforced) : [],
     enforcement,
     // An outdated copy of the decisions is to be applied too, but it changes no access and so no status.
     unapplied: unapplied && [

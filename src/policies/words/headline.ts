@@ -39,6 +39,9 @@ function isAssumedEnforced({ enforced, enforcement }: NamespaceReport): boolean 
 }
 
 function wordClosed(reports: readonly NamespaceReport[], isPending: boolean): string {
+  const opening = reports.flatMap(({ openedBy }) => openedBy)
+  if (opening.length > 0)
+    return `closed only once these files are applied. In the cluster, everyone is admitted by ${joinWithLimit(opening, 3)}.`
   if (!reports.some(isAssumedEnforced))
     return `closed, and ${isPending ? 'these files can be applied' : 'nothing is left to decide'}.`
   return `closed if the network plugin enforces the policies. ${isPending ? 'These files can be applied' : 'Nothing is left to decide'}.`

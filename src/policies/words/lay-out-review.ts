@@ -337,7 +337,10 @@ function layOutAudit(review: Review, audit: Audit): readonly Block[] {
   const denied = (isBlocked: boolean): readonly (readonly string[])[] =>
     review.summary.denials
       .filter(({ result }) => (result === 'fails') === isBlocked)
-      .map(({ title, reason, result }) => [withReason(title, reason), denialResults[result]])
+      .map(({ title, reason, result, enforcement }) => [
+        withReason(title, reason),
+        enforcement?.answer === 'no' ? 'Gets through, because nothing enforces them' : denialResults[result],
+      ])
   return [
     ...layOutAttempts(audit),
     ...table('Denied, but not shown to fail', ['Connection', 'With these policies'], denied(false)),

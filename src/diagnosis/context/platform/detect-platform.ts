@@ -147,7 +147,7 @@ function findEnforcement(cluster: Cluster, platform: Omit<Platform, 'enforcement
   const [off] = present.flatMap(({ offReasons }) => offReasons)
   const [plugin] = found
   const fix = plugin?.enablePolicy ?? distribution?.enablePolicy
-  if (off !== undefined) return { kind: 'none', reason: off, fix: fix ?? 'change that setting' }
+  if (off !== undefined) return { kind: 'none', reason: off, fix: fix ?? `${off}, so change that` }
   if (fix === undefined || found.some(({ enablePolicy }) => enablePolicy === undefined)) return { kind: 'unknown' }
   if (isDisabled)
     return { kind: 'none', reason: `${distribution?.title} runs with --${offFlag}`, fix: `remove --${offFlag}` }

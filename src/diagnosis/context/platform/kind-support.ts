@@ -13,7 +13,11 @@ export type PolicyEnforcement =
   | { readonly answer: 'no' | 'unknown'; readonly reason: string; readonly fix: string }
 
 /** `kind` is the kind as a reference to the policy prints it. */
-export type PolicyTraits = { readonly kind: string; readonly priority?: number | undefined }
+export type PolicyTraits = {
+  readonly kind: string
+  readonly namespace?: string
+  readonly priority?: number | undefined
+}
 
 /** `clause` continues a sentence that ends with the agent's name. */
 type UnmetCondition = { readonly answer: 'no' | 'unknown'; readonly clause: string; readonly fix: string }

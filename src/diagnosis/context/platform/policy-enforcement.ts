@@ -7,6 +7,8 @@ import { joinWithLimit } from '#base/text'
 import { calicoNetworkPolicyKind } from '#objects/model/calico'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
+import type { NetworkComponent } from '#objects/model/platforms'
+import { fargateLabel } from '#objects/model/platforms'
 import { policyMapsOf } from '#objects/model/policy-kinds'
 import { agentsOf } from './agents'
 import { absentKindsOf, platformOf } from './detect-platform'
@@ -14,8 +16,27 @@ import type { PolicyEnforcement, PolicyTraits } from './kind-support'
 import { otherKindFix, supportOf } from './kind-support'
 
 export function enforcementOf(cluster: Cluster, policy: PolicyTraits): PolicyEnforcement {
-  return getOrAdd(knownAnswers(cluster), `${policy.kind} ${policy.priority}`, () => findAnswer(cluster, policy))
+  const ofKind = getOrAdd(knownAnswers(cluster), `${policy.kind} ${policy.priority}`, () => findAnswer(cluster, policy))
+  return ofKind.answer === 'no' ? ofKind : (fargateAnswersOf(cluster).get(policy.namespace ?? '') ?? ofKind)
 }
+
+/** No policy applies to a pod on EKS Fargate. A namespace that also has other pods is only partly closed. */
+const fargateAnswersOf = memoize(({ nodes, pods }: Cluster): ReadonlyMap<string, PolicyEnforcement> => {
+  const isFargate = (name: string): boolean => nodes.get(name)?.meta.labels[fargateLabel[0]] === fargateLabel[1]
+  if (![...nodes.keys()].some(isFargate)) return new Map()
+  const placed = [...pods.values()].filter(({ nodeName, hostNetwork }) => nodeName && !hostNetwork)
+  const answers = [...groupBy(placed, ({ meta }) => meta.namespace)].flatMap(([namespace, own]) => {
+    const count = own.filter(({ nodeName = '' }) => isFargate(nodeName)).length
+    const isWhole = count === own.length
+    const answer: PolicyEnforcement = {
+      answer: isWhole ? 'no' : 'unknown',
+      reason: `${isWhole ? 'the' : 'some'} pods of ${namespace} run on Fargate, where no network policy is enforced`,
+      fix: 'move the pods from Fargate to EC2 nodes',
+    }
+    return count === 0 ? [] : [[namespace, answer] as const]
+  })
+  return new Map(answers)
+})
 
 const knownAnswers = memoize((_cluster: Cluster) => new Map<string, PolicyEnforcement>())
 
@@ -49,7 +70,7 @@ function findAnswer(cluster: Cluster, policy: PolicyTraits): PolicyEnforcement {
 }
 
 /**
- * Describes the nodes whose policy agent is not ready. Some agents then leave their node open, and others keep their last rules.
+ * Describes the nodes whose policy agent is missing or not ready. Some agents then leave their node open, and others keep their last rules.
  * During a rollout a node has two pods, and one ready pod is enough.
  */
 export function downAgentOf(cluster: Cluster): Extract<PolicyEnforcement, { fix: string }> | undefined {
@@ -66,7 +87,28 @@ export function downAgentOf(cluster: Cluster): Extract<PolicyEnforcement, { fix:
       fix: 'read the log and the events of its pod',
     }
   }
-  return undefined
+  return missingAgentOf(cluster)
+}
+
+/** A node can have a pod network without a policy agent, if those are two DaemonSets. */
+function missingAgentOf(cluster: Cluster): Extract<PolicyEnforcement, { fix: string }> | undefined {
+  const { enforcement, plugins } = platformOf(cluster)
+  if (enforcement.kind !== 'enforced') return undefined
+  const nodesOf = (agent: NetworkComponent): readonly string[] =>
+    agentsOf(cluster, agent).flatMap(({ pod }) => pod?.nodeName ?? [])
+  const enforcing = enforcement.agents.map(({ agent }) => nodesOf(agent))
+  // A distribution can have an agent that is not a pod.
+  if (enforcing.some((nodes) => nodes.length === 0)) return undefined
+  const covered = new Set(enforcing.flat())
+  const missing = [...new Set(plugins.flatMap(({ agents }) => agents.flatMap(nodesOf)))].filter(
+    (node) => !covered.has(node),
+  )
+  if (missing.length === 0) return undefined
+  return {
+    answer: 'unknown',
+    reason: `${joinWithLimit(enforcement.by)} has no pod on ${joinWithLimit(missing, 3)}, so the policies may not be enforced there`,
+    fix: 'check the node selector and the tolerations of its DaemonSet',
+  }
 }
 
 const strength = { no: 0, unknown: 1, yes: 2 } as const
@@ -85,7 +127,11 @@ export const judgedPoliciesOf = memoize((cluster: Cluster): readonly JudgedPolic
       // One of Calico's kinds is also called NetworkPolicy.
       const kind =
         policies === cluster.calicoPolicies && meta.kind === 'NetworkPolicy' ? calicoNetworkPolicyKind : meta.kind
-      return { meta, kind, enforcement: enforcementOf(cluster, { kind, priority: priorities.get(meta) }) }
+      return {
+        meta,
+        kind,
+        enforcement: enforcementOf(cluster, { kind, namespace: meta.namespace, priority: priorities.get(meta) }),
+      }
     }),
   )
 })

@@ -3,7 +3,7 @@
 import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Prefix } from '#base/prefix'
-import { containsIp, parsePrefixOrIp, prefixesOverlap } from '#base/prefix'
+import { containsIp, parsePrefixOrIp, prefixesOverlap, prefixOf } from '#base/prefix'
 import type { Cluster } from '#objects/model/cluster'
 import { isFromManifest } from '#objects/model/pod'
 
@@ -21,15 +21,28 @@ const usualPodRanges = prefixesOf([
   'fc00::/7',
 ])
 
-/** No pod has a link-local address. If all present pods have private addresses, the next one has one too. */
+/** No pod has a link-local address. The next pod's address is near the nodes' pod CIDRs, or else private if those of all present pods are. */
 export function mayContainPods(cluster: Cluster, range: Prefix): boolean {
   if (linkLocalRanges.some((block) => range.length >= block.length && containsIp(block, range.ip))) return false
+  const ofNodes = podRangesOfNodes(cluster)
+  if (ofNodes !== undefined) return ofNodes.some((block) => prefixesOverlap(block, range))
   return usualPodRanges.some((block) => prefixesOverlap(block, range)) || !podAddressesOf(cluster.pods).areUsual
 }
+
+/** A new node takes its pod CIDR from the same range as the others. This many bits leave room for 1,024 nodes. */
+const nodeBits = 10
+
+/** The ranges around the pod CIDRs of the nodes. It is undefined if a pod is outside those, as under a plugin with its own IPAM. */
+const podRangesOfNodes = memoize(({ nodes, pods }: Cluster): readonly Prefix[] | undefined => {
+  const cidrs = prefixesOf([...nodes.values()].flatMap(({ podCIDRs }) => podCIDRs))
+  const { ips } = podAddressesOf(pods)
+  if (ips.length === 0 || !ips.every((ip) => cidrs.some((cidr) => containsIp(cidr, ip)))) return undefined
+  return cidrs.map(({ ip, length }) => prefixOf(ip, Math.max(0, length - nodeBits)))
+})
 
 const podAddressesOf = memoize((pods: Cluster['pods']) => {
   const ips = [...pods.values()]
     .filter((pod) => !pod.hostNetwork && !isFromManifest(pod))
     .flatMap(({ podIPs }) => podIPs.flatMap((text) => parseIp(text) ?? []))
-  return { areUsual: ips.length > 0 && ips.every((ip) => usualPodRanges.some((block) => containsIp(block, ip))) }
+  return { ips, areUsual: ips.length > 0 && ips.every((ip) => usualPodRanges.some((block) => containsIp(block, ip))) }
 })

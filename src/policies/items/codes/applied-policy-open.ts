@@ -17,6 +17,7 @@ import type { EditScope, NamespacePolicies } from '#policies/assessment/namespac
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { decisionsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { itemId } from '#policies/decisions/ids'
+import { policiesByName, unappliedPolicies } from '#policies/files/deployed-state'
 import { beyondFiles } from '#policies/items/rule-ends'
 import { isCurrent, type Need, needTitle } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
@@ -98,6 +99,19 @@ function dependentsOf(files: Assessed, applied: Assessed, policy: string): reado
           staysIsolated(need, direction) &&
           allowingRules(files, need, [direction]).some(({ matched }) => matched.length > 0),
       ),
+  )
+}
+
+/** Returns the policies of the files whose applied version admits everyone, as after an edit with kubectl. */
+export function policiesOpenedInCluster(assessed: Assessed, closed: readonly Direction[]): readonly string[] {
+  const { today, parsed, namespace, input } = assessed
+  if (input.isApplied || closed.length === 0) return []
+  const { cluster } = today.policyIndex
+  const edited = unappliedPolicies(cluster, parsed, namespace).filter((policy) => policiesByName(cluster).has(policy))
+  if (edited.length === 0) return []
+  const open = openItems(viewOf(underAppliedPolicies(assessed.assessment), namespace), closed)
+  return [...new Set(open.filter(({ isAccepted }) => !isAccepted).map(policyOf))].filter(
+    (policy) => edited.includes(policy) && !isWithinFiles(assessed, policy),
   )
 }
 
