@@ -1,9 +1,10 @@
 /** What a broker remembers from watching the applied policies. */
 
+import type { ObjectRef } from '#base/finding'
 import type { Instant } from './instant'
 import { printInstant } from './instant'
 
-/** The connections of one pod on one day that got through, although the applied policies denied them. */
+/** The connections of one pod on one day that got through, although the applied policies denied them or a decision forbade them. */
 export type Breach = {
   /** The id under which a person accepts it. The breaches of one connection share it. */
   readonly id: string
@@ -14,6 +15,8 @@ export type Breach = {
   readonly client: string
   /** The nodes that should have stopped it. */
   readonly nodes: readonly string[]
+  /** The policies that admitted it against a decision. */
+  readonly policies?: readonly ObjectRef[]
   readonly from: Instant
   readonly until: Instant
   readonly connections: number

@@ -48,6 +48,7 @@ export const BreachRecord = Type.Unsafe<Breach>(
     namespaces: Type.Array(Type.String()),
     client: Type.String({ description: 'A pod as NAMESPACE/NAME, or an address' }),
     nodes: Type.Array(Type.String(), { description: 'The nodes that should have stopped it' }),
+    policies: Type.Optional(Type.Array(PolicyRef, { description: 'The policies that admitted it against a decision' })),
     from: Type.Number({ description: 'Unix microseconds' }),
     until: Type.Number({ description: 'Unix microseconds' }),
     connections: Type.Number(),

@@ -1,5 +1,6 @@
 /** The broker with the decisions that a default deny carries: intended blocks, forbidden access and breaches. */
 import { expect, test } from 'vitest'
+import { itemId } from '#policies/decisions/ids'
 import { restrictReview } from '#query/applied/restrict-review'
 import type { AppliedReview, WantedEvent } from '#wire/applied-record'
 import { second } from '../store/fixtures'
@@ -17,12 +18,22 @@ const carrier = (namespace: string, ...lines: string[]) =>
     {},
     { creationTimestamp, annotations: { 'portolan.dev/decisions': lines.join('\n') } },
   )
-const hotfix = policyOf('data', 'hotfix', {
-  ingress: [
-    { from: [{ namespaceSelector: {}, podSelector: { matchLabels: { app: 'web' } } }], ports: [{ port: 5432 }] },
-  ],
-})
-const trial = policyOf('data', 'trial', { ingress: [{}] }, { labels: { 'portolan.dev/trial': 'data' } })
+const hotfix = policyOf(
+  'data',
+  'hotfix',
+  {
+    ingress: [
+      { from: [{ namespaceSelector: {}, podSelector: { matchLabels: { app: 'web' } } }], ports: [{ port: 5432 }] },
+    ],
+  },
+  { creationTimestamp },
+)
+const trial = policyOf(
+  'data',
+  'trial',
+  { ingress: [{}] },
+  { creationTimestamp, labels: { 'portolan.dev/trial': 'data' } },
+)
 
 let feed = fixedFeed([])
 
@@ -103,6 +114,15 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     expect(await series('namespace_open')).toEqual([expect.stringContaining('"open"')])
   })
 
+  test('each copy with --start all must accept an open namespace', async () => {
+    const startAll = 'accept 22cb3614 --start all'
+    const acceptance = `accept ${itemId('open', 'open', 'open namespace')} namespace open is open`
+    await apply(carrier('data', startAll), carrier('shop', startAll, acceptance))
+    expect(await series('namespace_open')).toHaveLength(1)
+    await apply(carrier('data', startAll, acceptance), carrier('shop'))
+    expect(await series('namespace_open')).toEqual([])
+  })
+
   test('neither a trial nor a connection that has stayed open since is a breach', async () => {
     expect((await apply(carrier('data', guarantee), trial)).forbiddenAccess).toEqual([])
     await workerSucceeds({ handshakes: 1 })
@@ -144,5 +164,38 @@ describeBroker({ objects: { ...feed, read: () => feed.read() } }, (broker) => {
     const acceptance = `accept ${id} it got through | from=${creationTimestamp} until=${time}`
     expect((await apply(carrier('data', guarantee), carrier('shop', acceptance))).breaches).toHaveLength(1)
     expect((await apply(carrier('data', guarantee, acceptance))).breaches).toEqual([])
+  })
+
+  async function webBreachesUnder(policies: readonly object[], lines: readonly string[]) {
+    // Each test has a day of its own, because the flows of one day are added up.
+    skipToNextReview(broker(), 2 * 86_400)
+    await apply(carrier('data', ...lines), ...policies)
+    skipToNextReview(broker(), 60)
+    const time = broker().clock.now()
+    await report(broker(), [call(web, time, { signals: { handshakes: 1 } })])
+    skipToNextReview(broker(), 60)
+    return ((await nextReview()).breaches ?? []).filter(({ until }) => until >= time - second)
+  }
+
+  const denial = 'deny 12345678 shop/web → data/db:5432'
+
+  test.each([
+    ['an exception', [hotfix], [guarantee, 'except shop/web -> data/*:5432 | from="shop/* -> data/*"']],
+    ['an accepted rule', [hotfix], [denial, 'accept 87654321 shop/web → data/db:5432']],
+    ['a trial', [hotfix, trial], [guarantee]],
+  ])('a call under %s is no breach', async (_title, policies, lines) => {
+    expect(await webBreachesUnder(policies, lines)).toEqual([])
+  })
+
+  test.each([guarantee, denial])('a call that a rule admits against "%s" names that policy', async (line) => {
+    const breach = { client: 'shop/web-0', nodes: [], policies: [{ name: 'hotfix' }] }
+    expect(await webBreachesUnder([hotfix], [line])).toMatchObject([breach])
+    expect(await series('forbidden_connection')).toContainEqual(expect.stringContaining('data/hotfix'))
+    const named = (await events('ForbiddenConnection')).filter(({ message }) => message.includes('data/hotfix'))
+    expect(named.map(({ object }) => object.namespace)).toEqual(['data'])
+    await apply(carrier('data', line))
+    skipToNextReview(broker(), 60)
+    expect((await nextReview()).breaches?.[0]).toMatchObject(breach)
+    expect(await portolan('policy review -A')).toMatch(/admitted\s+by\s+NetworkPolicy\s+data\/hotfix/)
   })
 })

@@ -102,3 +102,69 @@ test.each([
     warnings: expect.stringContaining('already open'),
   })
 })
+
+/** The flags for one more default deny of the server, which was created with the others. */
+function withServerPolicy({ write }, metadata = {}, name = 'carrier'): string[] {
+  const policy = {
+    apiVersion: 'networking.k8s.io/v1',
+    kind: 'NetworkPolicy',
+    metadata: { namespace: 'data', name, uid: name, creationTimestamp: timeOf('29T01:00:00'), ...metadata },
+    spec: { podSelector: {}, policyTypes: ['Ingress'] },
+  }
+  return ['--from', write(`${name}.json`, JSON.stringify(policy))]
+}
+
+/** The same with another policy, which was written after the night of the breach. */
+function afterLaterEdit(cluster, metadata = {}): string[] {
+  const later = withServerPolicy(cluster, { creationTimestamp: timeOf('31T21:00:00') }, 'later')
+  return [...withServerPolicy(cluster, metadata), ...later]
+}
+
+test.each([
+  ['29T01:00:00', 1],
+  ['31T20:00:00', 0],
+])('after a later edit of a policy, a decision that was applied at %s leaves %i breach', async (time, count) => {
+  const cluster = closedCluster()
+  const edit = afterLaterEdit(cluster, {
+    annotations: { 'portolan.dev/decisions': 'deny sandbox/* -> data/*' },
+    managedFields: [{ manager: 'kubectl', operation: 'Update', time: timeOf(time), fieldsV1: { 'f:spec': {} } }],
+  })
+  expect(breachesIn(await cluster.review(...withFiles('one-night.jsonl'), ...edit))).toHaveLength(count)
+})
+
+test('after a later edit of a policy, the date of a denial and a later blocked attempt show a breach', async () => {
+  const cluster = closedCluster()
+  const line = 'deny ed1a2e86 sandbox/app=export -> data/app=pg on 5432 | by=id date=2026-12-28'
+  cluster.write('policies/data/portolan-access.txt', `format 1\n\n${line}\n`)
+  expect((await cluster.review(...withFiles('one-night.jsonl'), ...afterLaterEdit(cluster))).code).toBe(3)
+})
+
+test('after a later edit of a policy, a success against a decision without a date is a warning', async () => {
+  const cluster = closedCluster()
+  expect(await cluster.review(...withFiles('one-night.jsonl'), ...afterLaterEdit(cluster))).toMatchObject({
+    code: 0,
+    warnings: expect.stringContaining('succeeded after the policies were applied'),
+  })
+})
+
+test('an edit at an unknown time makes a success a warning, because a rule can have allowed it until then', async () => {
+  const cluster = closedCluster()
+  const edit = withServerPolicy(cluster, { generation: 2 })
+  expect(await cluster.review(...withFiles('one-night.jsonl'), ...edit)).toMatchObject({
+    code: 0,
+    warnings: expect.stringContaining('succeeded after the policies were applied'),
+  })
+})
+
+test('a later write that changes no rule leaves the breach', async () => {
+  const cluster = closedCluster()
+  const managedFields = [{ manager: 'kubectl-label', operation: 'Update', time: timeOf('31T21:00:00'), fieldsV1: {} }]
+  const edit = withServerPolicy(cluster, { generation: 1, managedFields })
+  expect((await cluster.review(...withFiles('one-night.jsonl'), ...edit)).code).toBe(3)
+})
+
+test("the auditor's report names a success that is not shown to be a breach", async () => {
+  const cluster = closedCluster()
+  const { out } = await cluster.print(...withFiles('one-night.jsonl'), ...afterLaterEdit(cluster), '-o', 'md')
+  expect(out).toContain('a forbidden connection succeeded after the apply on 1 day, last on 2026-12-31')
+})

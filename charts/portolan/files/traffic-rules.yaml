@@ -52,11 +52,11 @@ groups:
           summary: "The applied policies admit the forbidden {{ $labels.decision }}{{ with $labels.policy }}, through {{ . }}{{ end }}"
           description: "Delete that rule, or restore the default deny. portolan policy review DIR -A --broker shows a connection that it admits."
       - alert: PortolanForbiddenConnection
-        expr: max by (id, connection, node) (max_over_time(portolan_traffic_forbidden_connection[3m]))
+        expr: max by (id, connection, node, policy) (max_over_time(portolan_traffic_forbidden_connection[3m]))
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.connection }} got through{{ with $labels.node }} on {{ . }}{{ end }}, although the policies deny it"
-          description: "Check the network plugin on that node. portolan policy review DIR -A --broker shows the pod, the time and the bytes."
+          summary: "{{ $labels.connection }} got through{{ with $labels.node }} on {{ . }}{{ end }}, although {{ with $labels.policy }}it is forbidden, because of {{ . }}{{ else }}the policies deny it{{ end }}"
+          description: "Delete the rule that admits it, or check the network plugin on that node. portolan policy review DIR -A --broker shows the pod, the time and the bytes."
       - alert: PortolanNamespaceNotClosed
         expr: max by (object_namespace) (max_over_time(portolan_traffic_namespace_open[3m]))
         for: 10m

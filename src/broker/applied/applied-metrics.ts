@@ -39,8 +39,8 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
     ]),
     breach: gauge(
       'forbidden_connection',
-      '1 for each denied connection that got through in the last day, unless it is accepted.',
-      ['id', 'connection', 'node'],
+      '1 for each denied or forbidden connection that got through in the last day, unless it is accepted.',
+      ['id', 'connection', 'node', 'policy'],
     ),
     open: gauge('namespace_open', '1 for each namespace that is open and not accepted, after --start all.', [
       'object_namespace',
@@ -92,8 +92,9 @@ export function addAppliedMetrics(registry: Registry, applied: AppliedFollower):
     for (const { id, decision, policies } of forbiddenAccess.slice(0, maxOfCluster))
       gauges.forbiddenAccess.labels(id, decision, joinWithLimit(policies.map(printRef), 3)).set(1)
     const recent = breaches.filter(({ until }) => Date.parse(time) - until / 1000 < dayMs)
-    for (const { id, title, nodes } of recent.slice(0, maxOfCluster))
-      for (const node of nodes.length === 0 ? [''] : nodes) gauges.breach.labels(id, title, node).set(1)
+    for (const { id, title, nodes, policies = [] } of recent.slice(0, maxOfCluster))
+      for (const node of nodes.length === 0 ? [''] : nodes)
+        gauges.breach.labels(id, title, node, joinWithLimit(policies.map(printRef), 3)).set(1)
     for (const { name, isUnexpectedlyOpen, isOnTrial, hasInvalidDecisions } of namespaces) {
       if (isUnexpectedlyOpen && !isOnTrial) gauges.open.labels(name).set(1)
       if (hasInvalidDecisions) gauges.invalid.labels(name).set(1)

@@ -70,11 +70,14 @@ export function followApplied(broker: Broker, objects: ObjectFeed, limits: Analy
       hasSamePolicies && now - accessTestedAt < accessPauseMicros ? previous?.result.review.forbiddenAccess : undefined
     if (knownAccess === undefined) accessTestedAt = now
     const namespaces = [...new Set([...snapshot.cluster.pods.values()].map(({ meta }) => meta.namespace))]
+    const ids = (previous?.result.review.forbiddenAccess ?? []).flatMap(({ id, policies }) =>
+      policies.length > 0 ? id : [],
+    )
     const round: Round = {
       now,
       namespaces,
       newFailures: failures,
-      screen: (flows) => run(snapshot, 'screenFlows', flows),
+      screen: (flows) => run(snapshot, 'screenFlows', flows, ids.length > 0 ? { ids, now } : undefined),
     }
     const suspects: Suspects =
       countPolicies(snapshot.cluster) > 0

@@ -13,7 +13,7 @@ import type { StoredFlow } from '#flows/flow'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import type { AppliedReview } from '#wire/applied-record'
 
-/** Whether the applied policies deny each flow. */
+/** Whether the applied policies deny each flow, or admit it against a decision. */
 type Screen = (flows: readonly StoredFlow[]) => Promise<readonly boolean[]>
 
 export type Round = {

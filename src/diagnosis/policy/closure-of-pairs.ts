@@ -10,6 +10,7 @@ import type { EndpointPair } from '#network/policy/audit/denials'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Cluster } from '#objects/model/cluster'
+import type { Meta } from '#objects/model/meta'
 import { keyOf, refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { hasSidecar } from '#objects/model/pod'
@@ -19,19 +20,29 @@ import type { Closure } from './find-passages'
 export function closureOfPairs(
   policyIndex: PolicyIndex,
   pairs: readonly EndpointPair[],
-): Pick<Closure, 'closedAt' | 'nearbyChangeAt' | 'hasClientProxy'> {
+): Pick<Closure, 'closedAt' | 'hasUndatedEdit' | 'nearbyChangeAt' | 'hasClientProxy'> & {
+  /** When the ends got the oldest policies that isolate them now, or zero. */
+  readonly isolatedAt: Instant
+} {
   const { cluster } = policyIndex
-  const selecting = pairs.flatMap(({ source, target }) => [
-    ...policiesSelecting(policyIndex, 'egress', source.of).policies,
-    ...policiesSelecting(policyIndex, 'ingress', target.of).policies,
+  const byEnd = pairs.flatMap(({ source, target }) => [
+    policiesSelecting(policyIndex, 'egress', source.of).policies,
+    policiesSelecting(policyIndex, 'ingress', target.of).policies,
   ])
+  const isolations = byEnd
+    .map((policies) => policies.filter(({ isolates }) => isolates))
+    .filter((isolating) => isolating.length > 0)
+    .map((isolating) =>
+      Math.min(...isolating.map(({ source }) => creationTimesOf(cluster).get(printRef(source.object)) ?? 0)),
+    )
   const namespaces = new Set(pairs.flatMap(({ source, target }) => [source.of.namespace, target.of.namespace]))
   return {
     nearbyChangeAt: Math.max(0, ...[...namespaces].map((name) => lastChangesOf(cluster).get(name ?? '') ?? 0)),
-    closedAt: selecting.reduce(
-      (time, { source }) => Math.max(time, changeTimesOf(cluster).get(printRef(source.object)) ?? 0),
-      0,
-    ),
+    hasUndatedEdit: byEnd.flat().some(({ source }) => undatedEditsOf(cluster).has(printRef(source.object))),
+    isolatedAt: isolations.reduce((latest, time) => Math.max(latest, time), 0),
+    closedAt: byEnd
+      .flat()
+      .reduce((time, { source }) => Math.max(time, changeTimesOf(cluster).get(printRef(source.object)) ?? 0), 0),
     hasClientProxy: pairs.some(
       ({ source: { endpoint } }) => endpoint.kind === 'pod' && hasProxy(cluster, endpoint.pod),
     ),
@@ -43,10 +54,27 @@ function hasProxy(cluster: Cluster, recorded: Pod): boolean {
   return hasSidecar(pod) || isEnrolled(membershipByLabels(pod.meta.labels) ?? membershipOf(cluster, pod))
 }
 
-/** Each decision rewrites the policy that carries the decisions without changing its rules, so only its creation counts. */
+const creationTimesOf = memoize((cluster: Cluster): ReadonlyMap<string, Instant> => {
+  const times = judgedPoliciesOf(cluster).map(
+    ({ meta, kind }) => [printRef({ ...refOf(meta), kind }), parseInstant(meta.creationTimestamp ?? '') ?? 0] as const,
+  )
+  return new Map(times)
+})
+
+/** The policies whose rules have changed at an unknown time. kubectl omits managedFields by default. */
+const undatedEditsOf = memoize((cluster: Cluster): ReadonlySet<string> => {
+  const edited = judgedPoliciesOf(cluster).filter(({ meta }) => (meta.generation ?? 1) > 1 && !meta.latestWrite)
+  return new Set(edited.map(({ meta, kind }) => printRef({ ...refOf(meta), kind })))
+})
+
+/** A new label changes no rule. Without a generation, that is assumed of each write to the policy that carries the decisions. */
+function hasOriginalRules({ generation, annotations }: Meta): boolean {
+  return generation === undefined ? decisionsAnnotation in annotations : generation === 1
+}
+
 const changeTimesOf = memoize((cluster: Cluster): ReadonlyMap<string, Instant> => {
   const times = judgedPoliciesOf(cluster).map(({ meta, kind }) => {
-    const written = decisionsAnnotation in meta.annotations ? undefined : meta.latestWrite?.time
+    const written = hasOriginalRules(meta) ? undefined : meta.latestWrite?.time
     return [printRef({ ...refOf(meta), kind }), parseInstant(written ?? meta.creationTimestamp ?? '') ?? 0] as const
   })
   return new Map(times)

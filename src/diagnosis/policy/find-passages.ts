@@ -26,6 +26,8 @@ export type Passage = PodTraffic & {
 export type Closure = {
   /** The last known change of the policies that deny the connection, or zero. */
   readonly closedAt: Instant
+  /** Set if one of them was edited after that, at an unknown time. */
+  readonly hasUndatedEdit?: boolean
   /** The last write of any policy in its namespaces. That policy can have selected these pods until then. */
   readonly nearbyChangeAt?: Instant
   /** Since when a broker has watched those policies stay the same. */
@@ -45,7 +47,7 @@ const day = 24 * hour
 /** The time of a write has whole seconds, and no plugin reacts at once. */
 const roundingMicros = 2 * microsPerSecond
 /** The time that a plugin may need for a new policy or a new pod. */
-const programmingMicros = 30 * microsPerSecond
+export const programmingMicros = 30 * microsPerSecond
 const minAttempts = 3
 /** An open connection counts once in each hour, and hardly any pool has this many. */
 const maxPooledPerHour = 100
@@ -88,11 +90,12 @@ function fromOneEnd(successes: readonly PodTraffic[]): readonly PodTraffic[] {
 function dueTimeOf(successes: readonly PodTraffic[], failures: readonly PodTraffic[], closure: Closure): Instant {
   const { closedAt, steadySince, forbiddenBy } = closure
   const wasBlocked = hitsOf(failures) >= minAttempts
+  const isDated = closedAt > 0 && !closure.hasUndatedEdit
   const times: Instant[] = []
   if (steadySince !== undefined && (forbiddenBy || wasBlocked)) times.push(Math.max(closedAt, steadySince))
-  if (closedAt > 0 && forbiddenBy && wasBlocked)
+  if (isDated && forbiddenBy && wasBlocked)
     times.push(...failures.map(({ firstSeen, lastSeen }) => (firstSeen > closedAt ? firstSeen : lastSeen)))
-  if (closedAt > 0 && forbiddenBy === 'guarantee' && steadySince === undefined)
+  if (isDated && forbiddenBy === 'guarantee' && steadySince === undefined)
     times.push(silenceOf(successes, Math.max(closedAt, closure.recordedSince ?? closure.now)))
   return Math.min(...times)
 }

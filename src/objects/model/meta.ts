@@ -32,6 +32,8 @@ export type Meta = {
   /** These two are not read for pods and nodes. */
   readonly failedConditions?: readonly FailedCondition[]
   readonly latestWrite?: LatestWrite
+  /** Counts the versions of the spec. It is read only for network policies. */
+  readonly generation?: number
 }
 
 /** The fields of a finding that name the object and its source. */

@@ -68,6 +68,8 @@ type EvidenceScope = TeamOptions & {
   readonly since?: Instant | undefined
   readonly now?: Instant | undefined
   readonly clock?: Instant | undefined
+  /** Keeps the single flows of every TCP connection, and not only of those that the applied policies deny. */
+  readonly keepsAllowedTraffic?: boolean
 }
 
 /** Everything that policies are compared with. */
@@ -116,6 +118,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
   const record = createTrafficRecord(
     withIdlePods({ ...known, workloads: joinWorkloads(known.workloads, added) }, added),
     context,
+    scope.keepsAllowedTraffic,
   )
   const { collector } = record
   const { ends } = collector

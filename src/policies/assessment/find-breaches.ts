@@ -4,73 +4,131 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { closureOfPairs } from '#diagnosis/policy/closure-of-pairs'
 import type { Closure, Passage } from '#diagnosis/policy/find-passages'
-import { findPassages } from '#diagnosis/policy/find-passages'
+import { findPassages, programmingMicros } from '#diagnosis/policy/find-passages'
 import type { Breach, TrialEnd } from '#flows/breach'
 import { keyOfBreach } from '#flows/breach'
 import type { Instant } from '#flows/instant'
 import { microsPerSecond, printDay } from '#flows/instant'
+import type { PodTraffic } from '#flows/pod-traffic'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
-import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Decisions } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
-import type { Stating } from '#policies/decisions/stated-patterns'
-import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
-import type { Deciding } from '#policies/decisions/stored-ends'
 import type { Need } from '#policies/needs/need'
 import { namespacesOf, needTitle } from '#policies/needs/need'
 import type { ClassifiedUse } from '#policies/standing/judging'
 import type { Ledger } from '#policies/standing/ledger'
 import type { ClusterAssessment } from './assess-cluster'
+import type { Prohibition } from './find-prohibition'
+import { statedProhibitionOf } from './find-prohibition'
 
 /** What is known about the applied policies, besides their objects. */
 export type PolicyPast = {
   readonly trialEnds: readonly TrialEnd[]
   /** Since when a broker has watched the policies of each namespace stay the same. The key '' has the cluster-wide ones. */
   readonly steadySince?: ReadonlyMap<string, Instant> | undefined
-  readonly forbiddenBy: (need: Need) => Closure['forbiddenBy']
+  readonly prohibitionOf: (need: Need) => Prohibition | undefined
 }
 
 export type NeedPassages = { readonly need: Need; readonly passages: readonly Passage[] }
 
-export function findNeedPassages(
-  {
-    clusterNeeds,
-    today,
-    now,
-    record,
-    recordOf,
-  }: Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'record' | 'recordOf'>,
-  past: PolicyPast,
-): readonly NeedPassages[] {
-  return [...clusterNeeds.all.values()].flatMap((need) => {
-    if (!need.uses.some(({ fact }) => fact && record.denied.get(fact)?.[0]?.hasSucceeded)) return []
-    const uses = deniedUsesOf(today, need)
-    if (uses.length === 0) return []
-    const namespaces = ['', ...namespacesOf(need)]
-    const {
-      closedAt,
-      nearbyChangeAt = 0,
-      hasClientProxy,
-    } = closureOfPairs(
-      today.policyIndex,
-      uses.map(({ pair }) => pair),
+type Recorded = Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'record' | 'recordOf'>
+
+export function findNeedPassages(assessment: Recorded, past: PolicyPast): readonly NeedPassages[] {
+  const { today, now } = assessment
+  return succeededNeedsOf(assessment).flatMap((need) => {
+    if (today.verdictOf(need).kind !== 'denied') return []
+    const uses = recordedUsesOf(today, need).filter(
+      ({ pair }) => evaluateEndpointPair(today.evaluator, pair)?.kind === 'denied',
     )
-    const trialEnds = past.trialEnds.flatMap(({ namespace, time }) => (namespaces.includes(namespace) ? time : []))
-    const { steadySince } = past
-    const traffic = [...new Set(uses.map(({ fact }) => (fact && record.denied.get(fact)) ?? []))].flat()
-    const passages = findPassages(traffic, {
-      closedAt: Math.max(closedAt, ...trialEnds),
-      nearbyChangeAt,
-      steadySince: steadySince && Math.max(...namespaces.map((name) => steadySince.get(name) ?? 0)),
-      forbiddenBy: past.forbiddenBy(need),
-      recordedSince: Math.min(...namespacesOf(need).map((name) => recordOf(name).period?.from ?? now)),
-      hasClientProxy,
-      now,
-    })
+    if (uses.length === 0) return []
+    const history = historyOf(assessment, past, need, uses)
     // Without the time of the closing, every earlier success would be a passage.
-    const dated = passages.filter((one) => closedAt > 0 || isConfirmed(one) || now - one.lastSeen < recentMicros)
-    return dated.length === 0 ? [] : { need, passages: dated }
+    const dated = findPassages(history.traffic, history.closure).filter(
+      (one) => history.isDated || isConfirmed(one) || now - one.lastSeen < recentMicros,
+    )
+    const passages = joinPassages(dated, findPassagesSinceDecision(history))
+    return passages.length === 0 ? [] : { need, passages }
   })
+}
+
+/** The needs with a success among their single flows. */
+export function succeededNeedsOf({ clusterNeeds, record }: Recorded): readonly Need[] {
+  return [...clusterNeeds.all.values()].filter((need) =>
+    need.uses.some(({ fact }) => fact && record.denied.get(fact)?.[0]?.hasSucceeded),
+  )
+}
+
+/** The single flows of a connection, and what is known about its policies. */
+type ConnectionHistory = {
+  readonly traffic: readonly PodTraffic[]
+  readonly closure: Closure
+  /** False if the policies have no times. */
+  readonly isDated: boolean
+  /** Since when its ends have been isolated without a trial, or zero if that is unknown. */
+  readonly isolatedAt: Instant
+  readonly prohibition: Prohibition | undefined
+}
+
+export function historyOf(
+  { today, now, record, recordOf }: Recorded,
+  { trialEnds, steadySince, prohibitionOf }: PolicyPast,
+  need: Need,
+  uses: readonly ClassifiedUse[],
+): ConnectionHistory {
+  const namespaces = ['', ...namespacesOf(need)]
+  const { closedAt, isolatedAt, ...rest } = closureOfPairs(
+    today.policyIndex,
+    uses.map(({ pair }) => pair),
+  )
+  const endsOfTrials = trialEnds.flatMap(({ namespace, time }) => (namespaces.includes(namespace) ? time : []))
+  const prohibition = prohibitionOf(need)
+  return {
+    traffic: [...new Set(uses.map(({ fact }) => (fact && record.denied.get(fact)) ?? []))].flat(),
+    closure: {
+      ...rest,
+      closedAt: Math.max(closedAt, ...endsOfTrials),
+      steadySince: steadySince && Math.max(...namespaces.map((name) => steadySince.get(name) ?? 0)),
+      forbiddenBy: prohibition?.by,
+      recordedSince: Math.min(...namespacesOf(need).map((name) => recordOf(name).period?.from ?? now)),
+      now,
+    },
+    isDated: closedAt > 0,
+    isolatedAt: isolatedAt === 0 ? 0 : Math.max(isolatedAt, ...endsOfTrials),
+    prohibition,
+  }
+}
+
+/**
+ * Returns the breaches since the decision against a connection, whichever policies have been edited since.
+ * If the decision has no time, a rule can have allowed them before it, and they are only unconfirmed.
+ */
+export function findPassagesSinceDecision(history: ConnectionHistory): readonly Passage[] {
+  const { traffic, closure, isolatedAt, prohibition } = history
+  if (prohibition === undefined || isolatedAt === 0) return []
+  const closedAt = Math.max(isolatedAt, prohibition.since ?? 0)
+  const isWatched = closure.steadySince !== undefined && prohibition.since !== undefined
+  const forbiddenBy = prohibition.isDatedByFiles ? 'denial' : prohibition.by
+  return findPassages(traffic, {
+    ...closure,
+    closedAt,
+    hasUndatedEdit: false,
+    forbiddenBy,
+    steadySince: isWatched ? closedAt : undefined,
+  })
+    .filter(({ kind }) => kind === 'breach')
+    .map((passage) => (prohibition.since === undefined ? { ...passage, kind: 'unconfirmed' } : passage))
+}
+
+/** Each flow is one passage, and a breach outranks any other finding about it. */
+function joinPassages(sinceLastEdit: readonly Passage[], sinceDecision: readonly Passage[]): readonly Passage[] {
+  const keyOf = ({ client, server, isFromClient, firstSeen, lastSeen }: Passage): string =>
+    `${client} ${server} ${isFromClient} ${firstSeen} ${lastSeen}`
+  const kinds = new Map(sinceLastEdit.map((one) => [keyOf(one), one.kind]))
+  const added = sinceDecision.filter((one) =>
+    one.kind === 'breach' ? kinds.get(keyOf(one)) !== 'breach' : !kinds.has(keyOf(one)),
+  )
+  const replaced = new Set(added.map(keyOf))
+  return [...sinceLastEdit.filter((one) => !replaced.has(keyOf(one))), ...added]
 }
 
 const recentMicros = 300 * microsPerSecond
@@ -79,20 +137,19 @@ export function isConfirmed({ kind }: Passage): boolean {
   return kind === 'breach' || kind === 'ongoing'
 }
 
-/** The recorded uses that the applied policies deny. */
-function deniedUsesOf(today: Ledger, need: Need): readonly ClassifiedUse[] {
-  // Its flows are those of another backend of the Service.
-  if ((need.standIn !== undefined && need.service !== undefined) || today.verdictOf(need).kind !== 'denied') return []
-  return today.usesOf(need).filter(({ fact, pair }) => {
-    // A call to a Service can have reached a backend that is allowed.
-    if (fact === undefined || (fact.peer.identity.kind === 'service' && need.group !== undefined)) return false
-    return evaluateEndpointPair(today.evaluator, pair)?.kind === 'denied'
-  })
+/** Traffic that ends this soon after the apply is that of the apply itself. */
+export function isOfApply({ firstSeen, lastSeen, from }: Passage): boolean {
+  return firstSeen < from && lastSeen - from < programmingMicros
 }
 
-export function forbiddingDecisionOf(deciding: Deciding & Stating, need: Need): Closure['forbiddenBy'] {
-  if (guaranteeAgainst(deciding, need) !== undefined) return 'guarantee'
-  return isDeniedByUser(deciding, need) ? 'denial' : undefined
+/** The uses whose flows certainly went to the server of the need. */
+export function recordedUsesOf(today: Ledger, need: Need): readonly ClassifiedUse[] {
+  // Its flows are those of another backend of the Service.
+  if (need.standIn !== undefined && need.service !== undefined) return []
+  // A call to a Service can have reached a backend that is allowed.
+  return today
+    .usesOf(need)
+    .filter(({ fact }) => fact !== undefined && (fact.peer.identity.kind !== 'service' || need.group === undefined))
 }
 
 export function idOfBreach(need: Need): string {
@@ -127,7 +184,7 @@ function failingNodesOf(today: Ledger, need: Need, passage: Passage): readonly s
 export const passagesOf = memoize((assessment: ClusterAssessment): readonly NeedPassages[] =>
   findNeedPassages(assessment, {
     trialEnds: assessment.inventory.index.history?.trialEnds ?? [],
-    forbiddenBy: (need) => forbiddingDecisionOf(assessment, need),
+    prohibitionOf: (need) => statedProhibitionOf(assessment, need),
   }),
 )
 

@@ -15,7 +15,12 @@ const maxFlowsOfConnection = 1000
 /** The latest flows of each TCP connection, or null if the applied policies allow it. */
 export type DeniedTraffic = Map<ObservedConnection, PodTraffic[] | null>
 
-export function keepDeniedTraffic(context: Context, ends: EndpointPool, into: DeniedTraffic): FlowCollector['onFlow'] {
+export function keepDeniedTraffic(
+  context: Context,
+  ends: EndpointPool,
+  into: DeniedTraffic,
+  keepsAllowed: boolean,
+): FlowCollector['onFlow'] {
   if (countPolicies(context.cluster) === 0) return undefined
   let evaluator: FlowEvaluator | undefined
   return (observed, flow, { own, peer }) => {
@@ -23,7 +28,7 @@ export function keepDeniedTraffic(context: Context, ends: EndpointPool, into: De
     if (observed.protocol !== 'TCP' || observed.isFormerPort) return
     if (!into.has(observed)) {
       evaluator ??= createFlowEvaluator(preparedPoliciesOf(context).base, ends.index, ends)
-      into.set(observed, evaluateFlowEndpoints(evaluator, observed).kind === 'allowed' ? null : [])
+      into.set(observed, keepsAllowed || evaluateFlowEndpoints(evaluator, observed).kind !== 'allowed' ? [] : null)
     }
     const kept = into.get(observed)
     if (!kept) return

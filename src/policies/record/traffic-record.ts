@@ -24,11 +24,11 @@ export type TrafficRecord = {
   readonly setAside: Map<string, SetAside>
 }
 
-/** With `applied`, it also keeps the single flows that those policies deny. */
-export function createTrafficRecord(directory: Directory, applied?: Context): TrafficRecord {
+/** With `applied`, it also keeps the single flows that those policies deny, or with `keepsAllowed` all of them. */
+export function createTrafficRecord(directory: Directory, applied?: Context, keepsAllowed = false): TrafficRecord {
   const collector = createFlowCollector(directory)
   const denied: DeniedTraffic = new Map()
-  const onFlow = applied && keepDeniedTraffic(applied, collector.ends, denied)
+  const onFlow = applied && keepDeniedTraffic(applied, collector.ends, denied, keepsAllowed)
   return {
     collector: { ...collector, onFlow },
     ownNode: { ...collector, connections: [] },

@@ -17,6 +17,7 @@ import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction, PolicyProtocol } from '#network/policy/rules/policy-rule'
 import { type AccessEnd, accessPort, blocksOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
+import { printAccessEnd } from '#policies/access/access-text'
 import { containsPorts } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
@@ -164,10 +165,14 @@ function decisionsBehind(
       clients.some((end) => hasMember(end, source.member)) &&
       servers.some((end) => hasMember(end, target.member)),
   )
-  const lines = [...matching, ...needs.flatMap((need) => allowedLinesOfNeed(assessment, need))]
-  const reasons = lines.flatMap(({ verb, by, reason }) =>
-    verb === 'wait' ? 'waits for its owner' : (reason ?? waysOfDeciding[by] ?? []),
-  )
+  // The server's file keeps the line of an answered wait until its next write.
+  const isCurrent = ({ verb, id, waitId = id }: AccessLine): boolean =>
+    verb !== 'wait' || assessment.decisions.waits.some((wait) => wait.id === waitId)
+  const lines = [...matching, ...needs.flatMap((need) => allowedLinesOfNeed(assessment, need))].filter(isCurrent)
+  const reasons = lines.flatMap(({ verb, by, reason, groups = [] }) => [
+    ...(verb === 'wait' ? ['waits for its owner', reason ?? []].flat() : [reason ?? waysOfDeciding[by] ?? []].flat()),
+    ...groups.map((group) => `for the group ${printAccessEnd(group)}`),
+  ])
   const dates = lines.flatMap(({ by, date }) => (by === 'adopted' ? [] : (date ?? [])))
   return { reasons: [...new Set(reasons)], decidedOn: dates.sort()[0] }
 }

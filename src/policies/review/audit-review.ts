@@ -1,7 +1,7 @@
 /** What the report for an auditor adds to a review. It evaluates every pair of workloads, so only that report computes it. */
 
 import { printDay } from '#flows/instant'
-import { idOfBreach } from '#policies/assessment/find-breaches'
+import { idOfBreach, isConfirmed, isOfApply, passagesOf } from '#policies/assessment/find-breaches'
 import { decisionsOfWorkspace } from '#policies/assessment/workspace'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
@@ -25,6 +25,8 @@ export type Audit = {
 export type GuaranteeEvidence = {
   readonly attempts: readonly BlockedAttempts[]
   readonly breaches: readonly DescribedBreach[]
+  /** The days of the successes after the apply that a deleted trial or rule can explain. */
+  readonly unexplainedDays: readonly string[]
   /** The last day of each breach that a person has accepted. */
   readonly acceptedBreaches: readonly string[]
 }
@@ -43,6 +45,14 @@ export function auditReview({ outcome: { assessment }, reports, isCluster, works
     return {
       attempts: attempts.filter(({ title }) => titles.has(title)),
       breaches: breachesOfGuarantee(assessment, guarantee).map(describeBreach),
+      unexplainedDays: [
+        ...new Set(
+          passagesOf(assessment)
+            .flatMap(({ need, passages }) => (titles.has(needTitle(need)) ? passages : []))
+            .filter((passage) => !isConfirmed(passage) && !isOfApply(passage))
+            .map(({ lastSeen }) => printDay(lastSeen)),
+        ),
+      ].sort(),
       acceptedBreaches: [
         ...new Set(
           forbidden

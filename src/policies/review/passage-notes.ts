@@ -5,14 +5,12 @@ import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import type { Passage } from '#diagnosis/policy/find-passages'
 import { microsPerSecond, printDay } from '#flows/instant'
-import { isConfirmed, passagesOf } from '#policies/assessment/find-breaches'
+import { isConfirmed, isOfApply, passagesOf } from '#policies/assessment/find-breaches'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { namespacesOf, needTitle } from '#policies/needs/need'
 
 const recentMicros = 300 * microsPerSecond
-/** Traffic that ends this soon after the apply is that of the apply itself. */
-const settlingMicros = 30 * microsPerSecond
 
 /** An undecided connection has an item that says so. */
 export function passageNotes({ assessment, namespace, standingOf, now, since }: Assessed): readonly Finding[] {
@@ -20,8 +18,7 @@ export function passageNotes({ assessment, namespace, standingOf, now, since }: 
     if (!namespacesOf(need).includes(namespace) || standingOf(need) !== 'decided' || passages.some(isConfirmed))
       return []
     const last = passages.reduce((a, b) => (b.lastSeen > a.lastSeen ? b : a))
-    const isOfApply = last.firstSeen < last.from && last.lastSeen - last.from < settlingMicros
-    return last.lastSeen < since || isOfApply ? [] : { ...last, title: needTitle(need) }
+    return last.lastSeen < since || isOfApply(last) ? [] : { ...last, title: needTitle(need) }
   })
   const stateOf = ({ kind, lastSeen }: Passage) =>
     kind === 'already-open' ? kind : now - lastSeen < recentMicros ? 'recent' : 'past'

@@ -1,5 +1,6 @@
 /** The words for a record that contradicts the applied policies. */
 
+import { printRef } from '#base/finding'
 import { joinWithLimit, printBytes } from '#base/text'
 import type { DescribedBreach, RecordContradicts } from '#policies/items/codes/record-contradicts'
 import type { FactLine } from './layout'
@@ -23,18 +24,25 @@ export function wordContradiction({ from, until, breaches }: RecordContradicts):
     }
   const hasSeveral = new Set(breaches.map(({ title }) => title)).size > 1
   const seen = breaches.map((breach) => `${hasSeveral ? `${breach.title}: ` : ''}${wordBreach(breach)}`)
+  const isAdmitted = breaches.every(({ policies, nodes }) => policies !== undefined && nodes.length === 0)
+  const reason = isAdmitted ? 'a denial or a guarantee forbids it' : 'the applied policies deny it'
+  const causes = { label: 'Note', text: 'either the network plugin failed, or a policy that is now deleted allowed it' }
   return {
     facts: [
-      { label: 'Why', text: 'it got through, although the applied policies deny it' },
+      { label: 'Why', text: `it got through, although ${reason}` },
       ...firstLines(seen, maxBreaches).map((text) => ({ label: 'Seen', text })),
-      { label: 'Note', text: 'either the network plugin failed, or a policy that is now deleted allowed it' },
+      ...(isAdmitted ? [] : [causes]),
     ],
     accepting: 'Accept it for this period. No rule changes, and a later breach is a new item.',
   }
 }
 
-export function wordBreach({ client, nodes, from, until, connections, bytes, isUpperBound }: DescribedBreach): string {
+export function wordBreach(breach: DescribedBreach): string {
+  const { client, nodes, policies, from, until, connections, bytes, isUpperBound } = breach
   const amount = `${isUpperBound ? 'up to ' : ''}${counted(connections, 'connection')}${bytes > 0 ? ` with ${printBytes(bytes)}` : ''}`
   const place = nodes.length === 0 ? '' : `, not stopped on ${joinWithLimit(nodes, 3)}`
-  return `${client} made ${amount} between ${minuteOf(from)} and ${minuteOf(until)}${place}`
+  const rule = policies
+    ? `, admitted by ${joinWithLimit(policies.map(printRef), 3) || 'a policy of another namespace'}`
+    : ''
+  return `${client} made ${amount} between ${minuteOf(from)} and ${minuteOf(until)}${rule}${place}`
 }

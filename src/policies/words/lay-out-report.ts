@@ -62,7 +62,7 @@ function wordEvidence(
   { state, enforcement }: GuaranteeSummary,
   evidence: GuaranteeEvidence | undefined,
 ): readonly string[] {
-  const { attempts = [], breaches = [], acceptedBreaches = [] } = evidence ?? {}
+  const { attempts = [], breaches = [], acceptedBreaches = [], unexplainedDays = [] } = evidence ?? {}
   if (breaches.length > 0)
     return firstLines(
       breaches.map((breach) => `${breach.title} got through: ${wordBreach(breach)}`),
@@ -81,6 +81,11 @@ function wordEvidence(
     count === 0
       ? 'no recorded attempt confirms it'
       : `${counted(count, 'attempt was', 'attempts were')} blocked, the last on ${lastDay}`,
+    ...(unexplainedDays.length === 0
+      ? []
+      : [
+          `a forbidden connection succeeded after the apply on ${counted(unexplainedDays.length, 'day')}, last on ${unexplainedDays.at(-1)}, which only a deleted trial or rule, or an open connection, would explain`,
+        ]),
     ...(acceptedBreaches.length === 0
       ? []
       : [`it was breached on ${joinWithLimit(acceptedBreaches, 3)}, which a person has accepted`]),

@@ -3,12 +3,15 @@
 import type { ObjectRef } from '#base/finding'
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import type { EndpointPair } from '#network/policy/audit/denials'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { copiesOf } from '#policies/assessment/copied-decisions'
+import { isAdmissionAccepted } from '#policies/assessment/find-prohibition'
 import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
 import type { Denial } from '#policies/decisions/decisions'
 import { titleOfDecision } from '#policies/decisions/decisions'
@@ -53,20 +56,23 @@ function testDenial(
   denial: Denial,
 ): BrokenDecision | undefined {
   const title = titleOfDecision({ subject: denial })
-  // The user can accept that a wider rule admits a denied connection.
-  if (decisions.all.some((decision) => decision.verb === 'accept' && titleOfDecision(decision) === title))
-    return undefined
+  if (isAdmissionAccepted(decisions, denial)) return undefined
   const pair = evaluateUnrecordedPairs(applied.evaluator, denial, inventory.mesh).find(
     ({ result }) => result === 'passes',
   )?.pair
   if (pair === undefined) return undefined
+  const policies = admittingPoliciesOf(applied.policyIndex, pair)
+  // Without a rule, the direction is simply not closed yet.
+  return policies.length === 0 ? undefined : { id: denial.id, decision: title, example: title, policies }
+}
+
+export function admittingPoliciesOf(policyIndex: PolicyIndex, pair: EndpointPair): ObjectRef[] {
   const { source, target } = pair
   const rules = [
-    selectRules(applied.policyIndex, 'egress', { subject: source.of, peer: target.of, locality: 'apart' }),
-    selectRules(applied.policyIndex, 'ingress', { subject: target.of, peer: source.of, locality: 'apart' }),
+    selectRules(policyIndex, 'egress', { subject: source.of, peer: target.of, locality: 'apart' }),
+    selectRules(policyIndex, 'ingress', { subject: target.of, peer: source.of, locality: 'apart' }),
   ].flatMap((selected) => rulesAtPort(selected, pair).filter(({ rule }) => rule.action === 'allow'))
-  // Without a rule, the direction is simply not closed yet.
-  return rules.length === 0 ? undefined : { id: denial.id, decision: title, example: title, policies: refsOf(rules) }
+  return refsOf(rules)
 }
 
 function refsOf(rules: readonly { readonly policy: CompiledPolicy }[]): ObjectRef[] {

@@ -1,5 +1,6 @@
 /** Chooses the Events for a policy that admits a forbidden connection, and for a denied connection that got through. */
 
+import type { ObjectRef } from '#base/finding'
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { Breach } from '#flows/breach'
@@ -50,8 +51,7 @@ function eventsOfAccess(
   )
   const others = namespaces.filter((name) => !admitting.some(({ namespace }) => namespace === name))
   return [...admitting, ...carriersOf(cluster, others)].flatMap((meta) => {
-    // Everyone in the namespace can read an Event, so it names no policy of another namespace.
-    const named = policies.filter(({ namespace }) => !namespace || namespace === meta.namespace).map(printRef)
+    const named = readableIn(meta, policies).map(printRef)
     const cause =
       policies.length === 0
         ? 'No policy isolates its ends.'
@@ -70,15 +70,22 @@ function eventsOfAccess(
 function eventsOfBreach(cluster: Cluster, breach: Breach): WantedEvent[] {
   const pod = cluster.pods.get(breach.client)?.meta
   const others = breach.namespaces.filter((name) => name !== pod?.namespace)
-  return [...(pod ? [pod] : []), ...carriersOf(cluster, others)].flatMap((meta) =>
-    eventsOn([meta], keyOfBreach(breach), {
+  const reason = breach.policies ? 'a denial or a guarantee forbids it' : 'the network policies deny it'
+  return [...(pod ? [pod] : []), ...carriersOf(cluster, others)].flatMap((meta) => {
+    const readable = breach.policies ? { ...breach, policies: readableIn(meta, breach.policies) } : breach
+    return eventsOn([meta], keyOfBreach(breach), {
       reason: 'ForbiddenConnection',
-      message: `${breach.title} got through, although the network policies deny it: ${wordBreach(describeBreach(breach))}. To examine it, run: ${reviewCommand(meta.namespace)}`,
+      message: `${breach.title} got through, although ${reason}: ${wordBreach(describeBreach(readable))}. To examine it, run: ${reviewCommand(meta.namespace)}`,
       count: Math.min(2 ** 31 - 1, Math.max(1, breach.connections)),
       firstTime: printInstant(breach.from),
       lastTime: printInstant(breach.until),
-    }),
-  )
+    })
+  })
+}
+
+/** Everyone in the namespace can read an Event, so it names no policy of another namespace. */
+function readableIn(meta: Meta, policies: readonly ObjectRef[]): readonly ObjectRef[] {
+  return policies.filter(({ namespace }) => !namespace || namespace === meta.namespace)
 }
 
 function carriersOf(cluster: Cluster, namespaces: readonly string[]): readonly Meta[] {

@@ -19,7 +19,9 @@ export function restrictReview(review: AppliedReview, visible: readonly string[]
     })),
     notEnforced: review.notEnforced.filter(hasVisibleEnd),
     blockedOnPurpose: (review.blockedOnPurpose ?? []).filter(hasVisibleEnd),
-    breaches: (review.breaches ?? []).filter(({ namespaces }) => namespaces.some((name) => visible.includes(name))),
+    breaches: (review.breaches ?? [])
+      .filter(({ namespaces }) => namespaces.some((name) => visible.includes(name)))
+      .map((breach) => (breach.policies ? { ...breach, policies: breach.policies.filter(isVisible) } : breach)),
     forbiddenAccess: (review.forbiddenAccess ?? []).flatMap((access) => {
       const namespaces = access.namespaces.filter((name) => visible.includes(name))
       // The example of a wide guarantee can be in other namespaces.

@@ -1,9 +1,11 @@
 /** The state of the applied policies: what is enforced, blocked and on trial. It needs only the flows of the denied connections. */
 
+import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { compareText } from '#base/text'
 import { type Context, memoizePerContext } from '#diagnosis/context/context'
-import type { Closure, Passage } from '#diagnosis/policy/find-passages'
+import type { Passage } from '#diagnosis/policy/find-passages'
+import { programmingMicros } from '#diagnosis/policy/find-passages'
 import type { Breach } from '#flows/breach'
 import { keyOfBreach } from '#flows/breach'
 import { indexDirectory } from '#flows/directory'
@@ -13,23 +15,24 @@ import { type FailureRuns, noFailureRuns } from '#flows/failure-runs'
 import { type Instant, microsPerSecond, printInstant } from '#flows/instant'
 import { leftoverOf } from '#flows/leftover'
 import type { ObservedFlow } from '#flows/observed-flow'
-import { createFlowEvaluator, evaluateFlow, type FlowEvaluator } from '#network/policy/audit/evaluate-flow'
+import {
+  createFlowEvaluator,
+  endpointPairsOfFlow,
+  evaluateFlow,
+  type FlowEvaluator,
+} from '#network/policy/audit/evaluate-flow'
 import type { Cluster } from '#objects/model/cluster'
 import { type ClusterAssessment, createAssessor, reviewedPoliciesOf } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
 import { copiedDecisionsAt, copiedInput, copiesOf } from '#policies/assessment/copied-decisions'
 import { closedToday, enforcedToday, enforcementOfNamespace } from '#policies/assessment/denied-today'
 import type { PolicyPast } from '#policies/assessment/find-breaches'
-import {
-  describeBreaches,
-  findNeedPassages,
-  forbiddingDecisionOf,
-  isAcceptedUntil,
-} from '#policies/assessment/find-breaches'
+import { describeBreaches, findNeedPassages, isAcceptedUntil } from '#policies/assessment/find-breaches'
+import { copiedProhibitionOf } from '#policies/assessment/find-prohibition'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
 import { isClusterClosed, openNamespaceItems } from '#policies/items/codes/namespace-open'
-import { type End, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { type End, isRecorded, type Need, needTitle } from '#policies/needs/need'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
 import type {
@@ -40,6 +43,7 @@ import type {
   WantedEvent,
 } from '#wire/applied-record'
 import { describeAppliedTrial } from './applied-trial'
+import { findAdmittedBreaches, screenForDecisions } from './find-admitted-breaches'
 import { blockedPodFinder } from './find-blocked-pods'
 import { findForbiddenAccess } from './find-forbidden-access'
 import { findInterrupted } from './find-interrupted'
@@ -54,7 +58,9 @@ export type AppliedState = Omit<AppliedReview, 'time'> & {
 
 /** What the broker knows from its earlier reviews. */
 export type PolicyWatch = Pick<PolicyPast, 'trialEnds' | 'steadySince'> & {
-  /** The single flows of the denied connections that have succeeded. */
+  /** Since when the broker has seen the present copy of each namespace's decisions. */
+  readonly copiedSince?: ReadonlyMap<string, Instant>
+  /** The single flows of the denied or forbidden connections that have succeeded. */
   readonly podFlows: readonly ObservedFlow[]
   readonly breaches: readonly Breach[]
   /** Set if the objects may be older than the flows, so that no breach is certain. */
@@ -114,32 +120,38 @@ export function reviewApplied(
   }
 }
 
-/** Only the copies at the ends of a connection can forbid it. */
-function copiedProhibitionOf(
-  { inventory, unlisted, today: { policyIndex } }: ClusterAssessment,
-  need: Need,
-): Closure['forbiddenBy'] {
-  return copiedDecisionsAt(policyIndex.cluster, namespacesOf(need))
-    .map((decisions) => forbiddingDecisionOf({ inventory, unlisted, policyIndex, decisions }, need))
-    .find(Boolean)
-}
-
 function reviewPassages(
   context: Context,
   watch: PolicyWatch,
   now: Instant,
 ): Pick<AppliedState, 'notEnforced' | 'newBreaches'> {
   if (watch.podFlows.length === 0) return { notEnforced: [], newBreaches: [] }
-  const assessment = assess(context, watch.podFlows, now)
-  const found = findNeedPassages(assessment, { ...watch, forbiddenBy: (need) => copiedProhibitionOf(assessment, need) })
+  const assessment = assess(context, watch.podFlows, now, { keepsAllowedTraffic: true })
+  const past: PolicyPast = {
+    ...watch,
+    prohibitionOf: (need) =>
+      copiedProhibitionOf(assessment, need, ({ namespace }) => watch.copiedSince?.get(namespace)),
+  }
+  const found = findNeedPassages(assessment, past)
   const isGoingOn = ({ kind, lastSeen }: Passage): boolean =>
     kind === 'ongoing' || (kind === 'breach' && now - lastSeen < endedBreachMicros)
+  const denied = found.flatMap(({ need, passages }) =>
+    describeBreaches(assessment.today, { need, passages: passages.filter(({ kind }) => kind === 'breach') }),
+  )
   return {
     notEnforced: found.flatMap(({ need, passages }) => (passages.some(isGoingOn) ? describeConnection(need) : [])),
-    newBreaches: (watch.isOutdated ? [] : found).flatMap(({ need, passages }) =>
-      describeBreaches(assessment.today, { need, passages: passages.filter(({ kind }) => kind === 'breach') }),
-    ),
+    newBreaches: watch.isOutdated
+      ? []
+      : [...denied.map((breach) => withStoredCause(watch, breach)), ...findAdmittedBreaches(assessment, past)],
   }
+}
+
+/** Once the policy that admitted a breach is deleted, its flows look denied. A node is to blame only for later ones. */
+function withStoredCause({ breaches, steadySince }: PolicyWatch, breach: Breach): Breach {
+  const { policies, nodes = [] } = breaches.find((stored) => keyOfBreach(stored) === keyOfBreach(breach)) ?? {}
+  if (policies === undefined) return breach
+  const changedAt = Math.max(...['', ...breach.namespaces].map((name) => steadySince?.get(name) ?? 0))
+  return { ...breach, policies, nodes: breach.until > changedAt + programmingMicros ? breach.nodes : nodes }
 }
 
 /** Each end with a copy must accept a breach, so that the client's team cannot dismiss it alone. */
@@ -154,11 +166,8 @@ function unacceptedBreaches(cluster: Cluster, breaches: readonly Breach[]): Brea
 }
 
 function describeNamespaces(assessment: ClusterAssessment): AppliedReview['namespaces'] {
-  const { workspace, trials, decisions, today } = assessment
-  const whole = { ...assessment, namespaces: new Set(workspace.keys()) }
-  const due = isClusterClosed(decisions) ? [...namespacesToStart(whole, ['all'])] : []
-  const open = due.filter((name) => closedToday(viewOf(assessment, name)).length === 0)
-  const unaccepted = new Set(openNamespaceItems(whole, open, '').flatMap(({ situation }) => situation.namespaces))
+  const { workspace, trials, today } = assessment
+  const unaccepted = unacceptedOpenNamespaces(assessment)
   return [...workspace.keys()].map((name) => ({
     name,
     enforced: [...enforcedToday(viewOf(assessment, name))],
@@ -169,15 +178,48 @@ function describeNamespaces(assessment: ClusterAssessment): AppliedReview['names
   }))
 }
 
-/** Whether the applied policies deny each flow. It is much cheaper than a review, and tells which flows one needs. */
-export function screenFlows(context: Context, flows: readonly ObservedFlow[]): readonly boolean[] {
+/** Each copy with `--start all` must accept an open namespace, so that one team cannot silence the alert of the others. */
+function unacceptedOpenNamespaces(assessment: ClusterAssessment): ReadonlySet<string> {
+  const closing = [...copiesOf(assessment.today.policyIndex.cluster).values()].filter(({ decisions }) =>
+    isClusterClosed(decisions),
+  )
+  if (closing.length === 0) return new Set()
+  const whole = { ...assessment, namespaces: new Set(assessment.workspace.keys()) }
+  const open = [...namespacesToStart(whole, ['all'])].filter(
+    (name) => closedToday(viewOf(assessment, name)).length === 0,
+  )
+  const items = closing.flatMap(({ decisions }) => openNamespaceItems({ ...whole, decisions }, open, ''))
+  return new Set(items.flatMap(({ situation }) => situation.namespaces))
+}
+
+/** The ids of the decisions that a rule breaks, and the present time. */
+export type BrokenDecisions = { readonly ids: readonly string[]; readonly now: Instant }
+
+/**
+ * Whether the applied policies deny each flow, or admit it against a broken decision.
+ * It is much cheaper than a review, and tells which flows one needs.
+ */
+export function screenFlows(
+  context: Context,
+  flows: readonly ObservedFlow[],
+  broken?: BrokenDecisions,
+): readonly boolean[] {
   const index = indexOf(context.cluster)
   const evaluator = evaluatorOf(context)
+  const mayBeForbidden =
+    broken && flows.length > 0 && screenForDecisions(assessWithoutFlows(context, broken.now), broken.ids)
   return flows.map((recorded) => {
     const flow = withPresentService(context.cluster, recorded)
     if (flow === undefined || leftoverOf(index, flow) !== undefined) return false
-    return evaluateFlow(evaluator, flow).kind === 'denied'
+    if (evaluateFlow(evaluator, flow).kind === 'denied') return true
+    return mayBeForbidden ? endpointPairsOfFlow(evaluator, flow).some(mayBeForbidden) : false
   })
+}
+
+const emptyAssessments = new WeakMap<Context, ClusterAssessment>()
+
+function assessWithoutFlows(context: Context, now: Instant): ClusterAssessment {
+  return getOrAdd(emptyAssessments, context, () => assess(context, [], now))
 }
 
 /** An evaluator remembers every peer that it has met, so it is shared only until the end of the next review. */
@@ -206,9 +248,14 @@ const indexOf = memoize((cluster: Cluster) => indexDirectory(directoryOf(cluster
 const withoutDeclarations = memoizePerContext((context): Context => ({ ...context, hasObjects: false }))
 
 /** Assesses flows under the applied policies. It builds needs only for their namespaces. */
-function assess(context: Context, flows: readonly ObservedFlow[], now: Instant): ClusterAssessment {
+function assess(
+  context: Context,
+  flows: readonly ObservedFlow[],
+  now: Instant,
+  options: { readonly keepsAllowedTraffic?: boolean } = {},
+): ClusterAssessment {
   const declaring = flows.length === 0 ? withoutDeclarations(context) : context
-  const collection = collectEvidence(declaring, { now }, directoryOf(context.cluster))
+  const collection = collectEvidence(declaring, { ...options, now }, directoryOf(context.cluster))
   collection.add(flows.flatMap((flow) => withPresentService(context.cluster, flow) ?? []))
   const evidence = collection.finish([])
   const namespaces = new Set(flows.flatMap(({ pod }) => pod.namespace ?? []))

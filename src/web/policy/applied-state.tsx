@@ -32,12 +32,13 @@ export function AppliedState({ review }: { readonly review: AppliedReview }): Re
       />
       <Section
         heading="Got through"
-        help="The policies denied these connections. Each stays here until you accept it in the review, and apply the files."
-        rows={breaches.map(({ id, title, client, nodes, until }) => (
+        help="These connections were denied or forbidden. Each stays here until you accept it in the review, and apply the files."
+        rows={breaches.map(({ id, title, client, nodes, policies = [], until }) => (
           <li key={`${id} ${client} ${until}`}>
             <b>{title}</b>
             <small>
               From {client}, last at {printTime(new Date(until / 1000).toISOString(), 'minute')}.
+              {policies.length > 0 && ` It was admitted by ${policies.map(printRef).join(' and ')}.`}
               {nodes.length > 0 && ` It was not stopped on ${nodes.join(' and ')}.`}
             </small>
           </li>

@@ -69,6 +69,8 @@ function fillReports(root: Fields, metadata: Fields, meta: Writable<Meta>): void
   const [failedConditions, latestWrite] = [parseFailedConditions(root.values), parseLatestWrite(metadata.values)]
   if (failedConditions.length > 0) meta.failedConditions = failedConditions
   if (latestWrite !== undefined) meta.latestWrite = latestWrite
+  const { generation } = metadata.values
+  if (typeof generation === 'number' && meta.kind.endsWith('NetworkPolicy')) meta.generation = generation
 }
 
 function nameKey(fields: Fields): string {

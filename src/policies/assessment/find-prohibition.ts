@@ -1,0 +1,77 @@
+/** Finds the user's decision against a connection, and the time since which it has existed. */
+
+import type { Closure } from '#diagnosis/policy/find-passages'
+import type { Instant } from '#flows/instant'
+import { parseInstant } from '#flows/instant'
+import type { Meta } from '#objects/model/meta'
+import { denialsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
+import type { Decisions, Denial } from '#policies/decisions/decisions'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import type { Stating } from '#policies/decisions/stated-patterns'
+import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
+import type { Deciding } from '#policies/decisions/stored-ends'
+import { linesWithId } from '#policies/decisions/stored-ends'
+import type { Need } from '#policies/needs/need'
+import { namespacesOf } from '#policies/needs/need'
+import { dayMicros } from '#policies/record/traffic'
+import type { ClusterAssessment } from './assess-cluster'
+import { copiesOf } from './copied-decisions'
+
+export type Prohibition = {
+  readonly by: NonNullable<Closure['forbiddenBy']>
+  /** Since when no rule may admit the connection, if that is known. */
+  readonly since: Instant | undefined
+  /** Set if that is the day of a denial in the files. Only a blocked attempt then shows that it was applied. */
+  readonly isDatedByFiles?: boolean
+}
+
+/** The decision of the review's files. The stored access dates a denial, and so does the last write of an applied copy. */
+export function statedProhibitionOf(assessment: ClusterAssessment, need: Need): Prohibition | undefined {
+  const by = forbiddingDecisionOf(assessment, need)
+  if (by === undefined) return undefined
+  const { decisions } = assessment
+  const copied = copiedProhibitionOf(assessment, need, ({ latestWrite }) => parseInstant(latestWrite?.time ?? ''))
+  const dates = bindingDenialsOf(assessment, need)
+    .flatMap(({ id }) => linesWithId(decisions, id))
+    .flatMap(({ verb, date }) => (verb === 'deny' && date ? (parseInstant(`${date}T00:00:00Z`) ?? []) : []))
+  const since = earliestOf([copied?.since, ...dates.map((date) => date + dayMicros)])
+  return { by, since, isDatedByFiles: since !== copied?.since }
+}
+
+/** Only the copies at the ends of a connection can forbid it. `appliedAt` says since when the cluster has a copy as it is now. */
+export function copiedProhibitionOf(
+  { inventory, unlisted, today: { policyIndex } }: ClusterAssessment,
+  need: Need,
+  appliedAt: (carrier: Meta) => Instant | undefined = () => undefined,
+): Prohibition | undefined {
+  const found = namespacesOf(need)
+    .flatMap((name) => copiesOf(policyIndex.cluster).get(name) ?? [])
+    .flatMap(({ decisions, carrier }) => {
+      const deciding = { inventory, unlisted, policyIndex, decisions }
+      const by = forbiddingDecisionOf(deciding, need)
+      if (by === undefined) return []
+      const isBinding = by === 'guarantee' || bindingDenialsOf(deciding, need).length > 0
+      return { by, since: isBinding ? appliedAt(carrier) : undefined }
+    })
+  return found[0] && { by: found[0].by, since: earliestOf(found.map(({ since }) => since)) }
+}
+
+function forbiddingDecisionOf(deciding: Deciding & Stating, need: Need): Closure['forbiddenBy'] {
+  if (guaranteeAgainst(deciding, need) !== undefined) return 'guarantee'
+  return isDeniedByUser(deciding, need) ? 'denial' : undefined
+}
+
+function bindingDenialsOf(deciding: Deciding, need: Need): readonly Denial[] {
+  return denialsOf(deciding, need).filter((denial) => !isAdmissionAccepted(deciding.decisions, denial))
+}
+
+/** The user can accept that a wider rule admits a denied connection. */
+export function isAdmissionAccepted({ all }: Decisions, denial: Denial): boolean {
+  const title = titleOfDecision({ subject: denial })
+  return all.some((decision) => decision.verb === 'accept' && titleOfDecision(decision) === title)
+}
+
+function earliestOf(times: readonly (Instant | undefined)[]): Instant | undefined {
+  const known = times.flatMap((time) => time ?? [])
+  return known.length === 0 ? undefined : Math.min(...known)
+}
