@@ -34,7 +34,7 @@ describe('an exception that is added to the rule by hand', () => {
     const { edit, review } = await allowing()
     edit(file, 'except: [', `except: [${ranges}, `)
     edit(decisions, /$/, line)
-    expect(await review()).toMatchObject({ code: 0, codes: [] })
+    expect(await review()).toMatchObject({ code: 0, codes: line === '' ? [] : ['decisions-uncopied'] })
   })
 
   test('is not overridden by a suggestion, and the named guarantee keeps it', async () => {

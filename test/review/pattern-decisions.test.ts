@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
-import { parsePolicies } from '../support/plain-network-policy'
 import { analyze } from '#query/analyze'
+import { parsePolicies } from '../support/plain-network-policy'
 import { closed, decisions, market, never, policyText, reporting, shop } from '../support/stated-cases'
 import { statedCluster } from '../support/stated-cluster'
 

@@ -31,9 +31,9 @@ export type PolicyPast = {
 
 export type NeedPassages = { readonly need: Need; readonly passages: readonly Passage[] }
 
-type Recorded = Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'record' | 'recordOf'>
+type RecordedNeeds = Pick<ClusterAssessment, 'clusterNeeds' | 'today' | 'now' | 'record' | 'recordOf'>
 
-export function findNeedPassages(assessment: Recorded, past: PolicyPast): readonly NeedPassages[] {
+export function findNeedPassages(assessment: RecordedNeeds, past: PolicyPast): readonly NeedPassages[] {
   const { today, now } = assessment
   return succeededNeedsOf(assessment).flatMap((need) => {
     if (today.verdictOf(need).kind !== 'denied') return []
@@ -52,7 +52,7 @@ export function findNeedPassages(assessment: Recorded, past: PolicyPast): readon
 }
 
 /** The needs with a success among their single flows. */
-export function succeededNeedsOf({ clusterNeeds, record }: Recorded): readonly Need[] {
+export function succeededNeedsOf({ clusterNeeds, record }: RecordedNeeds): readonly Need[] {
   return [...clusterNeeds.all.values()].filter((need) =>
     need.uses.some(({ fact }) => fact && record.denied.get(fact)?.[0]?.hasSucceeded),
   )
@@ -70,7 +70,7 @@ type ConnectionHistory = {
 }
 
 export function historyOf(
-  { today, now, record, recordOf }: Recorded,
+  { today, now, record, recordOf }: RecordedNeeds,
   { trialEnds, steadySince, prohibitionOf }: PolicyPast,
   need: Need,
   uses: readonly ClassifiedUse[],

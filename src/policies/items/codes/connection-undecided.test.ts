@@ -31,7 +31,7 @@ test('allowing it ends the question, and a later denial is still noticed', () =>
     'portolan-decisions.txt',
     `${review.files.get('portolan-decisions.txt')}deny ${id} pay/web → drop.example.net:443\n`,
   )
-  expect(review.run().items).toMatchObject([{ code: 'connection-admitted' }])
+  expect(review.run().items).toMatchObject([{ code: 'connection-admitted' }, { code: 'decisions-uncopied' }])
 })
 
 test('denying it deletes the wide rule, and asks about the provider again', () => {

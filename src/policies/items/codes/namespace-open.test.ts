@@ -11,7 +11,10 @@ test('a repository keeps its status until --start all is repeated, which stores 
   expect((await cluster.review()).codes).not.toContain('namespace-open')
   cluster.record(shop)
   const { namespaces } = await cluster.review('--start', 'all')
-  expect(namespaces.flatMap(({ written }) => written)).toEqual([expect.stringMatching(/portolan-decisions.txt$/)])
+  expect(namespaces.flatMap(({ written }) => written)).toEqual([
+    expect.stringMatching(/portolan-decisions.txt$/),
+    expect.stringContaining('default-deny-ingress'),
+  ])
   cluster.record(later)
   expect((await cluster.review()).codes).toContain('namespace-open')
 })
@@ -41,7 +44,7 @@ test('a change that adds an open namespace fails, and its acceptance also settle
   expect([code, items.map((item) => item.code)]).toEqual([1, ['namespace-open']])
   expect((await cluster.review('--base', './base', '--allow', items[0].id)).code).toBe(0)
   cluster.record({ ...shop, workloads: [...shop.workloads, 'newteam/web'] })
-  expect(await cluster.review()).toMatchObject({ code: 0, items: [] })
+  expect(await cluster.review()).toMatchObject({ code: 0, items: [{ code: 'decisions-uncopied' }] })
 })
 
 test('previews that replace each other are one item and one decision', async () => {

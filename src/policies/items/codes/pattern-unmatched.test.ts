@@ -6,7 +6,7 @@ test('a typed guarantee for a workload that does not exist is unknown, with the 
   write(decisions, `${read(decisions)}deny 'shop/wbe → payments/db' # typed\n`)
   expect(await review()).toMatchObject({
     code: 3,
-    items: [{ code: 'pattern-unmatched', facts: [{ similar: ['shop/web'] }] }],
+    items: [{ code: 'pattern-unmatched', facts: [{ similar: ['shop/web'] }] }, { code: 'decisions-uncopied' }],
   })
 })
 

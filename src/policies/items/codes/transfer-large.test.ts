@@ -61,9 +61,10 @@ test.each([
   expect(items[0].facts[0]).toEqual({ kind: 'transfer-large', day: '2026-12-22', bytes: 3e9, earlierBytes: 2e6 })
 })
 
-test('accepting it changes no policy, and covers only its day', () => {
+test('accepting it changes no rule, and covers only its day', () => {
   const review = withInternet(largeOn(20))
-  const policies = (): unknown => [...review.files].filter(([name]) => name.endsWith('.yaml'))
+  const policies = (): unknown =>
+    [...review.files].flatMap(([name, text]) => (name.endsWith('.yaml') ? text.slice(text.indexOf('\nspec:')) : []))
   const before = policies()
   expect(review.list({ allow: [review.run().items[0].id] })).toEqual([])
   expect(policies()).toEqual(before)
