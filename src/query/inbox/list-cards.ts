@@ -93,7 +93,7 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
     return {
       id,
       section,
-      heading: topicHeadings[topic] ?? sectionHeadings[section],
+      heading: items.some(isBreach) ? 'Got through' : (topicHeadings[topic] ?? sectionHeadings[section]),
       title,
       owners: ownersOf(items),
       namespaces: [...new Set(items.flatMap((item) => namespacesOf(item, homes.get(item))))],
@@ -142,4 +142,8 @@ export function calendarOf(period: Period | null): readonly string[] {
   const last = Math.floor(period.until / dayMicros)
   const length = Math.min(maxDays, last - Math.floor(period.from / dayMicros) + 1)
   return Array.from({ length }, (_, at) => printDay((last - length + 1 + at) * dayMicros))
+}
+
+function isBreach({ facts: [situation] }: QuestionItem): boolean {
+  return situation.kind === 'record-contradicts' && 'breaches' in situation
 }
