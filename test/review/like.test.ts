@@ -42,6 +42,12 @@ describe('the answers of the other cluster', () => {
     expect(await evaluate('shop/deploy/web', 'shop/deploy/db', '--port', '5432')).toBe(1)
   })
 
+  test('are named by the answer that would allow them all', async () => {
+    const { like } = await afterStaging([toGateway, toDb, toCache], threeAnswers)
+    const { warnings } = (await like()).questions[0].choices.find(({ verb }) => verb === 'allow')
+    expect(warnings[0]).toMatch(/allows shop\/web → shop\/db:5432 and shop\/web → shop\/cache:6379 for good/)
+  })
+
   test('change no status, no id and no file', async () => {
     const { like, review, path } = await afterStaging([toGateway, toDb, toCache], threeAnswers)
     const outcomeOf = ({ code, items }) => [code, items.map(({ id }) => id)]

@@ -6,6 +6,7 @@ import type { AccessElsewhere } from '#policies/items/codes/access-elsewhere'
 import type { OtherAnswer, OtherClusterFact } from '#policies/items/facts'
 import type { AnySituation } from '#policies/items/item'
 import type { ReviewItem } from '#policies/review/describe-item'
+import { type Answer, followedAnswerOf } from '#policies/review/questions/question'
 import { type Block, type FactLine, field } from './layout'
 
 const answers: Readonly<Record<OtherAnswer, string>> = {
@@ -20,6 +21,22 @@ const answers: Readonly<Record<OtherAnswer, string>> = {
 export function wordOtherAnswer({ cluster, answer, isDeclaredHere }: OtherClusterFact): readonly FactLine[] {
   const contrast = answer === 'denied' && isDeclaredHere ? ', but a setting of this cluster declares it' : ''
   return [{ label: 'Like', text: `${cluster} ${answers[answer]}${contrast}` }]
+}
+
+/** Warns of an answer to a whole table that allows what the other cluster has not. */
+export function wordOverriddenAnswers(picks: Answer['picks']): readonly string[] {
+  const overridden = picks.flatMap(({ item, choice }) => {
+    const { answer, cluster } = followedAnswerOf(item) ?? {}
+    const isOverridden = choice.verb === 'allow' && (answer === 'denied' || answer === 'waiting')
+    return isOverridden ? { title: item.title, cluster } : []
+  })
+  const titles = joinWithLimit(
+    overridden.map(({ title }) => title),
+    3,
+  )
+  return overridden
+    .slice(0, 1)
+    .map(({ cluster }) => `This allows ${titles} for good, which ${cluster} has blocked or is asking about.`)
 }
 
 const maxUnmatched = 8

@@ -22,7 +22,7 @@ import { note } from './fact-words'
 import { orderedChoices, wordChoice, wordItem } from './item-words'
 import { usualCaution } from './lay-out-items'
 import type { FactLine } from './layout'
-import { wordUsualOnlyHere } from './like-words'
+import { wordOverriddenAnswers, wordUsualOnlyHere } from './like-words'
 import { counted } from './phrases'
 import { isGeneralRisk, type RowWords, wordOtherCalls, wordRow, wordSigns } from './row-words'
 
@@ -169,7 +169,7 @@ function wordAnswer(question: Question, { kind, ...answer }: Answer, owners: rea
     ...answer,
     letter: letters[kind],
     text: textOf(question, { ...answer, kind }, owners),
-    risks: firstOfEachKind.map(wordRisk),
+    risks: [...wordOverriddenAnswers(answer.picks), ...firstOfEachKind.map(wordRisk)],
   }
 }
 

@@ -30,7 +30,8 @@ export function draftDeployer(
   const deployers = [...near, ...pieces.toReversed()].filter(
     ({ by }) => by?.isFluxKustomization || by?.owner.startsWith('Application '),
   )
-  const local = deployers.find(({ by, objects }) => by?.path !== undefined && objects.length > 0)
+  const ofRepository = deployers.filter(({ by, objects }) => by?.path !== undefined && objects.length > 0)
+  const local = ofRepository.find(isWrittenInFile) ?? ofRepository[0]
   if (local?.by === undefined) return undefined
   const model = local.by
   const [, modelName = ''] = model.owner.split(' ')
@@ -51,14 +52,18 @@ export function draftDeployer(
   const beside = dirname(local.definedIn ?? directory)
   const folder = cluster === undefined || isWithin(cluster.directory, beside) ? beside : cluster.directory
   const kustomization = layout?.fileAt(folder)
-  // An ApplicationSet or a chart can generate the other Applications.
-  const isFolderDeployed = local.definedIn !== undefined && !local.definedIn.includes('/templates/')
+  const isFolderDeployed = isWrittenInFile(local)
   return {
     kind,
     text: stringify({ apiVersion, kind, metadata, spec }, { lineWidth: 0 }),
     ...(isFolderDeployed && { file: join(folder, `${scope.namespace}-policies.yaml`) }),
     ...(isFolderDeployed && kustomization !== undefined && { kustomization }),
   }
+}
+
+/** An ApplicationSet or a chart can generate the other Applications. */
+function isWrittenInFile({ definedIn }: Piece): boolean {
+  return definedIn !== undefined && !definedIn.includes('/templates/')
 }
 
 type DeployerParts = Pick<DeployerDraft, 'kind'> & { readonly apiVersion: string; readonly spec: unknown }

@@ -45,7 +45,7 @@ export function consultOtherCluster(
           return precedent === undefined ? described : followPrecedent(described, precedent, other.directory)
         })
         const offered = (assessment.judged.has(report.namespace) ? (offersByNamespace.get(report.namespace) ?? []) : [])
-          .filter((offer) => isOnlyElsewhere(assessment, offer))
+          .filter((offer) => isOnlyElsewhere(assessment, other, offer))
           .map(({ item }) => describeItem(viewOf(assessment, report.namespace), item))
         return { ...report, items: [...answered, ...offered] }
       })

@@ -7,8 +7,8 @@ import type { AccessLine } from '#policies/access/access-line'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { isOneAddress } from '#policies/access/index-access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { type Baseline, idOfBaseline } from '#policies/assessment/baselines'
-import { idOfGroup, idOfNeed } from '#policies/decisions/ids'
+import { idOfBaseline } from '#policies/assessment/baselines'
+import { dnsProxyId, idOfGroup, idOfNeed } from '#policies/decisions/ids'
 import { overlapsNeed } from '#policies/decisions/stated-patterns'
 import type { OtherAnswer } from '#policies/items/facts'
 import type { Item } from '#policies/items/item'
@@ -26,7 +26,7 @@ const noAnswer: Precedent = { answer: 'none' }
 export function findPrecedent(assessment: ClusterAssessment, other: OtherCluster, item: Item): Precedent | undefined {
   const { situation, groups: [group] = [], offer, kind, section, connections } = item
   if (situation.kind === 'group-offered' && group !== undefined) return precedentOfGroup(other, group)
-  if (offer !== undefined) return offer === 'dns-proxy' ? undefined : precedentOfBaseline(other, offer)
+  if (offer !== undefined) return precedentOfOffer(other, offer)
   const isAboutConnections = kind === 'denied' || situation.kind === 'connection-undecided'
   if (!isAboutConnections || situation.kind === 'workload-replaced') return undefined
   const needs = connections.filter((need) => !isPrediction(need) && !need.group?.isStandard)
@@ -46,8 +46,12 @@ function precedentOfGroup(other: OtherCluster, { namespace, labels }: LabeledPod
   return other.decisions.byId.has(idOfGroup(there)) ? { answer: 'declined' } : undefined
 }
 
-function precedentOfBaseline(other: OtherCluster, baseline: Baseline): Precedent | undefined {
-  const id = idOfBaseline({ ...baseline, peer: { ...baseline.peer, key: other.keyOf(baseline.peer) } })
+function precedentOfOffer(other: OtherCluster, offer: NonNullable<Item['offer']>): Precedent | undefined {
+  if (offer === 'dns-proxy' && other.usesDnsProxy) return { answer: 'taken' }
+  const id =
+    offer === 'dns-proxy'
+      ? dnsProxyId
+      : idOfBaseline({ ...offer, peer: { ...offer.peer, key: other.keyOf(offer.peer) } })
   const verb = other.decisions.byId.get(id)?.verb
   return verb && { answer: verb === 'accept' ? 'taken' : 'declined' }
 }
@@ -81,6 +85,11 @@ function precedentOfNeed(
 }
 
 const linesById = memoize(({ allowed }: OtherCluster) => groupBy(allowed, ({ id }) => id))
+
+/** True if the other cluster has allowed this very connection. */
+export function isAllowedThere(other: OtherCluster, need: Need): boolean {
+  return linesById(other).has(idThere(other, need) ?? '')
+}
 
 /** Returns the id that a connection has in the other cluster. An address means another peer there, so it has none. */
 function idThere(other: OtherCluster, need: Need): string | undefined {

@@ -1,5 +1,6 @@
 /** Offers the access and the groups that only the other cluster has, such as the call of the next release. */
 
+import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import { type AccessEnd, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -10,11 +11,13 @@ import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { type AccessElsewhere, groupElsewhereItem, patternElsewhereItem } from '#policies/items/codes/access-elsewhere'
 import { distinctValues } from '#policies/items/facts'
 import type { ListedItem } from '#policies/items/item'
+import type { Need } from '#policies/needs/need'
 import { isPods, type Pattern, type PatternEnd, type PatternPorts, podEndsOf } from '#policies/patterns/pattern'
 import { isWithinPattern, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import { intersectPorts, portProtocols, portsOfPattern } from '#policies/patterns/port-sets'
 import { wordOfGroup } from '#policies/plans/choose-groups'
 import { type LabeledPods, printGroup } from '#policies/record/pod-groups'
+import { isAllowedThere } from './find-precedent'
 import type { OtherCluster } from './other-cluster'
 
 /** `word` is what `--allow` takes in place of the item's id. */
@@ -50,7 +53,7 @@ export function possibleOffers(evidence: Evidence, other: OtherCluster): readonl
 }
 
 /** True if this cluster has no connection, decision or question about an offer, and no guarantee that it could weaken. */
-export function isOnlyElsewhere(assessment: ClusterAssessment, offer: OfferedAccess): boolean {
+export function isOnlyElsewhere(assessment: ClusterAssessment, other: OtherCluster, offer: OfferedAccess): boolean {
   const { inventory, decisions, clusterNeeds } = assessment
   if (offer.kind === 'group') {
     const id = idOfGroup(offer.group)
@@ -59,8 +62,15 @@ export function isOnlyElsewhere(assessment: ClusterAssessment, offer: OfferedAcc
   const { pattern, item } = offer
   const isOneConnection = podEndsOf(pattern).every(({ kind }) => kind === 'workload')
   const needs = isOneConnection ? (clusterNeeds.byNamespace.get(item.namespace) ?? []) : []
+  // A provider often has another name in each cluster, such as that of its sandbox.
+  const onItsPort: Pattern = { ...pattern, server: { kind: 'internet' } }
+  const hasOwnProvider = (need: Need): boolean =>
+    pattern.server.kind === 'name' &&
+    need.target.kind === 'name' &&
+    !isAllowedThere(other, need) &&
+    overlapsNeed(assessment, onItsPort, need)
   return (
-    !needs.some((need) => overlapsNeed(assessment, pattern, need)) &&
+    !needs.some((need) => overlapsNeed(assessment, pattern, need) || hasOwnProvider(need)) &&
     !patternsWith(assessment, 'allow').some((stated) => isWithinPattern(inventory, pattern, stated.pattern)) &&
     !patternsWith(assessment, 'deny').some((guarantee) => mayOverlap(assessment, pattern, guarantee.pattern))
   )
@@ -90,6 +100,7 @@ function patternsOfLine({ inventory }: Evidence, other: OtherCluster, line: Acce
       ends.flatMap((end): readonly PatternEnd[] => {
         if (end.kind === 'internet') return [{ kind: 'internet' }]
         if (end.kind === 'name') return [{ kind: 'name', name: end.name }]
+        if (end.kind !== 'pods' || selectsAll(end.pods)) return []
         const [only, second] = other.ownersIn(namespaceOfEnd(end) ?? '').filter((owner) => other.selects(end, owner))
         return only === undefined || second !== undefined ? [] : [endOfOwner(inventory, only)]
       }),

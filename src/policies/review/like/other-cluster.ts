@@ -1,12 +1,13 @@
 /** The answers that the files of another cluster store, and the names that this cluster's workloads have there. */
 
-import { recordOf } from '#base/json'
+import { recordOf, recordsIn } from '#base/json'
 import { memoize } from '#base/memoize'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { matchesSelector } from '#objects/model/selector'
 import { type AccessEnd, namespaceNameLabel } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import type { Evidence } from '#policies/assessment/collect-evidence'
-import { decisionsOfWorkspace, markedAccessIn, type Workspace } from '#policies/assessment/workspace'
+import { decisionsOfWorkspace, markedAccessIn, parseInput, type Workspace } from '#policies/assessment/workspace'
 import type { Decisions } from '#policies/decisions/decisions'
 import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { exceptionsTo, type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
@@ -29,6 +30,8 @@ export type OtherCluster = Pick<ClusterMatch, 'namespaceOf' | 'withoutClusterWor
   readonly allowed: readonly AccessLine[]
   /** Its allowed patterns in the names of this cluster, without exceptions and addresses. */
   readonly patterns: readonly Pattern[]
+  /** Taking that offer stores no decision, so its policies show it. */
+  readonly usesDnsProxy: boolean
   /** Its groups, in the namespaces of this cluster. */
   readonly groups: readonly LabeledPods[]
   /** Returns the `NAMESPACE/KIND/NAME` that a workload of this cluster has there. */
@@ -83,6 +86,9 @@ export function readOtherCluster(evidence: Evidence, deployed: Deployed | undefi
     ownersIn,
     allowed: allowedLinesOf(workspace, decisions),
     patterns: carried,
+    usesDnsProxy: [...workspace].some(([name, input]) =>
+      [...parseInput(name, input).manifests.values()].some(proxiesEveryLookup),
+    ),
     groups: decisions.groups.flatMap(({ namespace, labels }) => {
       const own = ownNamespaceOf(namespace)
       return own === undefined ? [] : { namespace: own, labels }
@@ -102,6 +108,13 @@ function hasPods(end: AccessEnd, { namespace, labelSets }: Counterpart): boolean
     matchesSelector(end.namespaces, { [namespaceNameLabel]: namespace }) &&
     labelSets.some((labels) => matchesSelector(end.pods, labels))
   )
+}
+
+/** True for a policy of Cilium that sends the DNS queries of all its namespace's pods through the proxy. */
+function proxiesEveryLookup({ value }: RawObject): boolean {
+  const { endpointSelector, egress } = recordOf(value.spec)
+  const ports = recordsIn(egress).flatMap(({ toPorts }) => recordsIn(toPorts))
+  return Object.keys(recordOf(endpointSelector)).length === 0 && ports.some(({ rules }) => 'dns' in recordOf(rules))
 }
 
 function sourcedWorkloadsOf(deployed: Deployed | undefined): readonly SourcedWorkload[] {
