@@ -5,6 +5,7 @@ set -euo pipefail
 
 fail() {
   echo "::error::$1"
+  printf '**Portolan did not review the policies:** %s\n' "$1" >>"$GITHUB_STEP_SUMMARY"
   exit 2
 }
 
@@ -45,6 +46,13 @@ status=0
 errors=$(mktemp "$RUNNER_TEMP/portolan.XXXXXX")
 summary=$(portolan policy review "${words[@]}" ${scope[@]+"${scope[@]}"} -o md 2>"$errors") || status=$?
 log=$summary$'\n'$(<"$errors")
+if [ -z "$summary" ]; then
+  # The indentation makes a code block, which no text of the error can end.
+  summary=$'**Portolan did not review the policies.**\n\n'$(tr -d '\r' <"$errors" | sed 's/^/    /')
+  if [ -n "${PORTOLAN_BROKER:-}" ] && [ -z "${PORTOLAN_TOKEN:-}" ]; then
+    summary+=$'\n\nThe job has a broker and no `PORTOLAN_TOKEN`. A pull request from a fork or from Dependabot gets no secrets.'
+  fi
+fi
 if [ -n "${PORTOLAN_TOKEN:-}" ]; then
   summary=${summary//"$PORTOLAN_TOKEN"/***}
   log=${log//"$PORTOLAN_TOKEN"/***}

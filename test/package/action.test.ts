@@ -73,7 +73,8 @@ test('with the input review, a pull request that drops a needed policy fails, an
   const dropped = await run({ 'p/all.yaml': text('deleted/deny.yaml') })
   expect(dropped).toMatchObject({ code: 1, summary: expect.stringContaining('desk/web → desk/db:5432') })
   const quoted = await run({}, ' --flows token-of-the-test')
-  expect([quoted.code, quoted.log.includes('token-of-the-test')]).toEqual([2, false])
+  expect([quoted.code, (quoted.log + quoted.summary).includes('token-of-the-test')]).toEqual([2, false])
+  expect(quoted.summary).toMatch(/did not review the policies.*\*\*\*/s)
   expect(await run({}, ' --allow all')).toMatchObject({ code: 2, log: expect.stringContaining('only reads') })
 })
 
