@@ -18,6 +18,8 @@ import { version } from './version'
 export async function runPortolan(argv: readonly string[], streams: Io): Promise<ExitCode> {
   const io: Io = { ...streams, err: (text) => streams.err(wrapProse(streams, text)) }
   let code: ExitCode = 0
+  // A CI system passes a variable that is not set as an empty one.
+  if (process.env.PORTOLAN_BROKER === '') delete process.env.PORTOLAN_BROKER
   try {
     const topic = argv[0] === 'help' && argv[1] !== undefined ? await printHelpTopic(io, argv[1]) : undefined
     if (topic !== undefined) {

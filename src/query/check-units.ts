@@ -50,7 +50,8 @@ export function* checkUnits(
     const before = withPolicyEngineOf(pairs.get(unit)?.context ?? createContext({}, context.options), context)
     if (pairs.get(unit)?.isUnreached) unreached.add(before)
     const units = { before: oldContexts, after: contexts }
-    const proposed = { before, after: context, units, moved, isDeployed, unreached }
+    const deniedSettings = tree.deniedSettingsOf?.(context) ?? new Set<string>()
+    const proposed = { before, after: context, units, moved, isDeployed, unreached, deniedSettings }
     const { change, ...result } = yield* checkChange(proposed, request)
     // Without policies, every pair of workloads is allowed, and a list of the pairs says nothing.
     const isOpen = ![before, context].some(hasPolicies)

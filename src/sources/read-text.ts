@@ -30,6 +30,8 @@ export type ReadOptions = {
   readonly skipsCopies?: boolean
   /** Values files for the charts in a directory. */
   readonly values?: readonly string[] | undefined
+  /** The release name of a chart at the root of the repository. Defaults to the name of that directory. */
+  readonly rootName?: string | undefined
   /** A directory of chart archives. */
   readonly charts?: string | undefined
   readonly download?: boolean | undefined

@@ -1,5 +1,5 @@
 /** `policy review` and the other commands in a repository that deploys two clusters. */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { load } from 'js-yaml'
 import { describe, expect, test } from 'vitest'
 import { callTool } from '../../src/cli/mcp/call-tool'
@@ -120,6 +120,18 @@ describeLab('a repository with two clusters', () => {
       expect([status, namespaces.flatMap(({ deployment }) => deployment.separate ?? [])]).toEqual(['ready', []])
     })
 
+    test('count as deleted if a change takes them out of the kustomization', async () => {
+      const { commit, close, review, read, write } = twoClusters('Flux with suffixes and a kustomization')
+      await close('production')
+      commit()
+      const file = 'repo/clusters/production/kustomization.yaml'
+      write(file, read(file).replace(/.*sender-deployment.*\n/, ''))
+      for (const below of ['', '/clusters/production']) {
+        const { code, items } = await review(`./repo${below} --base ./base${below} ${recordOf('production')}`)
+        expect([code, items.map((item) => item.code)]).toEqual([1, expect.arrayContaining(['connection-denied'])])
+      }
+    })
+
     test('count at the root of the repository, where a review of one cluster adds none', async () => {
       const { close, daily, path, has } = twoClusters()
       await close('staging', { savesDeployers: false })
@@ -237,6 +249,30 @@ describeLab('a repository with two clusters', () => {
       const { run, write } = twoClusters()
       write('repo/apps/tickets/overlays/dev/kustomization.yaml', 'resources: [../../base, absent.yaml]\n')
       expect((await run('policy eval tickets/deploy/api tickets/svc/db --from ./repo')).code).toBe(0)
+    })
+
+    test('accounts for a patch through the objects that it changes', async () => {
+      const { review, read, write, commit } = twoClusters()
+      const overlay = 'repo/apps/front/overlays/staging'
+      const patch = 'apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: kiosk}\nspec: {replicas: 2}\n'
+      write(`${overlay}/kustomization.yaml`, `${read(`${overlay}/kustomization.yaml`)}patches: [{path: size.yaml}]\n`)
+      write(`${overlay}/size.yaml`, patch)
+      commit()
+      write(`${overlay}/size.yaml`, patch.replace('2', '3'))
+      expect(await review('./repo --base ./base')).toMatchObject({
+        code: 0,
+        account: [
+          { file: 'apps/front/overlays/staging/size.yaml', cause: 'rendered' },
+          { object: 'Deployment front/kiosk', cause: 'object' },
+        ],
+      })
+    })
+
+    test('renders a chart at its top under one name on both sides', async () => {
+      const { run, path } = twoClusters()
+      for (const side of ['one', 'two']) cpSync(path('repo/charts/mail'), path(side), { recursive: true })
+      const { code, out } = await run('policy review ./two --base ./one')
+      expect([code, out]).toEqual([0, expect.stringContaining('affects no access')])
     })
 
     test('names a cluster that the change adds', async () => {

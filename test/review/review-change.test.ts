@@ -195,7 +195,10 @@ test('new settings are checked before they can stop later reviews', async () => 
   write('r/head/.portolan.yaml', 'paths: [missing]\n')
   expect((await judge()).status).toContain('paths has missing')
   write('r/head/.portolan.yaml', 'exclude: [drafts]\n')
-  expect(await judge()).toMatchObject({ status: 'ready', warnings: expect.stringContaining('that of the base') })
+  expect(await judge()).toMatchObject({
+    status: 'ready',
+    warnings: expect.stringContaining('the settings of the base'),
+  })
 })
 
 test('a change must remove a listed directory from the settings too, and can repair a base that has not', async () => {

@@ -9,6 +9,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
+import { type AccountEntry, needsRecord } from '#policies/change/account'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
 import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
 import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
@@ -18,16 +19,17 @@ import { reviewFinding } from '#policies/findings/review-findings'
 import type { Choices } from '#policies/plans/choose-items'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { objectNotes } from '#policies/review/review-notes'
+import { wordLeftOver } from '#policies/words/account-words'
+import { accountForChange, type ChangedFiles, readChangedFiles } from '#sources/policies/account/account-for-change'
 import { entriesOutside } from '#sources/policies/compare-clusters'
 import { clustersOf } from '#sources/policies/find-clusters'
 import { type GroupedRepository, namespacesOfRepository } from '#sources/policies/group-pieces'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
 import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
-import { join, relative, resolve } from '#system/paths'
+import { basename, join, relative, resolve } from '#system/paths'
 import type { openFlowSource } from '../input/flow-source'
 import { candidatesIn, queryEach, rejectDisagreement } from './judge-candidates'
 import { gapsOfBase, withPossibleDeletions } from './repairing-change'
-import { changedInputs, changedSettings, changedTemplateFiles, unjudgedChanges } from './unjudged-changes'
 
 export type ChangeSetting = {
   readonly base: string
@@ -46,7 +48,7 @@ export type ChangeSetting = {
 }
 
 export type OpenedChange = {
-  readonly trees: TreePair
+  readonly files: ChangedFiles
   readonly stores: readonly [base: PolicyStore, head: PolicyStore]
 }
 
@@ -59,13 +61,14 @@ export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command'>
 
 export async function openChange(setting: ChangeSetting): Promise<OpenedChange> {
   const trees = await pairTrees(setting.base, setting.directory)
-  return { trees, stores: await openSides(trees, setting) }
+  const stores = await openSides(trees, setting)
+  return { stores, files: await readChangedFiles([stores[0].repository, stores[1].repository]) }
 }
 
 /** `judgedApart` has the directories of the clusters with a review of their own, relative to the repository. */
 export async function judgeChange(
   setting: ChangeSetting,
-  { trees, stores }: OpenedChange,
+  { files, stores }: OpenedChange,
   judgedApart: readonly string[] = [],
 ): Promise<JudgedChange> {
   const { context, namespace, isUnrecorded, directory, command } = setting
@@ -91,32 +94,23 @@ export async function judgeChange(
     })
   const compareEach = (names: readonly string[]): readonly Difference[] =>
     candidatesIn(stores, names).indexes.map((candidate) => compare(names, candidate))
-  const ofTemplates = await changedTemplateFiles(base.repository, head.repository)
-  const leftOutIn = (names: readonly string[]): readonly Finding[] =>
-    unjudgedChanges(without(base, judgedApart), without(head, judgedApart), compareEach(names), namespace)
-  const unjudgedIn = (names: readonly string[]): readonly Finding[] => [
-    ...(errors.size > 0 ? [] : leftOutIn(names)),
-    ...ofTemplates,
-    ...changedSettings(trees),
-    ...changedInputs(base.repository, head.repository),
-  ]
-  // Without a record, nothing shows that a change which was left out is for another cluster.
-  const statusOf = ({ status }: ChangeReview, names: readonly string[]): ChangeReview['status'] =>
-    status === 'ready' && isUnrecorded && leftOutIn(names).length + ofTemplates.length > 0 ? 'unknown' : status
+  const accountOf = (names: readonly string[]): readonly AccountEntry[] => {
+    const judged = compareEach(names)
+    return accountForChange([base.repository, head.repository], files, {
+      judged: errors.size > 0 ? undefined : judged,
+      namespace,
+      restrict: (repository) => without(repository, judgedApart),
+    })
+  }
   const ofObjects = directoryOfCluster(context.cluster)
   const listed = context.hasObjects ? namesIn(ofObjects) : []
-  if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0)
-    return {
-      ...place,
-      review: {
-        ...noChange,
-        status: statusOf(noChange, listed),
-        ...(isUnrecorded && { isUnrecorded }),
-        findings: [...(isUnrecorded ? objectNotes(context) : []), ...unjudgedIn(listed)],
-      },
-      warnings: [],
-      written: [],
-    }
+  if (listed.length > 0 && compareEach(listed).every(isEmpty) && errors.size === 0) {
+    const account = accountOf(listed)
+    const unchanged = { ...noChange, account, ...(isUnrecorded && { isUnrecorded, findings: objectNotes(context) }) }
+    // Only the policies of a namespace show whether something that was not understood matters there.
+    if (account.every(({ namespaces }) => namespaces.length === 0))
+      return { ...place, review: withLeftOver(unchanged), warnings: [], written: [] }
+  }
 
   const { source, request } = await setting.openRecord()
   const known = joinDirectories(ofObjects, source.directory)
@@ -127,6 +121,7 @@ export async function judgeChange(
     )
   const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
   const candidates = candidatesIn(stores, names)
+  const account = accountOf(names)
   const query = queryEach(candidates, (candidate) => {
     const difference = compare(names, candidate)
     return queryChange(
@@ -136,6 +131,7 @@ export async function judgeChange(
         ...request,
         ...setting.choices,
         namespace,
+        account,
         isBaseUnknown: errors.size > 0 && !hasApplied,
       },
       known,
@@ -160,11 +156,24 @@ export async function judgeChange(
     }),
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
-  const findings = [...ofBase, ...result.findings, ...unjudgedIn(names)]
-  return { ...place, review: { ...result, status: statusOf(result, names), findings }, warnings, written }
+  return { ...place, review: withLeftOver({ ...result, findings: [...ofBase, ...result.findings] }), warnings, written }
 }
 
-function without({ repository }: PolicyStore, clusterNames: readonly string[]): GroupedRepository {
+/** Adds a warning for what was not understood and has no item. */
+function withLeftOver(review: ChangeReview): ChangeReview {
+  const { status, isUnrecorded, account, items, findings } = review
+  const withItems = new Set(
+    items.flatMap(({ facts: [situation] }) => (situation.kind === 'change-not-understood' ? situation.file : [])),
+  )
+  const warnings = wordLeftOver(account.filter(({ file }) => !withItems.has(file)))
+  return {
+    ...review,
+    status: status === 'ready' && isUnrecorded && account.some(needsRecord) ? 'unknown' : status,
+    findings: [...findings, ...warnings.map((warning) => reviewFinding('review.not-read', warning))],
+  }
+}
+
+function without(repository: GroupedRepository, clusterNames: readonly string[]): GroupedRepository {
   const clusters = clustersOf(repository).filter(({ directory }) =>
     clusterNames.includes(relative(repository.root, directory)),
   )
@@ -176,7 +185,8 @@ async function openSides(
   { directory, reading, namespace }: ChangeSetting,
 ): Promise<readonly [PolicyStore, PolicyStore]> {
   // The head has most files of the base.
-  const common = { ...reading, parse: createPolicyParser(() => true), baseSettings: trees.baseSettings }
+  const parse = createPolicyParser(() => true)
+  const common = { ...reading, parse, baseSettings: trees.baseSettings, rootName: basename(trees.head.root) }
   const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
     pathsInBase(paths, trees.base, trees.head)
   const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }

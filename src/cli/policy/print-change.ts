@@ -37,7 +37,7 @@ export function printChange(
   return printReport(io, { result, findings, status: statuses[status] }, output, () => writerOf(io, output)(layOut()))
 }
 
-/** The items, policies and findings are those of all clusters. The other fields are those of the first with a record. */
+/** The items, policies, account and findings are those of all clusters. The other fields are those of the first with a record. */
 function outputOf(changes: readonly JudgedChange[], clusters: readonly ChangedCluster[]): ChangeOutput {
   const reviews = changes.map(({ review }) => review)
   const main = reviews.find(({ isUnrecorded }) => !isUnrecorded) ?? reviews[0] ?? noChange
@@ -52,6 +52,7 @@ function outputOf(changes: readonly JudgedChange[], clusters: readonly ChangedCl
         ({ id }) => id,
       ),
       policies: distinct(all.flatMap(({ policies }) => policies)),
+      account: distinct(all.flatMap(({ account }) => account)),
       findings: distinct(all.flatMap(({ findings }) => findings)),
     }),
     written,

@@ -3,8 +3,10 @@
 import { existsSync } from 'node:fs'
 import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
+import { isLeftOver } from '#policies/change/account'
 import type { ChangedCluster } from '#policies/review/listed-cluster'
 import { isDirectory, isFile } from '#sources/optional-files'
+import { accountForFiles } from '#sources/policies/account/account-for-change'
 import {
   areWholeClusters,
   digestOfCluster,
@@ -22,7 +24,6 @@ import type { Io } from '../io'
 import { type ChangeSetting, type JudgedChange, judgeChange, type OpenedChange, openChange } from './judge-change'
 import { printChange } from './print-change'
 import { openRecord, openReviewInput, type ReviewFlags, withoutRecord } from './review-input'
-import { changedInputs, changedTemplateFiles } from './unjudged-changes'
 
 type ClustersSetting = ChangeSetting & {
   readonly flags: ReviewFlags
@@ -37,7 +38,7 @@ export async function reviewChange(io: Io, setting: ClustersSetting): Promise<Ex
   if (listed.every(({ change }) => change === 'none'))
     return printChange(io, [await judgeChange(setting, opened)], [], setting.flags.output)
 
-  const isWhole = await isWithinClusters(opened, listed, setting)
+  const isWhole = isWithinClusters(opened, listed, setting)
   const apart = listed.filter(({ change, record }) => change === 'edited' && (isWhole || record !== 'covered'))
   if (apart.filter(({ record }) => record !== 'none').length + Number(!isWhole) > 1) rejectPipedRecord(setting.flags)
   const clusters: ChangedCluster[] = []
@@ -110,18 +111,18 @@ function changeOf(base: GroupedRepository, head: GroupedRepository, name: string
 }
 
 /** True if the reviews of the clusters cover the whole change, so that the directory around them needs none. */
-async function isWithinClusters(
-  { stores: [{ repository: base }, { repository: head }] }: OpenedChange,
+function isWithinClusters(
+  { stores: [{ repository: base }, { repository: head }], files }: OpenedChange,
   clusters: readonly ChangedCluster[],
   { choices: { allow, deny, remove, ask }, namespace }: ClustersSetting,
-): Promise<boolean> {
+): boolean {
   const restOf = (side: GroupedRepository): string => digestOfEntries(side, entriesOutside(side, rivalClustersIn(side)))
   return (
     (allow ?? deny ?? remove ?? ask) === undefined &&
     clusters.every(({ change }) => change === 'edited' || change === 'none') &&
     areWholeClusters(base, rivalClustersIn(base, namespace)) &&
     restOf(base) === restOf(head) &&
-    changedInputs(base, head).length + (await changedTemplateFiles(base, head)).length === 0
+    accountForFiles([base, head], files).every((entry) => !isLeftOver(entry) || entry.cause === 'unread-source')
   )
 }
 

@@ -1,7 +1,9 @@
 /** States how much of a repository was examined, and which parts of a change were not. */
+
 import type { Origin } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import type { Context } from '#diagnosis/context/context'
 import { keyOf } from '#objects/model/meta'
 import type { UnitContext } from './change/pair-units'
 import type { Fault } from './fault'
@@ -29,6 +31,8 @@ export type SkippedInput = {
 export type Template = SkippedInput & { readonly isExamined?: boolean }
 
 export type RepositoryTree = {
+  /** Returns the settings of a unit whose connections the user has denied. */
+  readonly deniedSettingsOf?: ((context: Context) => ReadonlySet<string>) | undefined
   /** The path that the origins of the objects start with. */
   readonly directory?: string
   readonly units: readonly UnitContext[]

@@ -8,6 +8,7 @@ import { deployedMeshOf } from '#policies/assessment/deployed-mesh'
 import { deniesAnExample } from '#policies/assessment/judge-absent-ends'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { withCauses } from '#policies/items/cause-facts'
 import { deniedItems } from '#policies/items/codes/connection-denied'
 import { type ConnectionUnknown, unknownItem } from '#policies/items/codes/connection-unknown'
 import type { Item, ListedItem } from '#policies/items/item'
@@ -50,7 +51,7 @@ export function cutItems(change: Change): readonly ListedItem<Situation>[] {
         return !isRelabeled && !isLost ? item : ({ ...item, kind: 'denied', section: 'question' } as const)
       }),
     ]
-    return items.map((item) => ({ ...item, namespace }))
+    return items.map((item) => ({ ...withCauses<Item<Situation>>(view, item), namespace }))
   })
 }
 

@@ -92,7 +92,7 @@ function wideRules(
   const forEveryone = openItems(view, directions).filter(({ parts }) => parts.some(({ policy }) => isChanged(policy)))
   const forEveryPort = wideRulesOf(view).filter(({ policy, breadth }) => breadth === 'every-port' && isChanged(policy))
   return [
-    ...forEveryone.filter(({ isAccepted }) => !isAccepted),
+    ...forEveryone.filter(({ isAccepted, kind }) => !isAccepted && kind === 'open'),
     ...wideItems(view, forEveryPort).map(
       (item) => ({ ...item, kind: 'open', section: 'open', choices: [acceptance] }) as const,
     ),

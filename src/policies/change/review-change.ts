@@ -31,11 +31,13 @@ import { describeDecision, type ReviewStatus } from '#policies/review/report-nam
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
 import { printSubject } from '#policies/trial/trial-marks'
+import type { AccountEntry } from './account'
 import { assessChange, type Change } from './assess-change'
 import { type ChangedAccess, changedAccess } from './changed-access'
 import { changedPatternItems, cutGroupItems, newOpenNamespaceItems, noChangedPatterns } from './changed-patterns'
 import { type ChangedRule, changedRules } from './changed-rules'
 import { type AccessLostUnrecorded, missingRecordItems } from './codes/access-lost-unrecorded'
+import { type ChangeNotUnderstood, notUnderstoodItems } from './codes/change-not-understood'
 import { type ClientReplaced, replacedClientItems } from './codes/client-replaced'
 import type { DefaultDenyRemoved } from './codes/default-deny-removed'
 import { type DenialLost, lostDenialItems } from './codes/denial-lost'
@@ -45,6 +47,7 @@ import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-rem
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
 import { lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
+import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
 import { newWorkloadItems } from './new-workloads'
@@ -58,6 +61,7 @@ import { countsWithoutRecord, openedAccessNotes, unjudgedPolicyItems } from './u
 export type ChangeSituation =
   | Situation
   | AccessLostUnrecorded
+  | ChangeNotUnderstood
   | ClientReplaced
   | DefaultDenyRemoved
   | DenialLost
@@ -67,6 +71,7 @@ export type ChangeSituation =
   | NamespaceTrialStarted
   | ServicePortLost
   | SourceUnread
+  | TargetPortMoved
 
 /** The review of a change as one serializable value. */
 export type ChangeReview = {
@@ -83,6 +88,8 @@ export type ChangeReview = {
   readonly policies: readonly string[]
   /** The objects whose mesh configuration it changes, if any. Their effect is not judged. */
   readonly meshObjects?: readonly string[]
+  /** What became of each file and object that differs. */
+  readonly account: readonly AccountEntry[]
   readonly decisions: readonly ChangedDecision[]
   readonly findings: readonly Finding[]
   /** Absent if it touches no namespace. */
@@ -111,6 +118,7 @@ export const noChange: ChangeReview = {
   items: [],
   access: [],
   policies: [],
+  account: [],
   decisions: [],
   findings: [],
   summary: {
@@ -134,6 +142,7 @@ type ChangeRequest = ReviewOptions &
     readonly namespace?: string | undefined
     /** Neither the base nor the cluster shows all policies from before the change, so a deletion can go unnoticed. */
     readonly isBaseUnknown?: boolean
+    readonly account?: readonly AccountEntry[]
   }
 
 /**
@@ -188,7 +197,7 @@ export function reviewDifference(
 function judge(
   change: Change,
   findings: readonly Finding[],
-  { isBaseUnknown = false, isUnrecorded = false, namespace: only }: ChangeRequest,
+  { isBaseUnknown = false, isUnrecorded = false, namespace: only, account = [] }: ChangeRequest,
   applied: Context,
 ): { readonly result: ChangeReview; readonly items: readonly ListedItem[] } {
   const access = changedAccess(change)
@@ -219,6 +228,7 @@ function judge(
     ...lostDenialItems(change),
     ...untestedDenialItems(change),
     ...changedMeshItems(change),
+    ...notUnderstoodItems(change, account),
     ...distinct,
   ]
   const items = (isUnrecorded ? itemsWithoutRecord(change, all) : all).toSorted(
@@ -245,6 +255,7 @@ function judge(
     })),
     access,
     policies: [...change.policies.keys()],
+    account,
     ...(meshObjects.length > 0 && { meshObjects }),
     decisions: [
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
@@ -268,10 +279,16 @@ function itemsWithoutRecord(
   change: Change,
   items: readonly ListedItem<ChangeSituation>[],
 ): readonly ListedItem<ChangeSituation>[] {
+  const counted = items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval)
+  // A cut connection says more about a moved port.
+  const hasCut = (name: string): boolean =>
+    counted.some(({ kind, namespace }) => kind === 'denied' && namespace === name)
   return [
-    ...items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval),
+    ...counted,
     ...change.touched.flatMap((namespace) =>
-      unjudgedPolicyItems(change, namespace).map((item) => ({ ...item, namespace })),
+      [...unjudgedPolicyItems(change, namespace), ...(hasCut(namespace) ? [] : movedPortItems(change, namespace))].map(
+        (item) => ({ ...item, namespace }),
+      ),
     ),
   ]
 }

@@ -3,12 +3,15 @@
 import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
+import type { CompiledPolicy, SubjectMatch } from '#network/policy/rules/policy-rule'
+import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
 import { hasRecordedRule } from '#policies/files/older-rules'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
+import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { isDeclaredCall } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed } from './allowed-parts'
@@ -71,13 +74,22 @@ export function unjudgedPolicyItems(change: Change, namespace: string): readonly
   if (changed.length === 0 || onlyRenames(change, namespace)) return []
   const [before, after] = [viewOf(change.before.lasting, namespace), viewOf(change.after.lasting, namespace)]
   const lacksWorkloads = [before, after].every(({ inventory }) => !inventory.byLabel.has(namespace))
-  const kept = rulesOf(after)
-  const lost = isWrittenFromRecord(change.base) ? [...rulesOf(before)].filter(([rule]) => !kept.has(rule)) : []
-  const names = lacksWorkloads ? changed.map(([name]) => name) : [...new Set(lost.map(([, name]) => name))]
+  const hasUnreadPods = lacksWorkloads || change.head.unread.some((source) => source.namespace === namespace)
+  const kept = new Set(allowedPartsOf(after.policies).map((part) => keyOfAllowed(after, part)))
+  const lost = allowedPartsOf(before.policies).filter((part) => !kept.has(keyOfAllowed(before, part)))
+  const ofUnread = [
+    ...lost.filter((part) => lacksWorkloads || mayConcernUnreadPods(before, part)).map(({ policy }) => policy),
+    ...restrictingPolicies(before, after).filter((policy) => mayConcernUnreadPods(after, { policy })),
+    ...(lacksWorkloads ? liftingPolicies(before, after) : []),
+  ].filter(({ source }) => hasUnreadPods && change.policies.has(printRef(source.object)))
+  const ofRecord = isWrittenFromRecord(change.base) ? lost.map(({ policy }) => policy) : []
+  const names = [...new Set([...ofUnread, ...ofRecord].map(({ source }) => printRef(source.object)))]
   if (names.length === 0) return []
   const gap = lacksWorkloads
     ? `the input has no workload in ${namespace}; add --context or --from`
-    : 'the base has rules that were written from a record; add --broker or --flows'
+    : ofUnread.length > 0
+      ? `a source of ${namespace} was not read; add --download, --charts, --context or --from`
+      : 'the base has rules that were written from a record; add --broker or --flows'
   return riskItem<AccessLostUnrecorded>(after, {
     kind: 'unseen',
     meaning: 'edited without a record',
@@ -97,10 +109,36 @@ function onlyRenames({ base, head }: Change, namespace: string): boolean {
   return effectsOf(base) === effectsOf(head)
 }
 
-/** Maps each combination of a subject, a peer and a port that a rule allows to the name of its policy. */
-function rulesOf(view: Assessed): ReadonlyMap<string, string> {
-  return new Map(
-    allowedPartsOf(view.policies).map((part) => [keyOfAllowed(view, part), printRef(part.policy.source.object)]),
+/** True unless the subject and the peer of a rule each select a workload of the input by its labels. */
+function mayConcernUnreadPods(
+  view: Assessed,
+  { policy, peer }: Pick<PeerOnPort, 'policy'> & Partial<PeerOnPort>,
+): boolean {
+  const { semantics } = view.policyIndex
+  const known = [...view.inventory.byKey.values()].map((owner) => view.endpointOf(owner).of)
+  const namesKnownPods = (match: SubjectMatch): boolean =>
+    known.some((pod) => semantics.matchSubject(match, pod)) && !semantics.matchSubject(match, view.unlabeledPod.of)
+  return !namesKnownPods(policy.subject) || (peer?.kind === 'pods' && !namesKnownPods(peer))
+}
+
+/** The policies that can undo an isolation: those whose subject loses it, and those that open every port of every pod. */
+function liftingPolicies(before: Assessed, after: Assessed): readonly CompiledPolicy[] {
+  const opensEveryPod = ({ subject, rules }: CompiledPolicy): boolean =>
+    rules.some(({ ports }) => ports === 'any') &&
+    after.policyIndex.semantics.matchSubject(subject, after.unlabeledPod.of)
+  return [...restrictingPolicies(after, before), ...after.policies.filter(opensEveryPod)]
+}
+
+/** The policies that can take access away: by a deny rule, or by isolating pods in a direction that was open. */
+function restrictingPolicies(before: Assessed, after: Assessed): readonly CompiledPolicy[] {
+  const closed = closedDirections(before)
+  const subjectOf = ({ context }: Assessed, policy: CompiledPolicy): string =>
+    `${policy.direction} ${selectorText(context.cluster, policy)}`
+  const isolated = new Set(before.policies.map((policy) => subjectOf(before, policy)))
+  return after.policies.filter(
+    (policy) =>
+      policy.rules.some(({ action }) => action !== 'allow') ||
+      (!closed.includes(policy.direction) && !isolated.has(subjectOf(after, policy))),
   )
 }
 

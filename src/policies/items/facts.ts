@@ -2,6 +2,7 @@
 
 import { sortedJson } from '#base/json'
 import { printDay, printInstant } from '#flows/instant'
+import type { Direction } from '#network/policy/rules/policy-rule'
 import type { AppliedDifference } from '#policies/assessment/denied-today'
 import { countUse } from '#policies/needs/count-use'
 import type { Need } from '#policies/needs/need'
@@ -50,6 +51,15 @@ export type Fact =
   | { readonly kind: 'workload-gone'; readonly workload: string }
   /** The policies are at an end that this review cannot edit. */
   | { readonly kind: 'denied-elsewhere'; readonly policies: readonly string[]; readonly namespaces: readonly string[] }
+  /** These select the connection's pod in that direction. `file` is absent for one that is only applied. */
+  | {
+      readonly kind: 'denied-by'
+      readonly direction: Direction
+      readonly policies: readonly { readonly policy: string; readonly file?: string; readonly line?: number }[]
+    }
+  | { readonly kind: 'rule-has-service-port'; readonly servicePort: number; readonly targetPort: number }
+  /** One end is not in the input. `namespace` is the one in which the rules admit it, if they name one. */
+  | { readonly kind: 'peer-absent'; readonly namespace: string | null }
   | { readonly kind: 'ping-unsupported' }
   /** No kind of policy in this cluster can allow the server by its name. */
   | { readonly kind: 'no-name-rules' }

@@ -66,7 +66,7 @@ const harmlessKeys = [
   /\/(?:sidecar-)?proxy-?(?:cpu|memory|ephemeral-storage)/i,
   /(?:log-?level|log-format|access-log)$/i,
   /^sidecar\.istio\.io\/(?:stats|extraStatTags)/,
-  /^(?:prometheus\.istio|(?:viz|jaeger)\.linkerd)\.io\//,
+  /^(?:viz|jaeger)\.linkerd\.io\//,
   /\.linkerd\.io\/trace-collector/,
 ]
 

@@ -7,6 +7,7 @@ import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cl
 import { possibleDeclarations } from '#policies/assessment/judge-absent-ends'
 import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import { type Assessed, hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
+import { withCauses } from '#policies/items/cause-facts'
 import { choiceVerbs } from '#policies/items/choices'
 import { appliedOpenItems } from '#policies/items/codes/applied-policy-open'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
@@ -31,6 +32,7 @@ import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
+import type { PodInventory } from '#policies/record/select-pods'
 import { directions } from '#policies/standing/judge-need'
 import type { Outcome } from './close-namespaces'
 
@@ -157,7 +159,7 @@ function declaredItems(view: Assessed): readonly Item<Situation>[] {
     ...[...groupBy(unknown, (need) => view.verdictOf(need).why ?? '')].map(([why, needs]) =>
       unknownItem(view, needs, why),
     ),
-  ]
+  ].map((item) => withCauses<Item<Situation>>(view, item))
 }
 
 /** Returns the facts of an item without the declarations that are not shown to be denied. */
@@ -171,17 +173,27 @@ function factsOfDenial({ assessment }: Assessed, { facts, connections }: Item): 
 }
 
 /** Whether a setting states the connection. Every workload is assumed to use cluster DNS, which counts only if it calls something. */
-export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>, need: Need): boolean {
+export function isDeclaredCall(assessment: Pick<ClusterAssessment, 'clusterNeeds' | 'inventory'>, need: Need): boolean {
+  const { clusterNeeds } = assessment
   const { owner } = need.source
-  if (!need.group?.isStandard || owner === undefined) return isStated(need)
+  if (!need.group?.isStandard || owner === undefined) return isStated(assessment, need)
   return (clusterNeeds.byNamespace.get(owner.namespace) ?? []).some(
-    (one) => one.source.owner === owner && isStated(one),
+    (one) => one.source.owner === owner && isStated(assessment, one),
   )
 }
 
-function isStated({ reasons, group, source, target }: Need): boolean {
-  const awaitsSecondReplica = source.owner === target.owner && source.owner?.running.size === 1
-  return reasons.size > 0 && !group?.isStandard && !awaitsSecondReplica
+function isStated({ inventory }: Pick<ClusterAssessment, 'inventory'>, need: Need): boolean {
+  const { reasons, group, source, target } = need
+  const isToItself = source.owner === target.owner && source.owner?.running.size === 1
+  return reasons.size > 0 && !group?.isStandard && (!isToItself || callsItsReplicas(inventory, need))
+}
+
+/** True if a setting of a StatefulSet with several pods names its own members. Another workload often has its own URL only to print it. */
+function callsItsReplicas({ index }: PodInventory, { source: { owner }, hosts }: Need): boolean {
+  if (owner?.kind !== 'StatefulSet' || hosts === undefined) return false
+  const isMember = ({ namespace, workload }: (typeof index.pods)[number]): boolean =>
+    namespace === owner.namespace && workload?.kind === owner.kind && workload.name === owner.name
+  return index.pods.filter(isMember).length > 1
 }
 
 /** The first reviewed namespace whose policies stand in the way, or else that of either end. */

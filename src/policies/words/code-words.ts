@@ -8,6 +8,7 @@ import type { ChangeSituation } from '#policies/change/review-change'
 import type { WorkloadUnseen } from '#policies/items/codes/workload-unseen'
 import { maxTrialDays } from '#policies/trial/trial-marks'
 import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './access-words'
+import { wordNotUnderstood } from './account-words'
 import { wordContradiction } from './breach-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
@@ -284,7 +285,15 @@ const wordings: Wordings = {
     ).map(why),
     accepting: 'Go on. A connection that uses the lost access will fail.',
   }),
+  'change-not-understood': wordNotUnderstood,
   'client-replaced': wordReplacedClient,
+  'target-port-moved': ({ from, to, policies }) => ({
+    facts: [
+      why('a policy sees the targetPort, and not the port of the Service'),
+      fix(`add port ${to} beside ${from} in ${joinWithLimit(policies, 3)}`),
+    ],
+    accepting: 'Go on. The clients of those rules can no longer call that port of the Service.',
+  }),
   'workload-replaced': wordReplacedWorkload,
   'rule-exceeds': wordExceedingRule,
   'access-elsewhere': wordAccessElsewhere,

@@ -70,6 +70,26 @@ export function wordFact(fact: Fact): readonly FactLine[] {
       return [note(`${fact.workload} no longer exists`)]
     case 'denied-elsewhere':
       return wordOtherEnd(fact.policies, fact.namespaces)
+    case 'denied-by': {
+      const places = fact.policies.map(({ policy, file, line }) => (file ? `${policy} (${file}:${line})` : policy))
+      const side = fact.direction === 'ingress' ? "the server's ingress" : "the client's egress"
+      return [{ label: 'Policy', text: `${side} is limited by ${joinWithLimit(places, 3)}` }]
+    }
+    case 'rule-has-service-port':
+      return [
+        {
+          label: 'Fix',
+          text: `replace ${fact.servicePort} with ${fact.targetPort} in the rule, because a policy sees the targetPort, and not the port of the Service`,
+        },
+      ]
+    case 'peer-absent':
+      return [
+        {
+          label: 'Fix',
+          text: 'save the workloads of that peer, and list the file under alsoDeployed in .portolan.yaml:',
+          command: shellCommand`kubectl get namespaces,deployments,daemonsets,statefulsets,services -n ${fact.namespace ?? 'NAMESPACE'} -o yaml`,
+        },
+      ]
     case 'ping-unsupported':
       return [note('no rule can allow a ping, so it will fail')]
     case 'no-name-rules':

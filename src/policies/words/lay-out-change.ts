@@ -1,13 +1,15 @@
-/** Lays out the review of a change. The approver's summary comes first, and nothing in it is cut short. */
+/** Lays out the review of a change. What it cuts comes first, and then the approver's summary, in which nothing is cut short. */
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
+import { isLeftOver } from '#policies/change/account'
 import type { ChangedRule } from '#policies/change/changed-rules'
 import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
+import { layOutAccount } from './account-words'
 import { wordUnprovenDenials } from './denial-words'
 import { wordPlaces } from './item-words'
 import { layOutItem } from './lay-out-items'
@@ -43,14 +45,17 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     : given
   const { status, exposure, items, findings, isUnrecorded = false } = change
   const access = foldAccess(change.access)
+  const cuts = items.filter(({ kind }) => kind === 'denied')
   const hasGain = exposure && JSON.stringify(exposure.applied) !== JSON.stringify(exposure.files)
   return [
     verdictBlock(status, [
       ...(isUnrecorded ? ['No traffic was checked.'] : []),
+      ...wordCuts(cuts),
       ...wordWeakenedGuarantees(change.summary.patterns),
       ...wordHeadline(change, access),
     ]),
     ...field('Wrote', wordWritten(layout.written)),
+    ...layOutProblems(cuts, layout.isWide),
     gap,
     ...layOutSummary(change, access),
     ...(hasGain
@@ -64,16 +69,26 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
           ),
         ]
       : []),
-    ...layOutProblems(items, layout.isWide),
+    ...layOutProblems(
+      items.filter((item) => !cuts.includes(item)),
+      layout.isWide,
+    ),
     ...layOutAccess(access, layout.isWide, !isUnrecorded),
+    ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutNextSteps(items, layout),
   ]
 }
 
+function wordCuts(cuts: readonly ChangeItem[]): readonly string[] {
+  const [first, ...others] = cuts.filter(({ code }) => code === 'connection-denied')
+  if (first === undefined) return []
+  return [`The policies would deny ${first.title}${others.length === 0 ? '' : `, and ${others.length} more`}.`]
+}
+
 function wordHeadline(
-  { items, trials, policies, findings, summary, meshObjects, rules = [] }: ChangeReview,
+  { items, trials, policies, findings, summary, account, meshObjects, rules = [] }: ChangeReview,
   access: readonly FoldedAccess[],
 ): readonly string[] {
   const count = (change: FoldedAccess['change']): number => access.filter((row) => row.change === change).length
@@ -102,7 +117,8 @@ function wordHeadline(
     ]
   if (summary.answered.length > 0)
     return [`The change ends the wait of ${counted(summary.answered.length, 'connection')}, and removes no rule.`]
-  return [findings.length > 0 ? 'What was read of the change affects no access.' : 'The change affects no access.']
+  const isComplete = findings.length === 0 && !account.some(isLeftOver)
+  return [isComplete ? 'The change affects no access.' : 'What was read of the change affects no access.']
 }
 
 /** Says what to read before approving the change. READY alone would invite an approval without reading. */

@@ -19,7 +19,8 @@ import { layOutTrials } from './trial-words'
 export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly Block[] {
   const { status, reports, summary } = review
   const limit = layout.isWide ? Number.POSITIVE_INFINITY : 6
-  const placed = listedItems(review)
+  // `Wide` has the rules that do not affect the verdict.
+  const placed = listedItems(review).filter(({ item }) => layout.isWide || item.section !== 'wide')
   const problems = wordProblems(placed.map(({ item }) => item))
   const unmatched = reports.flatMap(({ findings }) =>
     findings.filter(isUnmatchedNote).flatMap((one) => wordFinding(one).slice(0, 1)),
@@ -65,7 +66,7 @@ function wordProblems(items: readonly AnyItem[]): readonly string[] {
   const cut =
     withCode('connection-denied').flatMap(({ connections }) => connections).length + withCode('pattern-denied').length
   const admitted = withCode('connection-admitted').flatMap(({ connections }) => connections).length
-  const open = withCode('rule-open').length
+  const open = withCode('rule-open').filter(({ kind }) => kind === 'open').length
   return [
     violated > 0 && `${counted(violated, 'guarantee is', 'guarantees are')} violated.`,
     cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied.`,

@@ -1,6 +1,7 @@
 /** The JSON of `policy review`. It has the typed review, and the released fields, which are derived from that. */
 
 import { printInstant } from '#flows/instant'
+import type { AccountEntry } from '#policies/change/account'
 import type { ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChoiceVerb } from '#policies/items/choices'
 import type { Deployment } from '#policies/review/apply-plan'
@@ -73,7 +74,8 @@ export type ClusterResult = Overview & {
   readonly namespaces: readonly (Omit<NamespaceResult, 'status'> & Pick<Review, 'status'>)[]
 }
 
-export type ChangeResult = Omit<ChangeReview, 'items' | 'summary'> & {
+export type ChangeResult = Omit<ChangeReview, 'items' | 'summary' | 'account'> & {
+  readonly account: readonly Omit<AccountEntry, 'digest'>[]
   readonly summary: Omit<ChangeReview['summary'], 'hasOrdinaryRules'>
   readonly items: readonly (ItemResult & Pick<ChangeItem, 'namespace' | 'isAcceptable'>)[]
 }
@@ -122,7 +124,7 @@ export function resultOfChange(change: ChangeReview): ChangeResult {
     isAcceptable: item.isAcceptable,
   }))
   const { hasOrdinaryRules: _, ...summary } = change.summary
-  return { ...change, items, summary }
+  return { ...change, items, summary, account: change.account.map(({ digest: _digest, ...entry }) => entry) }
 }
 
 function resultOfItem(item: AnyItem): ItemResult {

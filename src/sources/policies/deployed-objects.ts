@@ -138,7 +138,7 @@ const deployedKind =
  * True for an object whose deployment the review evaluates.
  * A Pod or a ReplicaSet counts only if a user has written it, and not if it is part of an export.
  */
-function isDeployed(object: RawObject): boolean {
+export function isDeployed(object: RawObject): boolean {
   const { kind, value } = object
   if (!/^(?:Pod|ReplicaSet|ReplicationController)$/.test(kind)) return deployedKind.test(kind) || isMeshManifest(object)
   const { ownerReferences, uid } = recordOf(value.metadata)

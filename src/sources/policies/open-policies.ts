@@ -162,13 +162,14 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     baseSettings,
     snapshots = [],
     parse = createPolicyParser(),
+    rootName,
     ...wanted
   } = all
   const top = tree?.root ?? (await findRoot(given))
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])
-  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, baseSettings, without }
+  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, baseSettings, without, rootName }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)

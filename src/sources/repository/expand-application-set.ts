@@ -4,11 +4,15 @@ import { isRecord } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { posix } from '#system/paths'
 import { matchesGlob } from './glob'
-import { blockedTarget, type GitOpsTarget, gitOpsTargetsOf, listAt, valueAtPath } from './targets'
+import { blockedTarget, type GitOpsTarget, gitOpsTargetsOf, listAt, ownerName, valueAtPath } from './targets'
 
 type Parameters = ReadonlyMap<string, string>
 
 export function expandApplicationSet(set: RawObject, directories: readonly string[]): readonly GitOpsTarget[] {
+  return targetsOfSet(set, directories).map((target) => ({ ...target, generator: ownerName(set) }))
+}
+
+function targetsOfSet(set: RawObject, directories: readonly string[]): readonly GitOpsTarget[] {
   const owner = `ApplicationSet ${valueAtPath(set.value, 'metadata', 'name')}`
   const skip = (blocker: string): GitOpsTarget => ({ ...blockedTarget(owner, blocker), definition: set.value.spec })
   if (valueAtPath(set.value, 'spec', 'templatePatch') !== undefined)

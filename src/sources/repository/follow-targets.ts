@@ -19,6 +19,7 @@ import {
   type UnitOrSkipped,
 } from './find-units'
 import { matchesGlob } from './glob'
+import { withoutHarmlessFields } from './harmless-fields'
 import { networkValues } from './network-values'
 import { splitDeployers } from './split-deployers'
 import { type GitOpsTarget, gitOpsTargetsOf, type ObjectsOfKind, ownerName } from './targets'
@@ -249,7 +250,16 @@ function withDigest(
   return {
     values: { origin: chart?.origin, entries: networkValues(release, []) },
     ...part,
-    digest: digestOf(part.digest, definition, source, release, namespace, files, skippedParts, by?.overlays),
+    digest: digestOf(
+      part.digest,
+      withoutHarmlessFields(definition),
+      source,
+      release,
+      namespace,
+      files,
+      skippedParts,
+      by?.overlays,
+    ),
   }
 }
 

@@ -47,7 +47,7 @@ export async function openRepository(
       charts: options.charts,
       download: options.download ? { allowedHosts, timeoutSeconds, silentHosts } : undefined,
       settings: { ...used, values: given.length > 0 ? given : used.values, isStrict: base === undefined },
-      rootName: basename(absolutePathOf(tree)),
+      rootName: options.rootName ?? basename(absolutePathOf(tree)),
     })
   }
   if (

@@ -9,6 +9,7 @@ import { combineUnits } from './combine-units'
 import { isSideline, type Unit } from './find-units'
 import { openRepository } from './open-repository'
 import { describePlacement, findNamespace, placeObjects } from './place-objects'
+import { readAlsoDeployed } from './read-also-deployed'
 import { valueAtPath } from './targets'
 import { gapsOfTemplateFiles, notesOfTemplateFiles, readTemplateFiles } from './template-files'
 import { gapsOfUnrendered } from './unrendered-gaps'
@@ -51,8 +52,9 @@ export async function readAsSingleUnit(directory: string, options: ReadOptions):
     const hint = skipped.some(({ hosts }) => hosts !== undefined) && { hint: 'add --download' }
     findings.push(sourceFinding('source.unit-skipped', { message, ...hint }))
   }
+  const placed = placeObjects(objects, namespace)
   return {
-    value: placeObjects(objects, namespace),
+    value: [...placed, ...(await readAlsoDeployed([layout.boundary.directory, directory], placed, options))],
     findings,
     gaps: [
       ...(main?.text.gaps ?? []),

@@ -30,7 +30,6 @@ export const placeholder = /\{\{|\$\{|@[A-Z_]+@/
  * Data files, templates and encrypted files are normal in a source tree, and are not findings.
  */
 export async function readManifest(path: string, { options, progress }: ManifestReader): Promise<Manifest> {
-  const nothing = { value: [], findings: [] }
   const unreadable = (reason: string, isNote = false): ParsedText => {
     const finding = sourceFinding('source.unreadable-file', {
       message: `the file is skipped: ${reason}`,
@@ -41,10 +40,10 @@ export async function readManifest(path: string, { options, progress }: Manifest
   try {
     const { decoded } = await readTreeFile(path, options, progress)
     if (decoded.kind === 'foreign' && isManifest(decoded.excerpt ?? '')) return unreadable(`it ${decoded.message}`)
-    const text = decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? '')
+    const { text, skipped } = withoutEncrypted(decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? ''), path)
     if (isMisnamedKustomization(path, text))
       return unreadable(`on Linux, Kustomize needs the name ${basename(path).toLowerCase()}, in lowercase`)
-    if (!isManifest(text) || text.includes('ENC[AES256_GCM')) return nothing
+    if (!isManifest(text)) return { value: [], findings: skipped }
     const parsed = (options.parse ?? parseManifestText)(text, path)
     const isBroken = ({ code }: Finding): boolean => code === 'manifest.broken-document'
     if (placeholder.test(text) && (parsed.refusal !== undefined || parsed.findings.some(isBroken)))
@@ -53,13 +52,42 @@ export async function readManifest(path: string, { options, progress }: Manifest
     return {
       ...parsed,
       encodingProblem: encodingProblemOf(decoded),
-      findings: parsed.findings.filter(
-        (one) => isBroken(one) || ['manifest.duplicate-key', 'manifest.no-kind'].includes(one.code),
-      ),
+      findings: [
+        ...parsed.findings.filter(
+          (one) => isBroken(one) || ['manifest.duplicate-key', 'manifest.no-kind'].includes(one.code),
+        ),
+        ...skipped,
+      ],
     }
   } catch (error) {
     if (error instanceof Failure) return unreadable(error.message)
     throw error
+  }
+}
+
+const encryptedValue = 'ENC[AES256_GCM'
+
+/** Leaves out the documents that SOPS has encrypted, and keeps the line numbers of the others. `skipped` names the workloads and policies among them. */
+function withoutEncrypted(
+  whole: string,
+  file: string,
+): { readonly text: string; readonly skipped: readonly Finding[] } {
+  if (!whole.includes(encryptedValue)) return { text: whole, skipped: [] }
+  const parts = whole.split(/(?=^---)/m)
+  const isEncrypted = (part: string): boolean => part.includes(encryptedValue)
+  const kinds = parts
+    .filter(isEncrypted)
+    .flatMap(kindsIn)
+    .filter((kind) => kindTable.has(kind) && isCheckedKind(kind))
+  return {
+    text: parts.map((part) => (isEncrypted(part) ? part.replaceAll(/.+/g, '') : part)).join(''),
+    skipped: [...new Set(kinds)].map((kind) =>
+      sourceFinding('source.unreadable-file', {
+        message: `a ${kind} in this file is skipped: SOPS has encrypted it`,
+        hint: 'encrypt only Secrets, or decrypt the file and pass the result',
+        origin: { file },
+      }),
+    ),
   }
 }
 

@@ -1,9 +1,11 @@
 /** Reads a directory tree as the deployable units that `check` evaluates. */
 
 import { existsSync } from 'node:fs'
+import { Failure } from '#base/failure'
 import type { UnitContext } from '#diagnosis/checks/change/pair-units'
 import type { RepositoryTree } from '#diagnosis/checks/repository-coverage'
 import { createContext, type QueryOptions } from '#diagnosis/context/context'
+import { QueryError } from '#diagnosis/context/query-error'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { ParsedText } from '#objects/manifests/parse-text'
 import { pathIn } from '../path-spelling'
@@ -49,7 +51,21 @@ export async function readTrees(path: string, options: TreeOptions): Promise<Tre
     const directory = traced === undefined ? root : pathIn(traced.layout.boundary.directory, '_').slice(0, -1)
     return { ...toTree(repository, options.query, namespaces), directory }
   }
-  return { ...(base !== undefined && { base: await read(base) }), tree: await read(path), ignore: reader.ignore }
+  if (base === undefined) return { tree: await read(path), ignore: reader.ignore }
+  const before = await read(base)
+  const tree = { ...(await read(path)), deniedSettingsOf: await readDeniedSettings(path) }
+  return { base: before, tree, ignore: reader.ignore }
+}
+
+/** A change may block a connection on purpose. A mistake in the decisions is for the review to report. */
+async function readDeniedSettings(path: string): Promise<RepositoryTree['deniedSettingsOf']> {
+  const { readDecisions } = await import('../read-decisions')
+  const decisions = await readDecisions([path]).catch((error: unknown) =>
+    error instanceof QueryError || error instanceof Failure ? undefined : Promise.reject(error),
+  )
+  if (decisions === undefined || decisions.denials.length === 0) return undefined
+  const { deniedSettingsOf } = await import('#policies/assessment/denied-settings')
+  return (context) => deniedSettingsOf(context, decisions)
 }
 
 function toTree(

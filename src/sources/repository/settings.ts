@@ -30,7 +30,10 @@ export type ValueSet = {
 
 export type Settings = {
   readonly paths: readonly string[]
+  /** It includes `alsoDeployed`, because the repository does not deploy those files. */
   readonly exclude: readonly string[]
+  /** The files with the workloads that something else deploys. */
+  readonly alsoDeployed: readonly string[]
   readonly values: readonly ValueSet[]
   readonly apiVersions: readonly string[]
   readonly allowedHosts: readonly string[] | undefined
@@ -46,6 +49,7 @@ export type Settings = {
 export const defaultSettings: Settings = {
   paths: [],
   exclude: [],
+  alsoDeployed: [],
   values: [],
   apiVersions: [],
   allowedHosts: undefined,
@@ -95,9 +99,11 @@ function parseSettings(document: unknown, reject: (problem: string) => never): S
       ? String(item)
       : reject(`${path} must be HOST, HOST:PORT or *.DOMAIN, without a scheme or a path`),
   )
+  const alsoDeployed = listOf(own.alsoDeployed, 'alsoDeployed', pathOf)
   return {
     paths: listOf(own.paths, 'paths', pathOf),
-    exclude: listOf(own.exclude, 'exclude', pathOf),
+    exclude: [...listOf(own.exclude, 'exclude', pathOf), ...alsoDeployed],
+    alsoDeployed,
     ownerLabel: optional(own.ownerLabel, 'ownerLabel'),
     apiVersions: listOf(own.apiVersions, 'apiVersions', textOf),
     allowedHosts: own.allowedHosts === undefined ? undefined : hosts,

@@ -10,6 +10,8 @@ import { unappliedField } from './unapplied-field'
 export type GitOpsTarget = {
   /** The object that deploys the target, such as `HelmRelease shop/web`. */
   readonly owner: string
+  /** The ApplicationSet from which that object is generated. */
+  readonly generator?: string
   /** The directory, relative to the repository. It is undefined for a chart from a registry. */
   readonly path: string | undefined
   /** The destination cluster. It is empty for the cluster that runs the controller. */
@@ -201,6 +203,9 @@ function kustomization({ owner, namespace, spec, lookUp }: TargetSource): GitOps
     ...references.map((one) => referencedData(one, scope)),
     valueAtPath(spec, 'postBuild', 'substitute'),
   ]
+  const known = Object.fromEntries(variables.filter(isRecord).flatMap(Object.entries))
+  // Without any variable, Flux does not substitute at all, and so applies no default either.
+  const substitutesNothing = references.length + Object.keys(known).length === 0
   // SOPS leaves the keys of a Secret readable.
   const unread = references
     .filter((one) => referencedData(one, scope) === undefined)
@@ -212,7 +217,7 @@ function kustomization({ owner, namespace, spec, lookUp }: TargetSource): GitOps
     path,
     overlays: overlaysOf(spec, path),
     labels: valueAtPath(spec, 'commonMetadata', 'labels'),
-    hiddenVariables: unread.includes(undefined) ? 'any' : unread.flatMap(keysOf),
+    hiddenVariables: substitutesNothing || unread.includes(undefined) ? 'any' : unread.flatMap(keysOf),
     ...(inGit === undefined && {
       blocker: 'its source is an ExternalArtifact, which a controller builds',
     }),
@@ -220,7 +225,7 @@ function kustomization({ owner, namespace, spec, lookUp }: TargetSource): GitOps
     namespace: textAt(spec, 'targetNamespace'),
     isFluxKustomization: true,
     prunes: valueAtPath(spec, 'prune') === true,
-    variables: Object.fromEntries(variables.filter(isRecord).flatMap(Object.entries)),
+    variables: known,
     isRecursive: true,
   }
 }
@@ -299,7 +304,9 @@ const ownCluster = ['in-cluster', 'https://kubernetes.default.svc']
 function application({ owner, name, spec, origin }: TargetSource): readonly GitOpsTarget[] {
   const cluster = textAt(spec, 'destination', 'server') ?? textAt(spec, 'destination', 'name') ?? ''
   const automated = valueAtPath(spec, 'syncPolicy', 'automated')
-  return [valueAtPath(spec, 'source'), ...listAt(spec, 'sources')].flatMap((source) => {
+  const several = listAt(spec, 'sources')
+  // With `sources`, Argo CD ignores `source`.
+  return (several.length > 0 ? several : [valueAtPath(spec, 'source')]).flatMap((source) => {
     const path = textAt(source, 'path')
     const chart = textAt(source, 'chart')
     if (path === undefined && chart === undefined) return []

@@ -79,7 +79,7 @@ function situationOf({ failure, policyNames }: UnreadSource): SourceUnread {
   return { kind: 'source-unread', cause: failure ? 'render-failed' : 'chart', reason: failure?.reason ?? null }
 }
 
-function isRestricted({
+export function isRestricted({
   policies,
   subjects,
   namespace,

@@ -141,7 +141,7 @@ function wideOpenings(
     rule.ports === 'any' && selectsEveryPod(applied, policy)
   const narrower = others.filter((wide) => !opensNamespace(wide))
   return [
-    ...forEveryone.flatMap((item) => (item.isAccepted ? [] : { ...item, isBlocking: true })),
+    ...forEveryone.flatMap((item) => (item.isAccepted ? [] : { ...item, isBlocking: item.kind === 'open' })),
     ...others.filter(opensNamespace).flatMap(({ policy, rule, peers }) => {
       const side = policy.direction === 'ingress' ? 'from' : 'to'
       const title = `every port of every pod ${side} ${peers.map(describePeer).join(', ')}`

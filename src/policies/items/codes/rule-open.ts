@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { dnsPort } from '#flows/identify-peer'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Assessed, NamespacePolicies } from '#policies/assessment/namespace-view'
@@ -43,6 +44,15 @@ export function openItems(
   )
 }
 
+/** Most policies allow DNS to any server, because its address differs between clusters. */
+export function opensOnlyDns({ policy, rule: { ports } }: WideRule): boolean {
+  return (
+    policy.direction === 'egress' &&
+    ports !== 'any' &&
+    ports.every((port) => port.kind === 'range' && port.range.from === dnsPort && port.range.to === dnsPort)
+  )
+}
+
 function openItem(
   view: NamespacePolicies & Pick<Assessed, 'decisions'>,
   id: string,
@@ -62,8 +72,7 @@ function openItem(
   const isAcceptedAsWritten = earlier.some(covers)
   return {
     id,
-    kind: 'open',
-    section: 'open',
+    ...(opensOnlyDns(same[0]) ? { kind: 'fragile', section: 'wide' } : { kind: 'open', section: 'open' }),
     title,
     situation: { kind: 'rule-open', direction: policy.direction, peers: peerTitle, hasChanged: earlier.length > 0 },
     facts: [],

@@ -1,0 +1,44 @@
+/** `change-not-understood`: a change edits something that Portolan neither evaluates nor knows to be harmless, where policies apply. */
+
+import { groupBy } from '#base/group-by'
+import { viewOf } from '#policies/assessment/namespace-view'
+import type { ListedItem } from '#policies/items/item'
+import { type AccountEntry, isLeftOver } from '../account'
+import type { Change } from '../assess-change'
+import { closedDirections } from '../isolation'
+import { isOnTrial } from '../new-workloads'
+import { riskItem } from '../risk-item'
+import { isRestricted } from './source-unread'
+
+export type ChangeNotUnderstood = { readonly kind: 'change-not-understood' } & Pick<
+  AccountEntry,
+  'file' | 'cause' | 'details'
+>
+
+/** Returns one item for each object or file, in the first namespace whose policies restrict it. */
+export function notUnderstoodItems(
+  change: Change,
+  account: readonly AccountEntry[],
+): readonly ListedItem<ChangeNotUnderstood>[] {
+  const { lasting } = change.after
+  const matters = ({ cause }: AccountEntry, namespace: string): boolean => {
+    if (!lasting.workspace.has(namespace)) return false
+    const view = viewOf(lasting, namespace)
+    if (cause === 'may-create-pods') return closedDirections(view).length > 0 && !isOnTrial(view)
+    return isRestricted(view) || isRestricted(viewOf(change.before.lasting, namespace))
+  }
+  const subjects = groupBy(account.filter(isLeftOver), ({ file, object, cause }) => `${cause} ${object ?? file}`)
+  return [...subjects].flatMap(([meaning, entries]) => {
+    const [{ file, object, cause, details }] = entries
+    const namespace = entries.flatMap((entry) => entry.namespaces.filter((name) => matters(entry, name))).sort()[0]
+    if (namespace === undefined) return []
+    return riskItem<ChangeNotUnderstood>(viewOf(lasting, namespace), {
+      kind: 'unseen',
+      meaning: `not understood ${meaning}`,
+      isCommon: true,
+      extent: entries.map(({ digest }) => digest),
+      title: `Portolan cannot tell what the change to ${object ?? file} does in ${namespace}`,
+      situation: { kind: 'change-not-understood', file, cause, details },
+    }).map((item) => ({ ...item, namespace }))
+  })
+}

@@ -1,0 +1,87 @@
+/** The words for what became of each file and object of a change. */
+
+import { groupBy } from '#base/group-by'
+import { joinWithLimit } from '#base/text'
+import { type AccountCause, type AccountEntry, isLeftOver } from '#policies/change/account'
+import type { ChangeNotUnderstood } from '#policies/change/codes/change-not-understood'
+import type { Block, FactLine } from './layout'
+
+const reasons: Readonly<Record<AccountCause, string>> = {
+  object: 'its effect on access was computed',
+  rendered: 'the objects that result from it were compared',
+  decisions: 'its decisions were compared',
+  'same-objects': 'its objects stay the same',
+  'harmless-kind': 'this kind of object has no effect on connections',
+  'harmless-fields': 'the changed fields have no effect on connections',
+  'no-pods-or-ports': 'no changed field describes a new pod, a label of a pod or a port',
+  'pods-have-rules': 'it may create pods, and a policy selects them',
+  'not-deployed': 'nothing that was read deploys it',
+  'other-namespace': 'it is for another namespace',
+  'unread-source': 'it could not be rendered or parsed',
+  'other-deployment': 'nothing shows that this cluster gets that version',
+  template: 'it is a template',
+  'unread-file': 'it is neither a manifest nor a file of values',
+  settings: 'both sides were read with the settings of the base, and with any added paths',
+  'deployer-fields': 'it changes what is deployed, in a way that Portolan does not follow',
+  'foreign-source': 'it deploys files that are not in this repository',
+  'deployed-apart': 'a merge does not deploy it together with the rest of the change',
+  'may-create-pods': 'an operator may create pods for it, and no policy is for them',
+  'unevaluated-object': 'the review does not evaluate this kind, which can lead to new connections',
+}
+
+const fixes: Partial<Record<AccountCause, string>> = {
+  'other-deployment': 'if it does, review the directory that deploys it',
+  template: 'render the templates of both versions, and review the results',
+  'unread-file': 'if a pipeline renders manifests from such a file, review that render',
+  settings: 'if the change depends on another new setting, merge that first',
+  'deployer-fields': 'render what it deploys in both versions, and review the results',
+  'foreign-source': 'render what it deploys, and review the result',
+  'deployed-apart': 'merge the new rules first, and the rest once the cluster has them',
+  'may-create-pods': 'add the rules of those pods, or start a trial of the namespace',
+}
+
+function wordReason({ cause, details }: Pick<AccountEntry, 'cause' | 'details'>): string {
+  return details.length === 0 ? reasons[cause] : `${reasons[cause]} (${joinWithLimit(details, 4)})`
+}
+
+export function wordNotUnderstood(situation: ChangeNotUnderstood): {
+  readonly facts: readonly FactLine[]
+  readonly accepting: string
+} {
+  const fix = fixes[situation.cause]
+  return {
+    facts: [
+      { label: 'Why', text: wordReason(situation) },
+      { label: 'File', text: situation.file },
+      ...(fix === undefined ? [] : [{ label: 'Fix', text: fix }]),
+    ],
+    accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
+  }
+}
+
+/** Returns one warning for each cause. A source that was not read has a warning of its own. */
+export function wordLeftOver(
+  account: readonly AccountEntry[],
+): readonly { readonly message: string; readonly hint?: string }[] {
+  const leftOver = account.filter((entry) => isLeftOver(entry) && entry.cause !== 'unread-source')
+  return [...groupBy(leftOver, ({ cause }) => cause)].map(([cause, entries]) => {
+    const names = joinWithLimit([...new Set(entries.map(({ file }) => file))], 5)
+    const start = cause === 'other-deployment' ? 'changed but not judged' : 'changed, and not read'
+    const hint = fixes[cause]
+    return { message: `${start}: ${names}, because ${reasons[cause]}`, ...(hint !== undefined && { hint }) }
+  })
+}
+
+const outcomes = { evaluated: 'evaluated', harmless: 'harmless', 'not-understood': 'not understood' } as const
+
+export function layOutAccount(account: readonly AccountEntry[]): readonly Block[] {
+  if (account.length === 0) return []
+  return [
+    { kind: 'heading', text: 'Changed files' },
+    {
+      kind: 'table',
+      columns: ['FILE', 'OBJECT', 'RESULT', 'REASON'],
+      rows: account.map((entry) => [entry.file, entry.object ?? '-', outcomes[entry.outcome], wordReason(entry)]),
+    },
+  ]
+}

@@ -1,0 +1,141 @@
+/** Says what became of each file and object that differs between the two sides of a change. It starts from the files, and not from what was read. */
+
+import { groupBy } from '#base/group-by'
+import { sortedJson } from '#base/json'
+import { templateGaps } from '#objects/manifests/gaps/template-objects'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import { parseInput } from '#policies/assessment/workspace'
+import { type AccountEntry, type AccountVerdict, accountEntry } from '#policies/change/account'
+import type { Difference } from '#policies/change/compare-sides'
+import type { ChangeSide } from '#policies/change/side'
+import { contentOf, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { versionsOf } from '#policies/needs/deployed-objects'
+import { join, relative } from '#system/paths'
+import { digestOf } from '../../render-cache'
+import { isTemplate } from '../../repository/apply-gitops'
+import { readTemplateFiles } from '../../repository/template-files'
+import { isDeployed } from '../deployed-objects'
+import { type GroupedRepository, isUnplaced } from '../group-pieces'
+import { differingFiles, relatedPiecesOf } from './differing-files'
+import { differingObjects, type ObjectDifference } from './differing-objects'
+import { findHeldBack, isOfDeployer, judgeDeployer, type Sides } from './judge-deployers'
+import { judgeFile } from './judge-files'
+import { judgeOtherKind } from './judge-other-kinds'
+
+/** `names` are the files that differ, and `templates` those with policies or workloads that no renderer reads. */
+export type ChangedFiles = { readonly names: readonly string[]; readonly templates: ReadonlySet<string> }
+
+export async function readChangedFiles([base, head]: Sides): Promise<ChangedFiles> {
+  const found = await Promise.all([base, head].map(({ layout }) => (layout ? readTemplateFiles(layout) : [])))
+  return { names: await differingFiles(base, head), templates: new Set(found.flat().map(({ name }) => name)) }
+}
+
+export function accountForFiles(sides: Sides, { names, templates }: ChangedFiles): readonly AccountEntry[] {
+  const [, head] = sides
+  return names.map((file) => {
+    const verdict = judgeFile(sides, file, templates)
+    const digest = verdict.namespaces === undefined ? '' : digestOf(head.textOf(join(head.root, file)))
+    return accountEntry({ file, object: null, digest }, verdict)
+  })
+}
+
+type AccountScope = {
+  /** One for each deployment that was judged. It is undefined if the base is incomplete, so that any version counts. */
+  readonly judged: readonly Difference[] | undefined
+  readonly namespace: string | undefined
+  /** Leaves out the clusters that have a review of their own. */
+  readonly restrict: (repository: GroupedRepository) => GroupedRepository
+}
+
+export function accountForChange(sides: Sides, files: ChangedFiles, scope: AccountScope): readonly AccountEntry[] {
+  if (files.names.length === 0) return []
+  const own: Sides = [scope.restrict(sides[0]), scope.restrict(sides[1])]
+  const differences = differingObjects(...own)
+  const judge = createObjectJudge(own, differences, scope)
+  const changed = new Set(files.names)
+  const ofObjects = differences.map((difference) => {
+    const { object, repository } = difference.latest
+    const file = relative(repository.root, object.origin.file)
+    const digest = digestOf(sortedJson(difference.after?.object.value ?? null))
+    return accountEntry({ file, object: keyOfObject(object), digest }, judge(difference))
+  })
+  const withObjects = new Set(ofObjects.map(({ file }) => file))
+  // The entries of its objects say more about a file, unless something besides them was not understood.
+  const ofFiles = accountForFiles(sides, files).filter(
+    ({ file, outcome }) => !withObjects.has(file) || outcome === 'not-understood',
+  )
+  const distinct = [...groupBy([...ofObjects, ...ofFiles], (entry) => JSON.stringify(entry)).values()]
+  const rankOf = ({ file }: AccountEntry): number => Number(!changed.has(file))
+  return distinct.map(([entry]) => entry).sort((a, b) => rankOf(a) - rankOf(b) || a.file.localeCompare(b.file, 'en'))
+}
+
+function createObjectJudge(
+  sides: Sides,
+  differences: readonly ObjectDifference[],
+  { judged, namespace }: AccountScope,
+): (difference: ObjectDifference) => AccountVerdict {
+  const isEvaluated = ({ latest: { object } }: ObjectDifference): boolean =>
+    isNetworkPolicy(object) || isDeployed(object)
+  const held = findHeldBack(differences.filter(isEvaluated))
+  const policies = relatedPiecesOf(sides[1]).flatMap(({ objects }) => objects.filter(isNetworkPolicy))
+  const changedPolicies = differences.flatMap(({ after }) =>
+    after && isNetworkPolicy(after.object) ? after.object : [],
+  )
+  const isJudged = judged === undefined ? () => true : createJudgedTest(judged, differences)
+  return (difference) => {
+    const { object } = difference.latest
+    if (isOfDeployer(object)) return judgeDeployer(sides, difference)
+    const home = isUnplaced(object) ? undefined : namespaceOf(object)
+    if (namespace !== undefined && (home ?? namespace) !== namespace) return { cause: 'other-namespace' }
+    if (templateGaps(object).length > 0) return { cause: 'template' }
+    if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, changedPolicies })
+    if (isNetworkPolicy(object) && isTemplate(object)) return { cause: 'unread-source' }
+    if (!isJudged(difference)) return { cause: 'other-deployment' }
+    const hold = held.get(difference)
+    if (hold === undefined) return { cause: 'object' }
+    return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }
+  }
+}
+
+const workloadKind = /^(?:Deployment|StatefulSet|DaemonSet|CronJob|Rollout)$/
+
+/** Returns a test that fails for a changed policy or a new workload which none of the judged deployments has. */
+function createJudgedTest(
+  judged: readonly Difference[],
+  differences: readonly ObjectDifference[],
+): (difference: ObjectDifference) => boolean {
+  const policies = judged.flatMap(changedManifestsOf)
+  const rules = new Set(policies.map(rulesOf))
+  const policyFiles = new Set(policies.map(({ origin }) => origin.file))
+  const deployed = judged.flatMap(({ head }) => versionsOf(head.deployed)).flatMap(({ objects }) => objects)
+  const deployedFiles = new Set(deployed.map(({ origin }) => origin.file))
+  const contentsAt = (side: 'before' | 'after'): ReadonlySet<string> =>
+    new Set(differences.flatMap((one) => one[side] ?? []).map(({ object }) => contentOf(object)))
+  const [removed, added] = [contentsAt('before'), contentsAt('after')]
+  // A policy that is only renamed or labeled does the same as before.
+  const keepsEffect = (policy: RawObject): boolean => removed.has(contentOf(policy)) && added.has(contentOf(policy))
+  // The rules of a chart can name its namespace, which is filled in only when it is judged.
+  const hasVersion = (policy: RawObject): boolean =>
+    keepsEffect(policy) || rules.has(rulesOf(policy)) || (isUnplaced(policy) && policyFiles.has(policy.origin.file))
+  return ({ before, after, latest: { object } }) => {
+    if (isNetworkPolicy(object))
+      return [before, after].every(
+        (version) => version === undefined || isTemplate(version.object) || hasVersion(version.object),
+      )
+    return before !== undefined || !workloadKind.test(object.kind) || deployedFiles.has(object.origin.file)
+  }
+}
+
+function changedManifestsOf({ base, head }: Difference): readonly RawObject[] {
+  const [before, after] = [manifestsIn(base), manifestsIn(head)]
+  const [old, next] = [before, after].map((policies) => new Set(policies.map(keyOfVersion)))
+  return [...before, ...after].filter((policy) => old?.has(keyOfVersion(policy)) !== next?.has(keyOfVersion(policy)))
+}
+
+const keyOfVersion = (policy: RawObject): string => `${keyOfObject(policy)} ${contentOf(policy)}`
+
+function manifestsIn({ workspace }: ChangeSide): readonly RawObject[] {
+  return [...workspace].flatMap(([namespace, input]) => [...parseInput(namespace, input).manifests.values()])
+}
+
+const rulesOf = ({ value }: RawObject): string => sortedJson([value.spec, value.specs])

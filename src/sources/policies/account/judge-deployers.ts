@@ -1,0 +1,153 @@
+/** Judges a change to a Flux or Argo CD object. A field is understood only if it is harmless, or if the reader applies it. */
+
+import { groupBy } from '#base/group-by'
+import { recordOf, recordsIn, sortedJson } from '#base/json'
+import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { AccountVerdict } from '#policies/change/account'
+import { onlyIn } from '#policies/change/compare-sides'
+import { namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { withoutHarmlessFields } from '../../repository/harmless-fields'
+import { ownerName, valueAtPath } from '../../repository/targets'
+import type { GroupedRepository } from '../group-pieces'
+import { lineageOf } from '../lineage'
+import type { Piece } from '../trace-policies'
+import { changedFields } from './changed-fields'
+import { relatedPiecesOf } from './differing-files'
+import type { ObjectDifference } from './differing-objects'
+
+export type Sides = readonly [base: GroupedRepository, head: GroupedRepository]
+
+export function isOfDeployer({ apiVersion, kind }: RawObject): boolean {
+  if (apiVersion.startsWith('argoproj.io/')) return kind === 'Application' || kind === 'ApplicationSet'
+  return /^(?:kustomize|helm|source)\.toolkit\.fluxcd\.io\//.test(apiVersion)
+}
+
+export function judgeDeployer(sides: Sides, difference: ObjectDifference): AccountVerdict {
+  const { object } = difference.latest
+  const [before, after] = [difference.before, difference.after].map((one) =>
+    withoutHarmlessFields(one?.object.value.spec),
+  )
+  const fields = changedFields(before, after)
+  if (fields.length === 0) return { cause: 'harmless-fields' }
+  if (object.apiVersion.startsWith('source.')) return judgeSource(sides, difference, fields)
+  const [old = [], next = []] = sides.map((side) => piecesDeployedBy(side, object))
+  const notUnderstood = (cause: AccountVerdict['cause'], details: readonly string[]): AccountVerdict => ({
+    cause,
+    details,
+    namespaces: namespacesBelow(sides, [...old, ...next]),
+  })
+  const ofGenerators = [before, after].flatMap(unappliedGeneratorFields)
+  if (ofGenerators.length > 0) return notUnderstood('deployer-fields', [...new Set(ofGenerators)])
+  const changed = onlyIn(next, old, definitionOf)
+  const unapplied = changed.flatMap((piece) => (piece.failures.length > 0 ? [] : unappliedFieldsOf(piece, old)))
+  if (unapplied.length > 0) return notUnderstood('deployer-fields', [...new Set(unapplied)])
+  // A source of an Application that only supplies value files has no piece.
+  const ofValues = changed.length === 0 && old.length === next.length ? fields.filter(isOfSource) : []
+  if (ofValues.length > 0 && difference.before && difference.after) return notUnderstood('deployer-fields', ofValues)
+  if (changed.some(deploysOnlyUnknownFiles)) return notUnderstood('foreign-source', [])
+  return { cause: changed.some(({ failures }) => failures.length > 0) ? 'unread-source' : 'rendered' }
+}
+
+function piecesDeployedBy(repository: GroupedRepository, object: RawObject): readonly Piece[] {
+  const owner = ownerName(object)
+  return relatedPiecesOf(repository).filter(({ by }) => by?.owner === owner || by?.generator === owner)
+}
+
+const definitionOf = ({ by }: Piece): string =>
+  `${by?.owner} ${sortedJson(withoutHarmlessFields(by?.definition) ?? null)}`
+
+/** The reader takes a path of `.` that matches nothing as one of another repository. */
+function deploysOnlyUnknownFiles({ by, objects, failures, slots }: Piece): boolean {
+  return by?.path === '.' && objects.length + failures.length + slots.length === 0
+}
+
+/** True for a field that selects a repository or its revision. The reader takes every path as one of this checkout. */
+function isOfSource(field: string): boolean {
+  return /^(?:chart\.spec\.|sources?\.)?(?:sourceRef|chartRef|repoURL|targetRevision|kubeConfig|storageNamespace)\b/.test(
+    field,
+  )
+}
+
+function unappliedFieldsOf({ by }: Piece, earlier: readonly Piece[]): readonly string[] {
+  const ofOwner = earlier.filter((piece) => piece.by?.owner === by?.owner && piece.by?.chart === undefined)
+  const former = ofOwner.find((piece) => piece.by?.path === by?.path) ?? ofOwner[0]
+  // A chart from a registry is downloaded in the version that its release names.
+  if (former === undefined || by?.chart !== undefined) return []
+  const fields = changedFields(withoutHarmlessFields(former.by?.definition), withoutHarmlessFields(by?.definition))
+  return fields.filter(isOfSource)
+}
+
+function unappliedGeneratorFields(spec: unknown): readonly string[] {
+  return recordsIn(valueAtPath(spec, 'generators')).flatMap((generator) => [
+    ...('selector' in generator ? ['generators.selector'] : []),
+    ...Object.values(generator).flatMap((own) => [
+      ...('template' in recordOf(own) ? ['generators.template'] : []),
+      ...unappliedGeneratorFields(own),
+    ]),
+  ])
+}
+
+/** A new or a deleted source changes nothing by itself. The version of a chart belongs to its release. */
+function judgeSource(
+  sides: Sides,
+  { before, after, latest }: ObjectDifference,
+  fields: readonly string[],
+): AccountVerdict {
+  const { name } = refOfManifest(latest.object)
+  const isUser = ({ by }: Piece): boolean =>
+    [['sourceRef'], ['chartRef'], ['chart', 'spec', 'sourceRef']]
+      .map((path) => recordOf(valueAtPath(by?.definition, ...path)))
+      .some((reference) => reference.kind === latest.object.kind && reference.name === name)
+  const users = before && after ? relatedPiecesOf(sides[1]).filter(isUser) : []
+  if (users.length === 0) return { cause: before && after ? 'not-deployed' : 'harmless-kind' }
+  const ofFiles = users.filter(({ by }) => by?.chart === undefined)
+  if (ofFiles.length > 0)
+    return { cause: 'deployer-fields', details: fields, namespaces: namespacesBelow(sides, ofFiles) }
+  return { cause: users.some(({ failures }) => failures.length > 0) ? 'unread-source' : 'rendered' }
+}
+
+/** Returns the namespaces of these pieces, and of everything that their objects deploy. */
+export function namespacesBelow(sides: Sides, tops: readonly Piece[]): readonly string[] {
+  const below = sides.flatMap((side) =>
+    relatedPiecesOf(side).filter((piece) => lineageOf(side.pieces, piece).some((one) => tops.includes(one))),
+  )
+  const names = below.flatMap(({ by, objects }) => [
+    by?.namespace,
+    ...objects.filter((object) => !isOfDeployer(object)).map(namespaceOf),
+  ])
+  return [...new Set(names.filter((name) => name !== undefined))].sort()
+}
+
+/**
+ * Returns those of the changed objects that a merge does not deploy, if it deploys others of their namespace.
+ * The value says what holds each back.
+ */
+export function findHeldBack(differences: readonly ObjectDifference[]): ReadonlyMap<ObjectDifference, string> {
+  const held = [...groupBy(differences, ({ latest }) => namespaceOf(latest.object)).values()].flatMap((same) => {
+    const holds = same.map((difference) => ({ difference, hold: holdOf(difference) }))
+    if (new Set(holds.map(({ hold }) => hold?.key)).size === 1) return []
+    return holds.flatMap(({ difference, hold }) => (hold ? [[difference, hold.text] as const] : []))
+  })
+  return new Map(held)
+}
+
+const movingRevisions = ['', 'HEAD', 'main', 'master']
+
+/** Objects with equal keys are deployed at the same time. */
+function holdOf({
+  before,
+  latest: { object, piece },
+}: ObjectDifference): { readonly key: string; readonly text: string } | undefined {
+  const { by } = piece
+  if (by === undefined) return undefined
+  const annotations = recordOf(valueAtPath(object.value, 'metadata', 'annotations'))
+  const isIgnored =
+    annotations['kustomize.toolkit.fluxcd.io/reconcile'] === 'disabled' ||
+    annotations['kustomize.toolkit.fluxcd.io/ssa'] === 'Ignore' ||
+    (annotations['kustomize.toolkit.fluxcd.io/ssa'] === 'IfNotPresent' && before !== undefined)
+  if (isIgnored && by.isFluxKustomization) return { key: 'ignored', text: 'an annotation tells Flux not to update it' }
+  if (valueAtPath(by.definition, 'suspend') === true) return { key: by.owner, text: `${by.owner} is suspended` }
+  const revision = String(valueAtPath(by.definition, 'targetRevision') ?? '')
+  const isPinned = by.chart === undefined && !movingRevisions.includes(revision)
+  return isPinned ? { key: revision, text: `${by.owner} follows ${revision}` } : undefined
+}

@@ -1,0 +1,87 @@
+/** Judges a changed file by its place in the repository. Its objects have entries of their own. */
+
+import { memoize } from '#base/memoize'
+import type { AccountVerdict } from '#policies/change/account'
+import { isReviewFile } from '#policies/decisions/decisions'
+import { basename, dirname, join, relative } from '#system/paths'
+import { isWithin } from '../../repository/boundary'
+import { isSideline } from '../../repository/find-units'
+import { settingsFileName } from '../../repository/settings'
+import type { GroupedRepository } from '../group-pieces'
+import type { Piece } from '../trace-policies'
+import { inputsOfPiece, relatedPiecesOf } from './differing-files'
+import { namespacesBelow, type Sides } from './judge-deployers'
+
+/** The languages from which other tools generate manifests. */
+const generatesManifests = /\.(?:jsonnet|libsonnet|cue|dhall|pkl)$/i
+
+/** `templates` has the template files with policies or workloads. Each name is relative to the repository. */
+export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<string>): AccountVerdict {
+  if (isReviewFile(name)) return { cause: 'decisions' }
+  if (name === settingsFileName) return { cause: 'settings' }
+  if (templates.has(name)) return { cause: 'template' }
+  const [old = '', next = ''] = sides.map(({ root, textOf }) => (isText(name) ? textOf(join(root, name)) : undefined))
+  const readers = sides.flatMap((side) => readersOf(side, name))
+  const ofArgo = sides.flatMap((side) => applicationsAt(side, dirname(name)))
+  const changesArgo = basename(name).startsWith('.argocd-source') || directivesOf(old) !== directivesOf(next)
+  if (changesArgo && ofArgo.length > 0) return { cause: 'deployer-fields', namespaces: namespacesBelow(sides, ofArgo) }
+  if (sides.some((side) => isUnread(side, name))) return { cause: 'unread-source' }
+  if (sides.some((side) => filesWithObjects(side).has(name)))
+    return { cause: readers.some(({ slots }) => slots[0]?.kind === 'chart') ? 'rendered' : 'same-objects' }
+  if (readers.length > 0) return { cause: 'rendered' }
+  const isData = sides.some((side) => separateFilesOf(side).has(name)) && ![old, next].every(isManifestOrEmpty)
+  if (generatesManifests.test(name) && !isSideline(name))
+    return { cause: 'unread-file', namespaces: namespacesBelow(sides, ofArgo) }
+  return { cause: isData ? 'unread-file' : 'not-deployed' }
+}
+
+const isText = (name: string): boolean => /\.(?:ya?ml|json)$/i.test(name)
+
+/** A comment can tell Argo CD to skip its file. */
+const directivesOf = (text: string): string => (text.match(/\+argocd:[\w-]+/g) ?? []).join()
+
+function isManifestOrEmpty(text: string): boolean {
+  return /^\ufeff?(?:- +|\{)?["']?apiVersion\b/m.test(text) || !/^[^#\n]*\w/m.test(text)
+}
+
+function applicationsAt(repository: GroupedRepository, directory: string): readonly Piece[] {
+  return relatedPiecesOf(repository).filter(
+    ({ by, slots }) =>
+      by?.application !== undefined &&
+      (by.path === directory || slots.some((slot) => (relative(repository.root, slot.directory) || '.') === directory)),
+  )
+}
+
+function readersOf(repository: GroupedRepository, name: string): readonly Piece[] {
+  const path = join(repository.root, name)
+  return relatedPiecesOf(repository).filter(
+    (piece) =>
+      inputsIn(repository)(piece).has(name) ||
+      piece.slots.some(({ kind, directory }) => kind === 'chart' && isWithin(directory, path)),
+  )
+}
+
+function isUnread(repository: GroupedRepository, name: string): boolean {
+  return readersOf(repository, name).some(({ failures }) =>
+    failures.some(({ file }) => file === undefined || relative(repository.root, file) === name),
+  )
+}
+
+const inputsIn = memoize((repository: GroupedRepository) =>
+  memoize((piece: Piece) => new Set(inputsOfPiece(repository, piece).map((file) => relative(repository.root, file)))),
+)
+
+const filesWithObjects = memoize((repository: GroupedRepository): ReadonlySet<string> => {
+  const paths = relatedPiecesOf(repository).flatMap(({ objects }) => objects.map(({ origin }) => origin.file))
+  return new Set([...new Set(paths)].map((path) => relative(repository.root, path)))
+})
+
+/** A YAML file without objects can be the input of a generator, such as the list from which an ApplicationSet installs charts. */
+const separateFilesOf = memoize(
+  ({ separateFiles, root, directory }: GroupedRepository): ReadonlySet<string> =>
+    new Set(
+      separateFiles
+        .filter((file) => /\.ya?ml$/.test(file) && isWithin(directory, file))
+        .map((file) => relative(root, file)),
+    ),
+)

@@ -1,0 +1,242 @@
+/** `policy review --base` accounts for every file that differs, and passes only what it has understood. */
+import { cpSync, rmSync } from 'node:fs'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
+import { gitOpsChange } from '../support/gitops-change'
+import { copyOfCase } from '../support/review-copy'
+
+const root = 'clusters/prod/root.yaml'
+const app = 'apps/shop/app.yaml'
+const ofDb = 'policies/shop/shop.db-deployment.networkpolicy.yaml'
+const ofApi = 'policies/shop/shop.api-deployment.networkpolicy.yaml'
+const causesOf = ({ account }) => [...new Set(account.map(({ cause }) => cause))].sort()
+const replace = (old: string, next: string) => (text: string) => {
+  expect(text).toContain(old)
+  return text.replace(old, next)
+}
+const append = (more: string) => (text: string) => `${text}---\n${more}\n`
+const foreignSource = "{repoURL: 'https://git.example.com/team/x.git', targetRevision: v1, path: .}"
+const ownSource = 'targetRevision: main, path: policies/shop}'
+
+describe('a change to what a deployer takes', () => {
+  test.each([
+    ['the tag of a foreign GitRepository', 'flux', root, replace('tag: v1', 'tag: v2')],
+    [
+      'the ignored files of a GitRepository',
+      'flux',
+      root,
+      replace('{branch: main}', '{branch: main}\n  ignore: shop.db*'),
+    ],
+    ['the revision of a foreign repository', 'argo', root, replace(foreignSource, foreignSource.replace('v1', 'v2'))],
+    ['the revision of the policies', 'argo', root, replace(ownSource, ownSource.replace('main', 'v2'))],
+    ['the elements that a generator selects', 'set', root, replace("policies, live: 'yes'", "policies, live: 'no'")],
+    [
+      "Argo CD's file of overrides",
+      'argo',
+      'policies/shop/.argocd-source.yaml',
+      () => 'directory: {exclude: shop.db*}',
+    ],
+    ['a comment that makes Argo CD skip a file', 'argo', ofDb, (text) => `# +argocd:skip-file-rendering\n${text}`],
+  ])('is not understood: %s', async (_, deployer, file, change) => {
+    const { edit, review } = gitOpsChange(deployer)
+    edit(file, change)
+    const result = await review()
+    expect([result.code, result.items.map(({ code }) => code)], result.err).toEqual([3, ['change-not-understood']])
+    expect(causesOf(result)).toContain('deployer-fields')
+  })
+
+  test('follows only the sources of an Application that has several', async () => {
+    const { edit, review } = gitOpsChange('argo')
+    edit('extra/c.yaml', () => 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: x}\n')
+    edit(
+      root,
+      replace(
+        ownSource,
+        `${ownSource}\n  sources: [{repoURL: 'https://git.example.com/acme/deploy.git', path: extra}]`,
+      ),
+    )
+    expect([1, 3]).toContain((await review()).code)
+  })
+
+  test('applies no default of a variable if Flux has no variable', async () => {
+    const { edit, review } = gitOpsChange('flux')
+    edit(ofDb, replace('port: 5432', `port: '\${DB_PORT:=5432}'`))
+    expect((await review()).code).toBe(3)
+  })
+})
+
+describe('a port that moves with its rules', () => {
+  const move = ({ edit }: ReturnType<typeof gitOpsChange>): void => {
+    edit(app, (text) =>
+      text.replace('containerPort: 5432', 'containerPort: 6432').replace('targetPort: 5432', 'targetPort: 6432'),
+    )
+    for (const file of [ofApi, ofDb])
+      edit(file, replace('{port: 5432, protocol: TCP}', '{port: 5432, protocol: TCP}, {port: 6432, protocol: TCP}'))
+  }
+
+  test.each([
+    ['together', 'argo', (text: string) => text, 0],
+    ['at a tag', 'argo', replace(ownSource, ownSource.replace('main', 'v1.4.0')), 3],
+    [
+      'by a suspended Kustomization',
+      'flux',
+      replace('path: ./policies/shop', 'path: ./policies/shop\n  suspend: true'),
+      3,
+    ],
+  ])('if the rules are deployed %s', async (_, deployer, inBase, code) => {
+    const change = gitOpsChange(deployer, inBase)
+    move(change)
+    const result = await change.review()
+    expect([result.code, causesOf(result).includes('deployed-apart')], result.err).toEqual([code, code === 3])
+  })
+})
+
+describe('a harmless change', () => {
+  const role =
+    'apiVersion: rbac.authorization.k8s.io/v1\nkind: Role\nmetadata: {name: r, namespace: shop}\nrules: [{resources: [pods]}]'
+  const certificate =
+    'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata: {name: c, namespace: shop}\nspec: {dnsNames: [a.example.com]}'
+
+  test.each([
+    ['a document', 'README.md', () => 'Hello', 'not-deployed'],
+    ['a comment', ofDb, (text) => `# Hello\n${text}`, 'same-objects'],
+    ['an image', app, replace('image: x', 'image: y'), 'object'],
+    ['the interval of a Kustomization', root, replace('interval: 10m', 'interval: 1h'), 'harmless-fields'],
+    [
+      'the interval of a foreign source',
+      root,
+      (text) => text.replaceAll('interval: 1m', 'interval: 2m'),
+      'harmless-fields',
+    ],
+    ['a Role', app, append(role), 'harmless-kind'],
+    ['a custom resource without pods', app, append(certificate), 'no-pods-or-ports'],
+  ])('affects no access: %s', async (_, file, change, cause) => {
+    const { edit, review, print } = gitOpsChange('flux')
+    edit(file, change)
+    const result = await review()
+    expect([result.code, causesOf(result)], result.err).toEqual([0, [cause]])
+    const { out } = await print('-o', 'wide')
+    expect(out).toContain('The change affects no access.')
+    expect(out).toMatch(new RegExp(`Changed files[^]*${file}`))
+  })
+})
+
+test('check passes a change that blocks a declared connection on purpose, as the review does', async () => {
+  const { path, review, run } = gitOpsChange('flux')
+  const denial = '-n shop --flows ./flows.jsonl --from ./cluster.yaml --deny 57743d4f --reason retired'
+  expect(await run(`policy review ./head ${denial}`)).toMatchObject({ code: 0 })
+  expect([(await review()).code, (await run('check ./head --base ./base')).code]).toEqual([0, 0])
+  rmSync(path('head/policies/shop/portolan-decisions.txt'))
+  expect((await run('check ./head --base ./base')).code).toBe(1)
+})
+
+test('an empty PORTOLAN_BROKER counts as unset', async () => {
+  vi.stubEnv('PORTOLAN_BROKER', '')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  expect(await gitOpsChange('flux').reviewUnrecorded()).toMatchObject({ code: 0, isUnrecorded: true })
+})
+
+function changeOf(name: string) {
+  const copy = copyOfCase(name, 'test/review-files/changes')
+  const edit = (file: string, change: (text: string) => string): void => copy.write(file, change(copy.read(file)))
+  return { ...copy, edit, judge: () => copy.review('./change --base ./base') }
+}
+
+describe('a new object of an operator', () => {
+  const policy = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: db, namespace: shop}
+spec: {podSelector: {matchLabels: {cnpg.io/cluster: db}}, ingress: [{from: [{podSelector: {}}], ports: [{port: 5432}]}]}`
+
+  test('is not understood in a closed namespace', async () => {
+    const { code, items } = await changeOf('operator').judge()
+    expect([code, items.map(({ facts }) => facts[0].cause)]).toEqual([3, expect.arrayContaining(['may-create-pods'])])
+  })
+
+  test('is understood once a policy is for its pods', async () => {
+    const { edit, judge } = changeOf('operator')
+    edit('change/all.yaml', append(policy))
+    expect(causesOf(await judge())).toContain('pods-have-rules')
+  })
+
+  test('is harmless if only its size changes', async () => {
+    const { edit, judge, path } = changeOf('operator')
+    cpSync(path('change'), path('base'), { recursive: true })
+    edit('change/all.yaml', replace('instances: 2', 'instances: 3'))
+    expect(await judge()).toMatchObject({ code: 0, account: [{ outcome: 'harmless' }] })
+  })
+})
+
+test.each([
+  ['a cut in a file with an encrypted Secret', 'encrypted', 1],
+  ['a cut between replicas', 'replicas', 1],
+  ['the loss of the rule for the pods of an unread chart', 'unread-closes', 3],
+  ['a new rule for those pods', 'unread-opens', 0],
+])('%s', async (_, name, code) => {
+  expect(await changeOf(name).judge()).toMatchObject({ code })
+})
+
+test('a policy between replicas cuts nothing if no setting names them', async () => {
+  const { edit, judge } = changeOf('replicas')
+  for (const side of ['base', 'change']) edit(`${side}/all.yaml`, (text) => text.replace(/ +env:\n.*PEERS.*\n/, ''))
+  expect(await judge()).toMatchObject({ code: 0 })
+})
+
+test('a cut comes first, with its policy, its place and the fix for the port of a Service', async () => {
+  const { out } = await changeOf('encrypted').run('policy review ./change --base ./base')
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(
+    /^NOT READY .*would deny shop\/web → shop\/api:8080.*Cut off.*ingress is limited by .*shop\.yaml:\d+.*replace 80 with 8080.*Closes/,
+  )
+})
+
+describe('a route whose controller is not in the repository', () => {
+  test('is unknown, and its item says how to supply the controller', async () => {
+    const { code, items } = await changeOf('ingress').judge()
+    expect([code, items[0].evidence.join()]).toEqual([3, expect.stringMatching(/alsoDeployed.*kubectl get/)])
+  })
+
+  const withController = (sides: string[]) => {
+    const copy = changeOf('ingress')
+    for (const side of sides) {
+      copy.write(`${side}/outside.yaml`, copy.read('controller.yaml'))
+      copy.write(`${side}/.portolan.yaml`, 'alsoDeployed: [outside.yaml]\n')
+    }
+    return copy
+  }
+
+  test('passes with alsoDeployed, unless its rule misspells the namespace', async () => {
+    const { edit, judge } = withController(['base', 'change'])
+    expect(await judge()).toMatchObject({ code: 0 })
+    edit('change/all.yaml', replace('metadata.name: ingress-nginx', 'metadata.name: nginx-ingress'))
+    expect(await judge()).toMatchObject({ code: 1 })
+  })
+
+  test('is judged with the file of the base', async () => {
+    const { edit, judge } = withController(['base', 'change'])
+    for (const file of ['all.yaml', 'outside.yaml'])
+      edit(`change/${file}`, (text) => text.replaceAll(/(?<=name(?:space)?: )ingress-nginx(?=\})/g, 'edge'))
+    expect(await judge()).toMatchObject({ code: 1 })
+  })
+
+  test('is refused if the file is missing', async () => {
+    const { write, review } = changeOf('ingress')
+    write('change/.portolan.yaml', 'alsoDeployed: [absent.yaml]\n')
+    expect(await review('./change')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('alsoDeployed has absent.yaml'),
+    })
+  })
+})
+
+test('a rule that opens only DNS fails neither a review nor a change', async () => {
+  const { edit, judge, review } = changeOf('unread-opens')
+  const dns = `apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: dns, namespace: shop}
+spec: {podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: 53, protocol: UDP}, {port: 53}]}]}`
+  edit('base/all.yaml', replace('policyTypes: [Ingress]', 'policyTypes: [Ingress, Egress]'))
+  edit('change/all.yaml', (text) =>
+    append(dns)(text.replace('policyTypes: [Ingress]', 'policyTypes: [Ingress, Egress]')),
+  )
+  const { code, titles } = await judge()
+  expect([code, titles, (await review('./change')).code]).toEqual([0, [], 3])
+})
