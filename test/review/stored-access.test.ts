@@ -150,3 +150,12 @@ describe('--remove with a pattern', () => {
     expect(await evaluate('shop/deploy/api', 'shop/deploy/db:5432')).toBe(0)
   })
 })
+
+test('access for the pods of any namespace keeps its decision in the file of each', async () => {
+  const cluster = statedCluster({ ...sketch, workloads: [...sketch.workloads, 'lab/tool'] })
+  await cluster.close()
+  expect((await cluster.review('--allow', 'lab/tool -> */*:9102')).err).toBe('')
+  expect(cluster.read('policies/shop/portolan-access.txt').match(/ on 9102 .*/g)).toEqual([
+    expect.stringContaining('by=pattern'),
+  ])
+})

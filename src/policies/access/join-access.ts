@@ -1,7 +1,16 @@
 /** Relates the single peers and ports of rules to the sets in which access is stored. */
 
 import { groupBy } from '#base/group-by'
-import { type Access, type AccessEnd, type AccessSet, accessIn, blocksOf, everyone } from './access'
+import {
+  type Access,
+  type AccessEnd,
+  type AccessSet,
+  accessIn,
+  blocksOf,
+  everyone,
+  namespaceOfEnd,
+  podsIn,
+} from './access'
 import type { RuleAccess } from './access-of'
 import { distinctEnds, printAccess, printAccessSet } from './access-text'
 import { containsEnd, containsPorts } from './beyond'
@@ -35,7 +44,7 @@ export function indexServingRules(rules: readonly RuleAccess[]): (access: Access
   const candidatesOf = indexAccess(
     rules.map((rule) => ({ ...rule, ...(rule.isHandwritten && { [subjectSideOf(rule)]: everyone }), rule })),
   )
-  return (access) =>
+  const rulesFor = (access: Access): readonly RuleAccess[] =>
     candidatesOf(access)
       .map(({ rule }) => rule)
       .filter(
@@ -45,9 +54,25 @@ export function indexServingRules(rules: readonly RuleAccess[]): (access: Access
           servesEnd(rule, 'client', access.client) &&
           servesEnd(rule, 'server', access.server),
       )
+  const namespaces = [...new Set(rules.flatMap((rule) => namespaceOfEnd(rule[subjectSideOf(rule)]) ?? []))]
+  return (access) => [...new Set([access, ...partsInNamespaces(access, namespaces)].flatMap(rulesFor))]
 }
 
-function subjectSideOf({ direction }: RuleAccess): 'client' | 'server' {
+/** A policy selects the pods of only its own namespace, so this returns the part that each has of an end for several. */
+function partsInNamespaces(access: Access, namespaces: readonly string[]): readonly Access[] {
+  return (['egress', 'ingress'] as const).flatMap((direction) => {
+    const side = subjectSideOf({ direction })
+    const end = access[side]
+    if (end.kind !== 'pods' || namespaceOfEnd(end) !== undefined || (access.direction ?? direction) !== direction)
+      return []
+    return namespaces
+      .map((namespace) => podsIn(namespace, end.pods))
+      .filter((part) => containsEnd(end, part))
+      .map((part) => ({ ...access, [side]: part, direction }))
+  })
+}
+
+function subjectSideOf({ direction }: Pick<RuleAccess, 'direction'>): 'client' | 'server' {
   return direction === 'egress' ? 'client' : 'server'
 }
 
