@@ -94,16 +94,29 @@ export async function report(
   })
 }
 
-export function policyOf(namespace: string, name: string, spec: object): object {
-  return { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { namespace, name }, spec }
+export function policyOf(namespace: string, name: string, spec: object, annotations?: object): object {
+  return { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata: { namespace, name, annotations }, spec }
 }
 
-export async function createCluster(lab: Lab, numbers: readonly number[]): Promise<void> {
+/** Returns the copy of the decisions for a namespace. Each guarantee shields one namespace from all others, or two of its workloads. */
+function annotationsOf(namespace: string, guarantees: number, count: number): object | undefined {
+  const namespaces = count / workloadsOfNamespace
+  const lines = Array.from({ length: guarantees }, (_, number) => {
+    const first = (number % namespaces) * workloadsOfNamespace
+    const own = podOf(first).namespace
+    if (number < guarantees / 2) return [`deny * -> ${own}/*`, `except ${own}/* -> ${own}/* | from="* -> ${own}/*"`]
+    return own === namespace ? [`deny ${own}/app-${first + 5} -> ${own}/app-${first + 15}`] : []
+  }).flat()
+  return lines.length === 0 ? undefined : { 'portolan.dev/decisions': lines.join('\n') }
+}
+
+export async function createCluster(lab: Lab, numbers: readonly number[], guarantees = 0): Promise<void> {
   for (let first = 0; first < numbers.length; first += workloadsOfNamespace) {
     const { namespace } = podOf(first)
     await lab.addNamespace(namespace)
     const policies = `/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`
-    await lab.api('POST', policies, policyOf(namespace, 'default-deny', { podSelector: {} }))
+    const annotations = annotationsOf(namespace, guarantees, numbers.length)
+    await lab.api('POST', policies, policyOf(namespace, 'default-deny', { podSelector: {} }, annotations))
     await Promise.all(numbers.slice(first, first + workloadsOfNamespace).map((number) => createWorkload(lab, number)))
   }
 }
