@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { badArgument, Failure } from '#base/failure'
 import { shellCommand } from '#base/shell-command'
-import { isLeftOver } from '#policies/change/account'
+import { type AccountEntry, isLeftOver } from '#policies/change/account'
 import type { ChangedCluster } from '#policies/review/listed-cluster'
 import { isDirectory, isFile } from '#sources/optional-files'
 import { accountForFiles } from '#sources/policies/account/account-for-change'
@@ -122,8 +122,13 @@ function isWithinClusters(
     clusters.every(({ change }) => change === 'edited' || change === 'none') &&
     areWholeClusters(base, rivalClustersIn(base, namespace)) &&
     restOf(base) === restOf(head) &&
-    accountForFiles([base, head], files).every((entry) => !isLeftOver(entry) || entry.cause === 'unread-source')
+    !accountForFiles([base, head], files).some(mayConcernAnyCluster)
   )
+}
+
+/** The review of each cluster reports the settings, and its own sources that were not read. */
+function mayConcernAnyCluster(entry: AccountEntry): boolean {
+  return isLeftOver(entry) && entry.cause !== 'unread-source' && entry.cause !== 'settings'
 }
 
 /** Judges one cluster as its own command would. A cluster that the record does not cover cannot stop the others. */
