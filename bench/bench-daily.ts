@@ -12,6 +12,8 @@ import { runBusyCluster } from './simulation/busy.mjs'
 
 const closingDay = 8
 const namespaces = ['auth', 'ci', 'data', 'ingress', 'monitoring', 'payments', 'shop']
+/** No wanted call breaks these. They come with the default deny, so the broker searches for their breaches from the first apply. */
+const guarantees = ['ci/*→payments/*', 'ci/*→data/*', 'ingress/*→data/*', 'data/*→shop/*']
 const dailyJob = 'policies -A --fail-on unused --fail-on unapplied -o json'
 
 export type Say = (sentence: string) => void
@@ -61,6 +63,9 @@ async function close(cluster, denied: Set<string>, say: Say): Promise<void> {
   const items = failingItems(await cluster.review(`${start} --allow usual`))
   say(`${items.length} decisions after --allow usual:\n${items.map(describeItem).join('\n')}`)
   const review = await cluster.review([start, ...items.map(({ id }) => `--allow ${id}`)].join(' '))
+  const guarded = await cluster.review([start, ...guarantees.map((pattern) => `--deny ${pattern}`)].join(' '))
+  if (guarded.exit !== 0)
+    say(`the guarantees do not hold: ${guarded.errors}${failingItems(guarded).map(describeItem).join('\n')}`)
   if (review.exit !== 0) say(`not ready: ${review.errors}${failingItems(review).map(describeItem).join('\n')}`)
   enforce(cluster, applyFiles(cluster), denied)
 }
@@ -74,7 +79,8 @@ export function applyFiles(cluster) {
   for (const { metadata, spec } of policies) {
     const key = `NetworkPolicy/${metadata.namespace}/${metadata.name}`
     keys.add(key)
-    if (!isDeepStrictEqual(cluster.objects.get(key)?.spec, spec))
+    const applied = cluster.objects.get(key)
+    if (!isDeepStrictEqual([applied?.spec, applied?.metadata.annotations], [spec, metadata.annotations]))
       cluster.put('NetworkPolicy', metadata.namespace, metadata.name, { spec }, metadata)
   }
   for (const [key, { kind, metadata }] of cluster.objects)
@@ -87,8 +93,8 @@ function collectNotices(cluster, noticed: Set<string>): void {
   const report = cluster.report.bind(cluster)
   cluster.report = async (isFull?: boolean) => {
     await report(isFull)
-    const { blocked, notEnforced } = await cluster.request('/api/v1/applied-review')
-    for (const { title } of [...blocked, ...notEnforced]) noticed.add(title)
+    const { blocked, notEnforced, breaches = [] } = await cluster.request('/api/v1/applied-review')
+    for (const { title } of [...blocked, ...notEnforced, ...breaches]) noticed.add(title)
     for (const { message } of (await cluster.request('/api/v1/policy-events', {})).items) noticed.add(message)
   }
 }
