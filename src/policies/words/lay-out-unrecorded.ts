@@ -8,9 +8,9 @@ import { isUnmatchedNote } from '#policies/review/unmatched-notes'
 import { layOutDenials } from './denial-words'
 import { wordUnenforced } from './headline'
 import type { AnyItem } from './item-words'
-import { layOutItems } from './lay-out-items'
+import { layOutItems, type PlacedItem } from './lay-out-items'
 import { layOutExposure, layOutFindings, listedItems, type ReviewLayout } from './lay-out-review'
-import { type Block, field, gap } from './layout'
+import { type Block, countLines, field, gap } from './layout'
 import { layOutPatternSummary } from './pattern-words'
 import { counted, firstLines } from './phrases'
 import { verdictBlock, wordAccepted, wordFinding, wordWideAccess, wordWritten } from './summary-words'
@@ -43,7 +43,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ]),
     ...field('Wrote', wordWritten(layout.written)),
     ...field('Deleted', layout.deleted),
-    ...layOutItems(placed, layout),
+    ...(layout.isBrief ? layOutFirstItems(placed, layout) : layOutItems(placed, layout)),
     gap,
     layOutExposure(review),
     gap,
@@ -60,16 +60,36 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   ]
 }
 
+const maxItemLines = 20
+const maxTitles = 4
+
+/** Lays out as many items as fit on a screen beside the summary, and names the next ones. */
+function layOutFirstItems(placed: readonly PlacedItem[], layout: ReviewLayout): readonly Block[] {
+  const fits = (count: number): boolean => countLines(layOutItems(placed.slice(0, count), layout)) <= maxItemLines
+  let count = 1
+  while (count < placed.length && fits(count + 1)) count++
+  const rest = placed.slice(count).map(({ item }) => item.title)
+  const shown = layOutItems(placed.slice(0, count), layout)
+  if (rest.length === 0) return shown
+  return [
+    ...shown,
+    { kind: 'heading', text: counted(rest.length, 'more item'), hint: '-o wide lists every item with its flags' },
+    { kind: 'rows', rows: firstLines(rest, maxTitles).map((text) => ({ text })) },
+  ]
+}
+
 function wordProblems(items: readonly AnyItem[]): readonly string[] {
   const withCode = (code: AnyItem['code']): readonly AnyItem[] => items.filter((item) => item.code === code)
   const violated = withCode('guarantee-violated').length
   const cut =
     withCode('connection-denied').flatMap(({ connections }) => connections).length + withCode('pattern-denied').length
+  const [firstCut, secondCut] = withCode('connection-denied')
+  const example = firstCut === undefined ? '' : `${secondCut === undefined ? ':' : ', such as'} ${firstCut.title}`
   const admitted = withCode('connection-admitted').flatMap(({ connections }) => connections).length
   const open = withCode('rule-open').filter(({ kind }) => kind === 'open').length
   return [
     violated > 0 && `${counted(violated, 'guarantee is', 'guarantees are')} violated.`,
-    cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied.`,
+    cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied${example}.`,
     admitted > 0 && `The rules admit ${counted(admitted, 'connection')} that you blocked.`,
     open > 0 && `${counted(open, 'rule is', 'rules are')} open.`,
   ].filter((text) => text !== false)

@@ -11,6 +11,7 @@ import { openRepository } from './open-repository'
 import { describePlacement, findNamespace, placeObjects } from './place-objects'
 import { readAlsoDeployed } from './read-also-deployed'
 import { valueAtPath } from './targets'
+import { settingsFileName } from './settings'
 import { gapsOfTemplateFiles, notesOfTemplateFiles, readTemplateFiles } from './template-files'
 import { gapsOfUnrendered } from './unrendered-gaps'
 
@@ -49,7 +50,10 @@ export async function readAsSingleUnit(directory: string, options: ReadOptions):
   const [first] = skipped
   if (first !== undefined) {
     const message = `${pluralize(skipped.length, 'unit')} cannot be read (${namesOf(skipped)}); ${first.name}: ${first.reason}`
-    const hint = skipped.some(({ hosts }) => hosts !== undefined) && { hint: 'add --download' }
+    const hosts = [...new Set(skipped.flatMap((unit) => unit.hosts ?? []))].sort()
+    const allowing =
+      hosts.length === 0 ? '' : `, which in CI needs allowedHosts: [${hosts.join(', ')}] in ${settingsFileName}`
+    const hint = skipped.some((unit) => unit.hosts !== undefined) && { hint: `add --download${allowing}` }
     findings.push(sourceFinding('source.unit-skipped', { message, ...hint }))
   }
   const placed = placeObjects(objects, namespace)
