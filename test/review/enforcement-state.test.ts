@@ -19,10 +19,12 @@ test('a healthy cluster that 0.10.0 closed passes the daily job', async () => {
 describe.each([
   ['flannel', 'add a policy agent'],
   ['aws-off', 'enableNetworkPolicy'],
+  ['cilium-audit', 'policy-audit-mode'],
+  ['cilium-never', 'enable-policy'],
 ])('with %s, which enforces nothing', (plugin, fix) => {
   test('the daily job fails, and its first line says how to turn enforcement on', async () => {
     const { code, out } = await closedCluster(plugin).print(...daily)
-    expect([code, out.split('\n')[0]]).toEqual([1, expect.stringContaining(fix)])
+    expect([code, out.split('\n\n')[0]]).toEqual([1, expect.stringContaining(fix)])
     expect(out).not.toMatch(/(?:is|are) closed|holds/)
   })
 

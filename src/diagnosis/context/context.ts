@@ -65,6 +65,8 @@ export type Context = {
   readonly gaps: readonly Gap[]
   /** Set by `contextWithMesh`. */
   readonly evaluatesMesh?: true
+  /** Set by `withEnforcementAssumed`. */
+  readonly assumesEnforcement?: true
   /** Dumps that count only for their routes, in a context that leaves their rules out. */
   readonly routeDumps?: readonly NodeDump[]
 }

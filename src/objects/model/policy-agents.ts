@@ -53,8 +53,8 @@ export type PolicyAgentRow = {
   readonly conditions?: readonly KindCondition[]
   /** The agent does not enforce if this flag is false. */
   readonly flag?: { readonly name: string; readonly byDefault: 'true' | 'false' }
-  /** The agent does not enforce if its ConfigMap has this value. */
-  readonly offSetting?: { readonly configMap: string; readonly key: string; readonly value: string }
+  /** The agent does not enforce if its ConfigMap has one of these values. */
+  readonly offSettings?: { readonly configMap: string; readonly values: Readonly<Record<string, string>> }
   /** The agent does not enforce if its image tag is a date (`vYYYYMMDD`) before this one. */
   readonly since?: string
   /** The agent rejects a denied connection, where the others drop it. */
@@ -101,7 +101,7 @@ export const policyAgents: readonly PolicyAgentRow[] = [
         isOnByDefault: false,
       },
     ],
-    offSetting: { configMap: 'cilium-config', key: 'enable-policy', value: 'never' },
+    offSettings: { configMap: 'cilium-config', values: { 'enable-policy': 'never', 'policy-audit-mode': 'true' } },
   },
   {
     title: 'Calico',
@@ -171,7 +171,7 @@ export const policyAgents: readonly PolicyAgentRow[] = [
     agent: 'aws-policy-agent',
     flag: { name: 'enable-network-policy', byDefault: 'false' },
     // The controller writes the PolicyEndpoints, from which the agent takes its rules.
-    offSetting: { configMap: 'amazon-vpc-cni', key: 'enable-network-policy-controller', value: 'false' },
+    offSettings: { configMap: 'amazon-vpc-cni', values: { 'enable-network-policy-controller': 'false' } },
     newPod: 'allowed',
     deviations: {
       seesClusterIps: 'pkg/resolvers/endpoints.go of amazon-network-policy-controller-k8s',

@@ -5,7 +5,7 @@ import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import type { Context } from '#diagnosis/context/context'
 import { createContext, withPolicyEngineOf } from '#diagnosis/context/context'
-import { withoutIgnoredGuardrails } from '#diagnosis/context/platform/enforcement'
+import { withEnforcementAssumed, withoutIgnoredGuardrails } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
@@ -117,7 +117,7 @@ function compile(
         judged,
         deployed,
       })
-  const merged = createContext({ cluster: withoutTrials(cluster) }, evidence.context.options)
+  const merged = withEnforcementAssumed(createContext({ cluster: withoutTrials(cluster) }, evidence.context.options))
   const isShownByFlows = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
   const context = {
     ...(isShownByFlows ? withCilium(merged) : merged),
@@ -130,7 +130,7 @@ function compile(
     rejectErrors(own, rootOf(input))
   }
   // Only the files may show the network plugin, so the needs cannot be built before their first version is read.
-  const applied = withPolicyEngineOf(evidence.context, context)
+  const applied = withEnforcementAssumed(withPolicyEngineOf(evidence.context, context))
   const hasWrittenRule = findWrittenRules(workspace)
   const clusterNeeds = earlier?.clusterNeeds ?? buildNeeds(applied, evidence, hasWrittenRule)
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }

@@ -3,7 +3,7 @@
 import type { Finding } from '#base/finding'
 import type { Ip } from '#base/ip'
 import { hostPrefix, printPrefix } from '#base/prefix'
-import type { CiliumOptions } from '#network/cilium/policy/options'
+import { type CiliumOptions, enforcingOptionsOf } from '#network/cilium/policy/options'
 import { proxySettingsOf } from '#network/kube-proxy/node/node-iptables'
 import type { ProxyMode, ProxySettings } from '#network/services/plan/proxy-settings'
 import type { Verdict } from '#objects/model/trace'
@@ -45,9 +45,11 @@ export function unknownPodCidr({ kind }: Verdict): string {
   return `kube-proxy has no pod CIDR, because the input shows none. With --cluster-cidr the verdict is ${kind}`
 }
 
-export function ciliumOptions({ environment, options: { enforcement, dnsCache } }: Context): CiliumOptions {
+export function ciliumOptions({ cluster, environment, options, assumesEnforcement }: Context): CiliumOptions {
+  const { enforcement, dnsCache } = options
   return {
     version: environment.ciliumVersion.value,
+    ...(assumesEnforcement && enforcingOptionsOf(cluster)),
     ...(enforcement !== undefined && { enforcement }),
     ...(dnsCache !== undefined && { dnsCache }),
   }

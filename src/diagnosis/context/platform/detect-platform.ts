@@ -179,7 +179,7 @@ function managedEnforcement(cluster: Cluster, distribution: DistributionRow | un
 
 function whyOff(
   cluster: Cluster,
-  { flag, offSetting, since, title }: PolicyAgentRow,
+  { flag, offSettings, since, title }: PolicyAgentRow,
   agent: NetworkAgent,
 ): string | undefined {
   // An archive has no arguments, so it cannot show that the default applies.
@@ -187,10 +187,10 @@ function whyOff(
     return `${title} runs with --${flag.name}=false`
   const date = /:v(\d{8})-/.exec(agent.image)?.[1]
   if (since !== undefined && date !== undefined && date < since) return `${title} v${date} has no policy support`
-  if (offSetting === undefined) return undefined
-  const { configMap, key, value } = offSetting
-  const config = cluster.configMaps.get(`${agent.meta.namespace}/${configMap}`)
-  return config?.data[key] === value ? `${printRef(refOf(config.meta))} has ${key}: ${value}` : undefined
+  if (offSettings === undefined) return undefined
+  const config = cluster.configMaps.get(`${agent.meta.namespace}/${offSettings.configMap}`)
+  const found = Object.entries(offSettings.values).find(([key, value]) => config?.data[key]?.toLowerCase() === value)
+  return config && found && `${printRef(refOf(config.meta))} has ${found.join(': ')}`
 }
 
 /** A host-network pod with such a name can be a policy agent that the table lacks. */

@@ -51,6 +51,15 @@ const omitIgnoredGuardrails = memoize((cluster: Cluster): Cluster => {
   return effective
 })
 
+/**
+ * Returns a context whose engine decides as it will once enforcement is turned on.
+ * The settings stay in its cluster, so nothing is called enforced.
+ */
+export const withEnforcementAssumed = memoizeDerivedContext(
+  (context): Context =>
+    platformOf(context.cluster).enforcement.kind === 'none' ? { ...context, assumesEnforcement: true } : context,
+)
+
 function hasChosenEngine({ options }: Pick<Context, 'options'>): boolean {
   return options.semantics !== undefined || options.enforcement !== undefined
 }

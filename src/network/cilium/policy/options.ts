@@ -52,6 +52,11 @@ export type CiliumSettings = {
 
 export type CiliumOptions = Partial<CiliumSettings>
 
+/** Returns the options that override the settings with which this cluster enforces nothing. */
+export function enforcingOptionsOf(cluster: Cluster): CiliumOptions {
+  return { isAudit: false, ...(configured(cluster).enforcement === 'never' && { enforcement: 'default' }) }
+}
+
 export function ciliumSettingsOf(cluster: Cluster, options: CiliumOptions = {}): CiliumSettings {
   return { ...defaults(cluster), ...configured(cluster), ...options }
 }
