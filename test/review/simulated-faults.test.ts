@@ -418,3 +418,23 @@ test('the --since of the hint makes a namespace READY whose flows are all old', 
   await finishReview(shop, 'items')
   expect([shop.review.status, shop.since]).toEqual(['ready', expect.any(String)])
 })
+
+test('a wide rule that two workloads share goes only by a choice that names the other one', async () => {
+  const stats: Host = { id: 'stats', kind: 'outside', addresses: ['151.101.1.5'], name: 'stats.example.com' }
+  const egress = [{ to: [{ ipBlock: { cidr: '0.0.0.0/0' } }], ports: [{ port: 443 }] }]
+  const denyAll = defaultDenyOf('shop')
+  const shared = { ...denyAll, metadata: { namespace: 'shop', name: 'shared' }, spec: { ...denyAll.spec, egress } }
+  const shop = await reviewed({
+    hosts: [...hosts, stats],
+    calls: [call('shop/web', 'stats', 443), { ...call('shop/db', 'stats', 443), days: [8] }],
+    policies: [denyAll, shared],
+  })
+  const [wanted, unwanted] = ['shop/web → stats.example.com:443', 'shop/db → stats.example.com:443']
+  const denial = choiceOf(shop, unwanted, 'deny')
+  expect(denial).toMatchObject({ effect: { kind: 'mark-unwanted' } })
+  expect(await shop.decide(...denial.args)).toBeUndefined()
+  const removal = choiceOf(shop, unwanted, 'remove')
+  expect(removal).toMatchObject({ isSuggested: false, warnings: [expect.stringContaining(wanted)] })
+  expect(await shop.decide(...removal.args)).toBeUndefined()
+  expect(choiceOf(shop, wanted, 'allow')).toBeDefined()
+})

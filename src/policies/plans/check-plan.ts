@@ -11,7 +11,9 @@ import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import type { Item, RulePart } from '#policies/items/item'
 import { selectedWith } from '#policies/items/rule-ends'
+import { keyOfPart } from '#policies/items/rule-parts'
 import { sideEffectsOf } from '#policies/items/side-effects'
+import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { accessWithdrawnBy } from '#policies/items/withdrawn-access'
 import { statedCallOf } from '#policies/needs/group-calls'
 import { type End, type GroupCall, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
@@ -139,6 +141,13 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
           ownersOf(own).some((owner) => ownersOf(need).includes(owner)),
       ),
     )
+  // The choice that enforces a denial names all that its wide rules admit, also for other workloads.
+  const announced = new Set(
+    undone.flatMap(({ situation, parts }) => (situation.kind === 'connection-admitted' ? parts.map(keyOfPart) : [])),
+  )
+  const losesAnnouncedRule = (need: Need): boolean =>
+    announced.size > 0 &&
+    wideRulesAdmitting(before, need).some(({ parts }) => parts.some((part) => announced.has(keyOfPart(part))))
   const gainsGroupRule = sharesRuleWith(allowing, (call) => call)
   // A removed rule can have a range with other ports.
   const losesGroupRule = sharesRuleWith(removed, ({ endsKey }) => endsKey)
@@ -166,6 +175,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         closed.has(key) ||
         losesGroupRule(need) ||
         losesWideRule(need) ||
+        losesAnnouncedRule(need) ||
         isDecided(before, need) ||
         need.follows !== undefined
       return isSpared

@@ -27,7 +27,6 @@ import {
   needTitle,
   type Side,
   sides,
-  subjectOf,
 } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
@@ -113,17 +112,14 @@ function rulesThatGoWhole(assessed: Assessed, need: Need): readonly WideRule[] {
   return isEntrance ? wide : []
 }
 
-/** Returns the risk that names the workload's other connections which only these wide rules admit. */
+/** Returns the risk that names the other connections which only these wide rules admit. */
 function risksOfDeleting(view: Assessed, denied: Need, wide: readonly WideRule[]): readonly Risk[] {
   const direction = denied.target.owner === undefined ? 'egress' : 'ingress'
   const dependsOnThem = (need: Need): boolean => {
     const matched = rulesToClose(view, need, [direction]).flatMap((rules) => rules.matched)
     return matched.length > 0 && matched.every(({ rule }) => wide.some((one) => one.rule === rule))
   }
-  const connections = view.needs
-    .filter((need) => subjectOf(need, direction).key === subjectOf(denied, direction).key)
-    .filter((need) => isCurrent(need) && !isDeniedByUser(view, need))
-    .filter(dependsOnThem)
+  const connections = view.needs.filter((need) => isCurrent(need) && !isDeniedByUser(view, need) && dependsOnThem(need))
   return cutting(connections)
 }
 

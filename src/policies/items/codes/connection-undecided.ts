@@ -21,6 +21,7 @@ import {
   type Need,
   namespacesOf,
   needTitle,
+  ownersOf,
 } from '#policies/needs/need'
 import { opensNamespace } from '#policies/patterns/pattern'
 import { acceptance, blocking, type Choice, choice } from '../choices'
@@ -52,10 +53,10 @@ export function undecidedItems(view: Assessed): readonly Item<ConnectionUndecide
       waitOf(view, need) ||
       waitIdOfRange(view, need)
     if (!isListedHere || isDecided || view.verdictOf(need).kind !== 'allowed') return []
-    if (wasUsual) return bulkItem(namespace, need)
+    if (wasUsual) return bulkItem(view, need)
     const admitting = wideRulesAdmitting(view, need)
     return wasListed || isOnlyShared || admitting.some(({ breadth }) => breadth === 'crowd')
-      ? undecidedItem(namespace, need, admitting, wasListed)
+      ? undecidedItem(view, need, admitting, wasListed)
       : []
   })
 }
@@ -106,9 +107,9 @@ function wasTakenAsUsual(view: Assessed, need: Need): boolean {
   return (code === 'new' || code === 'rare') && firstDays.get(idOfNeed(need)) === printDay(use.firstSeen)
 }
 
-function bulkItem(namespace: string, need: Need): Item<ConnectionUndecided> {
+function bulkItem(view: Assessed, need: Need): Item<ConnectionUndecided> {
   return {
-    ...undecidedItem(namespace, need, [], false),
+    ...undecidedItem(view, need, [], false),
     section: 'suspicious',
     situation: { kind: 'connection-undecided', wasListed: false, wasTakenInBulk: true },
     choices: [acceptance, blocking(1, false)],
@@ -116,12 +117,12 @@ function bulkItem(namespace: string, need: Need): Item<ConnectionUndecided> {
 }
 
 function undecidedItem(
-  namespace: string,
+  view: Assessed,
   need: Need,
   admitting: readonly WideRule[],
   wasListed: boolean,
 ): Item<ConnectionUndecided> {
-  const { denial, parts } = denialOf(need, admitting)
+  const { denial, parts } = denialOf(view, need, admitting)
   return {
     id: idOfNeed(need),
     kind: wasListed ? 'open' : 'fragile',
@@ -135,7 +136,7 @@ function undecidedItem(
     // Removing the parts undoes a wide rule, on which other connections of the client can depend.
     widening: parts.length === 0 ? undefined : theInternet,
     isDecidedByNeed: true,
-    accepts: [{ namespace, id: idOfWideAcceptance(need), subject: needTitle(need) }],
+    accepts: [{ namespace: view.namespace, id: idOfWideAcceptance(need), subject: needTitle(need) }],
   }
 }
 
@@ -144,14 +145,31 @@ function undecidedItem(
  * A range can leave out one address. It cannot leave out a name, whose address can change.
  */
 function denialOf(
+  view: Assessed,
   need: Need,
   admitting: readonly WideRule[],
 ): { readonly denial: Choice; readonly parts: readonly RulePart[] } {
-  if (admitting.length === 0) return { denial: choice('deny', { kind: 'mark-unwanted' }), parts: [] }
+  const marking = { denial: choice('deny', { kind: 'mark-unwanted' }), parts: [] }
+  if (admitting.length === 0) return marking
   const isAddress = [need.source, need.target].some(({ key }) => parseIp(key) !== undefined)
   if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any')) return { denial: blocking(1, false), parts: [] }
+  if (servesOtherWorkloads(view, need, admitting)) return marking
   return {
     denial: choice('deny', { kind: 'block-by-removing-rule' }),
     parts: distinct(admitting.flatMap(({ parts }) => parts)),
   }
+}
+
+/** True if a connection of another workload depends on these rules. The members of a stated group lose a rule together. */
+function servesOtherWorkloads(view: Assessed, need: Need, admitting: readonly WideRule[]): boolean {
+  const owners = ownersOf(need)
+  const groupEnds = statedCallOf(need)?.endsKey
+  return view.needs.some(
+    (other) =>
+      other.port === need.port &&
+      !ownersOf(other).some((owner) => owners.includes(owner)) &&
+      (groupEnds === undefined || other.groupCall?.endsKey !== groupEnds) &&
+      !isDeniedByUser(view, other) &&
+      wideRulesAdmitting(view, other).some((rule) => admitting.includes(rule)),
+  )
 }
