@@ -59,7 +59,7 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
   const isForbidden = memoize(
     (call: GroupCall) =>
       call.needs.some((need) => isDeniedByUser(sources, need) && !isInRange(need)) ||
-      admitsDenial(sources, call) ||
+      admitsDenial(sources, call, sources.decisions.denials) ||
       isForbiddenToGroup(sources, call),
   )
   const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
@@ -119,8 +119,12 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
   return judgeNeed(judging, need, uses)
 }
 
-/** True if the group's rule would admit a stored denial, whether or not the record still has its flows. */
-function admitsDenial(sources: GroupRuleSources, { needs: [need], groups }: GroupCall): boolean {
+/** True if the group's rule would admit one of these denials, whether or not the record still has its flows. */
+export function admitsDenial(
+  sources: Deciding,
+  { needs: [need], groups }: GroupCall,
+  denials: readonly Denial[],
+): boolean {
   if (need === undefined || isInRange(need)) return false
   const isAt = (denial: Denial, side: Side): boolean => {
     const group = groups[side]
@@ -130,7 +134,7 @@ function admitsDenial(sources: GroupRuleSources, { needs: [need], groups }: Grou
       ownersAt(sources, denial, side).some((owner) => isMember(group, owner))
     )
   }
-  return sources.decisions.denials.some(
+  return denials.some(
     (denial) =>
       denial.port === need.port && denial.protocol === need.protocol && sides.every((side) => isAt(denial, side)),
   )

@@ -22,28 +22,43 @@ import { activityOf } from './owner-activity'
 /** Sets `groupCall` on each need that has a member at either end. */
 export function markGroupCalls(clusterNeeds: ClusterNeeds, inventory: PodInventory): void {
   if (!inventory.groups?.length) return
-  const groupsOf = (need: Need): GroupEnds =>
-    Object.fromEntries(
-      sides.flatMap((side) => {
-        const group = groupOf(inventory, need[side].owner)
-        return group === undefined ? [] : [[side, group]]
-      }),
-    )
-  const endsKeyOf = (need: Need): string =>
-    JSON.stringify(sides.map((side) => keyOfEnd(need, side, groupsOf(need)[side])))
   const ofMembers = [...clusterNeeds.all.values()].filter(
-    (need) => need.unevaluated === undefined && Object.keys(groupsOf(need)).length > 0,
+    (need) => need.unevaluated === undefined && Object.keys(groupsOf(inventory, need)).length > 0,
   )
   const membersOfGroup = memoize((group: PodGroup) => membersOfSet(inventory, group))
-  for (const [endsKey, between] of groupBy(ofMembers, endsKeyOf))
+  for (const [endsKey, between] of groupBy(ofMembers, (need) => endsKeyOf(inventory, need)))
     for (const needs of groupBy(between, portsOfCall).values()) {
-      const groups = groupsOf(needs[0])
+      const groups = groupsOf(inventory, needs[0])
       const isCommon = sides.every(
         (side) => !groups[side] || isOfMost(clusterNeeds, needs, side, membersOfGroup(groups[side])),
       )
       const call = { endsKey, groups, needs, isCommon }
       for (const need of needs) need.groupCall = call
     }
+}
+
+/** Returns a need that has left the record, as part of the call that other members of its group still have. */
+export function withGroupCall(clusterNeeds: ClusterNeeds, inventory: PodInventory, need: Need): Need {
+  if (Object.keys(groupsOf(inventory, need)).length === 0) return need
+  const [endsKey, ports] = [endsKeyOf(inventory, need), portsOfCall(need)]
+  const call = [...clusterNeeds.all.values()].find(
+    (other) => other.groupCall?.endsKey === endsKey && portsOfCall(other) === ports,
+  )?.groupCall
+  return call === undefined ? need : { ...need, groupCall: call }
+}
+
+function groupsOf(inventory: PodInventory, need: Need): GroupEnds {
+  return Object.fromEntries(
+    sides.flatMap((side) => {
+      const group = groupOf(inventory, need[side].owner)
+      return group === undefined ? [] : [[side, group]]
+    }),
+  )
+}
+
+function endsKeyOf(inventory: PodInventory, need: Need): string {
+  const groups = groupsOf(inventory, need)
+  return JSON.stringify(sides.map((side) => keyOfEnd(need, side, groups[side])))
 }
 
 function keyOfEnd(need: Need, side: Side, group: PodGroup | undefined): string {

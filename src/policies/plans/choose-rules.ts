@@ -5,6 +5,7 @@ import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
 import type { AccessLine } from '#policies/access/access-line'
+import { admitsDenial } from '#policies/assessment/group-rules'
 import {
   type Assessed,
   type EditScope,
@@ -14,7 +15,6 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { idOfNeed } from '#policies/decisions/ids'
-import { hasEndAt } from '#policies/decisions/stored-ends'
 import { linesOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
@@ -30,7 +30,6 @@ import {
   type Need,
   needTitle,
   rulesOfUse,
-  sides,
   workloadEnd,
 } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
@@ -112,14 +111,7 @@ export function chooseRules(
 /** True if the same command denies the call to another member, whom a rule for the group would admit. */
 function isDeniedToMember({ groupCall, group }: Need, { denied, deciding }: RunDecisions): boolean {
   if (groupCall === undefined || group?.widening?.ports !== undefined) return false
-  return denied.some((one) =>
-    groupCall.needs.some(
-      (need) =>
-        one.port === need.port &&
-        one.protocol === need.protocol &&
-        sides.every((side) => hasEndAt(deciding, one, side, need[side])),
-    ),
-  )
+  return admitsDenial(deciding, groupCall, denied)
 }
 
 function peerOfSet({ namespace, labels }: LabeledPods): RulePeer {

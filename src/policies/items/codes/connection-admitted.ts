@@ -15,7 +15,7 @@ import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisi
 import { namespaceAt, ownersAt, successorsAt } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
-import { statedCallOf } from '#policies/needs/group-calls'
+import { statedCallOf, withGroupCall } from '#policies/needs/group-calls'
 import { isGone } from '#policies/needs/lifetime'
 import {
   addNeed,
@@ -175,7 +175,10 @@ export function needsOfDenial(assessed: Assessed, denial: Denial): readonly Need
         lastSeen: 0,
       })
     }
-  return [...needs.values()].filter(({ key }) => !assessed.clusterNeeds.all.has(key))
+  const { clusterNeeds, inventory } = assessed
+  return [...needs.values()]
+    .filter(({ key }) => !clusterNeeds.all.has(key))
+    .map((need) => withGroupCall(clusterNeeds, inventory, need))
 }
 
 function declaredEndsAt(assessed: Assessed, denial: Denial, side: Side): readonly DeclaredEnd[] {
