@@ -39,16 +39,17 @@ test('an Argo Rollout is a workload', async () => {
   expect((await run('policy', 'reach', 'shop/web -> internet', '--from', './new')).out).toMatch(/^ALLOWED/)
 })
 
-test.each(['policy list --from ./new', 'review ./new', 'review ./new --base ./old'])(
-  'a policy in an OpenShift Template makes %s unknown',
-  async (command) => {
-    const run = versions(
-      { 'web.yaml': web, 'portolan-decisions.txt': 'deny shop/web -> internet\n' },
-      { 'template.yaml': template },
-    )
-    expect(await run(...command.split(' '))).toMatchObject({ code: 3, out: expect.stringContaining('OpenShift') })
-  },
-)
+test.each([
+  ['policy list --from ./new', 'OpenShift'],
+  ['review ./new', 'OpenShift'],
+  ['review ./new --base ./old', 'Template all changes, and was not read'],
+])('a policy in an OpenShift Template makes %s unknown', async (command, cause) => {
+  const run = versions(
+    { 'web.yaml': web, 'portolan-decisions.txt': 'deny shop/web -> internet\n' },
+    { 'template.yaml': template },
+  )
+  expect(await run(...command.split(' '))).toMatchObject({ code: 3, out: expect.stringContaining(cause) })
+})
 
 test.each([
   ['review', './new'],

@@ -98,7 +98,8 @@ async function reviewChange() {
   const words = ['policy', 'review', head, '--base', base, '--flows', flows, '--from', objects, '-o', 'json']
   const { out, err, code } = await runWords(words)
   expect(code, err).not.toBe(2)
-  return JSON.parse(out)
+  // The account lists each file that is written differently, also if it means the same.
+  return { ...JSON.parse(out), account: undefined }
 }
 
 test(`a change of one file has the result of a full comparison (seed ${seed})`, async () => {

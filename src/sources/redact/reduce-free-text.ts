@@ -48,6 +48,8 @@ const annotations = new Set([
   'kubectl.kubernetes.io/default-container',
   'kubectl.kubernetes.io/restartedAt',
   'kubernetes.io/ingress.class',
+  'kustomize.toolkit.fluxcd.io/reconcile',
+  'kustomize.toolkit.fluxcd.io/ssa',
   'linkerd.io/proxy-version',
   'meta.helm.sh/release-name',
   'prometheus.io/scrape',
