@@ -4,11 +4,10 @@ import { memoize } from '#base/memoize'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { containsEnd } from '#policies/access/beyond'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import type { Denial } from '#policies/decisions/decisions'
 import { idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import type { Stating } from '#policies/decisions/stated-patterns'
-import { type Deciding, hasEndAt, ownersAt, storedEndsOf } from '#policies/decisions/stored-ends'
+import { type Deciding, hasEndAt, ownersAt, type StoredConnection, storedEndsOf } from '#policies/decisions/stored-ends'
 import { waitOf } from '#policies/decisions/waits'
 import { trafficOfMember } from '#policies/needs/group-calls'
 import {
@@ -123,10 +122,10 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
 export function admitsDenial(
   sources: Deciding,
   { needs: [need], groups }: GroupCall,
-  denials: readonly Denial[],
+  denials: readonly StoredConnection[],
 ): boolean {
   if (need === undefined || isInRange(need)) return false
-  const isAt = (denial: Denial, side: Side): boolean => {
+  const isAt = (denial: StoredConnection, side: Side): boolean => {
     const group = groups[side]
     if (group === undefined) return hasEndAt(sources, denial, side, need[side])
     return (

@@ -87,6 +87,10 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
   )
   if (need.lastSeen < view.since || (statedCallOf(need) === undefined && !isInOpenNamespace)) return false
   if (!hasWorked(need) || !isUnexplained(view, need, trafficOfMember(need))) return false
+  // A person can have allowed it before its rule was shared.
+  const ownId = idOfNeed(need)
+  if (view.decisions.access.lines.some(({ verb, id, by }) => verb === 'allow' && id === ownId && by === 'id'))
+    return false
   if (isInOpenNamespace) return true
   // A new member only does what the user has allowed its group.
   return (
