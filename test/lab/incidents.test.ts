@@ -189,6 +189,8 @@ describeLab('incidents in real containers, with only a kubeconfig', () => {
   const expectProbe = (words: readonly string[], pattern: RegExp) =>
     expect.poll(() => probe(...words), patience).toMatch(pattern)
 
+  const addressOf = (pod: string) => lab.kubectl(['-n', 'hops', 'get', 'pod', pod, '-o=jsonpath={.status.podIP}'])
+
   async function breakHops(...hops: readonly string[]): Promise<void> {
     onTestFinished(async () => void (await lab.hub.run([`${lab.bin}/lab-repair`])))
     for (const hop of hops) await lab.hub.run([`${lab.bin}/lab-break`, ...hop.split(' ')])
@@ -222,7 +224,7 @@ describeLab('incidents in real containers, with only a kubeconfig', () => {
   })
 
   test('a broken hop fails only the clients that cross it', async () => {
-    const ip = await lab.kubectl(['-n', 'hops', 'get', 'pod', 'far-0', '-o=jsonpath={.status.podIP}'])
+    const ip = await addressOf('far-0')
     await breakHops('api-server', 'node-port 30500', 'outside')
     await Promise.all([
       expectProbe(['http://192.168.77.50:30500/'], /^1 FAIL .* lost before or on the node.* but pod hops\/\S+ can /),
@@ -236,5 +238,20 @@ describeLab('incidents in real containers, with only a kubeconfig', () => {
       ),
       expectProbe(['hops/far'], /^0 OK/),
     ])
+  })
+
+  test('a probe says whether a denied connection got through, was blocked, or proves nothing', async () => {
+    const ingress = [{ from: [{ podSelector: { matchLabels: { app: 'own-dns' } } }] }]
+    const spec = { podSelector: { matchLabels: { app: 'far' } }, ingress }
+    const metadata = { namespace: 'hops', name: 'far' }
+    await lab.apply(JSON.stringify({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }))
+    onTestFinished(async () => void (await lab.kubectl(['-n', 'hops', 'delete', 'networkpolicy', 'far'])))
+    const denied = ['hops/a', 'http://far/']
+    // This lab has no policy agent, so a rule on the client's node does its work.
+    await expectProbe(denied, /^1 FAIL Got through/)
+    await breakHops(`client ${await addressOf('a-0')}`)
+    await expectProbe(denied, /^1 FAIL Blocked: .*the allowed pod hops\/own-dns-0 on node-a reaches the same server/)
+    await breakHops(`client ${await addressOf('own-dns-0')}`)
+    await expectProbe(denied, /^1 FAIL Unproven: .*fails too/)
   })
 })

@@ -12,6 +12,7 @@ const pods = '10.244.0.0/16'
 
 export const breakUsage = `lab-break nodes             # drop pod traffic between the nodes
 lab-break api-server [IP]   # drop the API server's packets to all pods and Services, or to one address
+lab-break client IP         # drop the TCP packets of one pod, as a policy agent would
 lab-break node-port PORT    # drop packets from outside the cluster to that port of the nodes
 lab-break outside [NODE]    # drop the packets of pods to ${outsideIp}; the host network still reaches it
 lab-break service IP [NODE] # drop packets to a ClusterIP, as if kube-proxy had no rule for it
@@ -33,6 +34,7 @@ echo "usage: lab-on PLACE COMMAND, where PLACE is one of: hub ${names}" >&2; exi
 case $1 in
   nodes) drop '${names}' PREROUTING -i eth0 -s ${[pods, ...nodes.map(({ ip }) => ip)].join(',')} -d ${pods} ;;
   api-server) drop hub OUTPUT -p tcp --syn -d "\${2:-${pods},10.96.0.0/16}" ;;
+  client) drop '${names}' PREROUTING -p tcp -s "\${2:?IP is required}" ;;
   node-port) drop hub OUTPUT -p tcp -d ${nodes.map(({ ip }) => ip).join(',')} --dport "\${2:?PORT is required}" ;;
   outside) drop "\${2:-${names}}" PREROUTING -s ${pods} -d ${outsideIp} ;;
   service) drop "\${3:-${names}}" PREROUTING -d "\${2:?IP is required}" ;;
