@@ -120,6 +120,15 @@ describeLab('a repository with two clusters', () => {
       expect([status, namespaces.flatMap(({ deployment }) => deployment.separate ?? [])]).toEqual(['ready', []])
     })
 
+    test('are all that goes if one cluster gets a kustomization that lists everything else', async () => {
+      const { review, write } = await closedProduction('Flux with suffixes')
+      const resources = ['flux-system', 'namespaces.yaml', 'front.yaml', 'tickets.yaml', 'mail.yaml']
+      write('repo/clusters/production/kustomization.yaml', JSON.stringify({ resources }))
+      const { code, clusters, items } = await review(`./repo --base ./base ${recordOf('production')}`)
+      expect([code, clusters]).toMatchObject([1, [{ change: 'edited', status: 'not-ready' }, { change: 'none' }]])
+      expect([...new Set(items.map(({ namespace }) => namespace))]).toEqual(['mail-production'])
+    })
+
     test('count as deleted if a change takes them out of the kustomization', async () => {
       const { commit, close, review, read, write } = twoClusters('Flux with suffixes and a kustomization')
       await close('production')

@@ -3,6 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { relative } from '#system/paths'
+import { pathIn } from '../path-spelling'
 import type { GroupedRepository } from './group-pieces'
 import { identityOf, lineageOf } from './lineage'
 import { ownPieceOf, type Piece, type Traced } from './trace-policies'
@@ -14,12 +15,27 @@ export function withoutPruned(given: Traced, root: string, base: GroupedReposito
   const prunable = prunableOwners(head, root, base)
   const earlierRoots = new Set(rootsIn(base.pieces).map((piece) => identityOf(base.root, piece)))
   const pruned = new Set(
-    rootsIn(head.pieces).filter((piece) => prunable.has(piece.by?.owner) && !earlierRoots.has(identityOf(root, piece))),
+    rootsIn(head.pieces)
+      .filter((piece) => prunable.has(piece.by?.owner) && !earlierRoots.has(identityOf(root, piece)))
+      .filter((piece) => !staysAtPathOfParent(head, root, base, piece)),
   )
   const isPruned = (piece: Piece): boolean => lineageOf(head.pieces, piece).some((one) => pruned.has(one))
   return pruned.size === 0
     ? head
     : { ...head, hasPruned: true, pieces: head.pieces.filter((piece) => !isPruned(piece)) }
+}
+
+/**
+ * True if the path of the parent in the base still renders the deployer of this piece.
+ * A kustomization that includes its own deployer, as the root of Flux can, has no piece for that parent.
+ */
+function staysAtPathOfParent(head: Traced, root: string, base: GroupedRepository, piece: Piece): boolean {
+  const top = lineageOf(head.pieces, piece)[1]?.slots[0]
+  if (top?.kind !== 'kustomization') return false
+  return base.pieces
+    .filter(({ by }) => by?.owner === piece.by?.owner)
+    .flatMap((earlier) => ownersAbove(base.pieces, earlier)[0]?.by?.path ?? [])
+    .some((path) => relative(pathIn(root, path), top.directory) === '')
 }
 
 /** Leaves out each file of Portolan's own directory that the base deploys, and the change does not. Nobody applies that by hand. */
