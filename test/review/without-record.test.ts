@@ -239,3 +239,27 @@ spec: {source: {repoURL: 'https://charts.example.com', chart: wiki, targetRevisi
   const { out } = await repository(closed + release).review()
   expect(out.replaceAll(/\s+/g, ' ')).toContain('add --download, which in CI needs allowedHosts: [charts.example.com]')
 })
+
+describe('a policy that Cilium rejects', () => {
+  const rejected = `---
+{apiVersion: cilium.io/v2, kind: CiliumClusterwideNetworkPolicy, metadata: {name: lock}, spec: {endpointSelector: {}, ingress: []}}
+`
+  const title = 'CiliumClusterwideNetworkPolicy lock has no effect'
+
+  test('is an item, and the rest is reviewed', async () => {
+    const { code, out } = await repository(defaultDeny + rejected).review()
+    expect(code).toBe(1)
+    for (const text of ['1 declared connection is denied', 'plugin rejects 1 policy', title])
+      expect(out.replaceAll(/\s+/g, ' ')).toContain(text)
+  })
+
+  test.each([
+    ['adds it', closed + rejected, closed, ending(1, title)],
+    ['edits it', closed + rejected.replace('ingress', 'egress'), closed + rejected, ending(1, title)],
+    ['leaves it alone', closed + dbAdmits('web') + rejected, closed + rejected, ending(0, 'READY')],
+    ['deletes it', closed, closed + rejected, ending(0, 'READY')],
+    ['cuts a call beside it', defaultDeny + rejected, closed + rejected, ending(1, 'shop/api → shop/db')],
+  ])('in a change that %s', async (_title, head, base, expected) => {
+    expect(await repository(head, base).compare()).toMatchObject(expected)
+  })
+})

@@ -24,6 +24,7 @@ import { listTrials, type Trial, withoutTrials } from '#policies/trial/list-tria
 import type { Evidence } from './collect-evidence'
 import { createGroupRules, type GroupRules, withGroups } from './group-rules'
 import { judgeAbsentEnds } from './judge-absent-ends'
+import { isRejectedByAgent } from './rejected-policies'
 import { decisionsOfWorkspace, parseInput, rootOf, type Workspace } from './workspace'
 import { findWrittenRules } from './written-rules'
 
@@ -127,7 +128,11 @@ function compile(
   const { base: policies, findings } = preparedPoliciesOf(context)
   for (const [namespace, input] of workspace) {
     const own = findings.filter(({ object }) => object && parsed.get(namespace)?.manifests.has(printRef(object)))
-    rejectErrors(own, rootOf(input))
+    // A policy that only its plugin rejects is an item.
+    rejectErrors(
+      own.filter((finding) => !isRejectedByAgent(finding)),
+      rootOf(input),
+    )
   }
   // Only the files may show the network plugin, so the needs cannot be built before their first version is read.
   const applied = withEnforcementAssumed(withPolicyEngineOf(evidence.context, context))

@@ -15,6 +15,7 @@ import type { Decision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { itemKinds } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
 import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { needTitle } from '#policies/needs/need'
@@ -228,6 +229,7 @@ function judge(
     ...lostDenialItems(change),
     ...untestedDenialItems(change),
     ...changedMeshItems(change),
+    ...changedRejectedItems(change.after.lasting.context, change.policies, change.touched[0] ?? 'default'),
     ...notUnderstoodItems(change, account),
     ...distinct,
   ]

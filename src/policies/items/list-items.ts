@@ -28,6 +28,7 @@ import { joinMembers, type MembersDenied } from './codes/family-possible'
 import { type GroupOffered, groupItems, withGroupRepair } from './codes/group-offered'
 import type { NamespaceOpen } from './codes/namespace-open'
 import { joinSharedServers, type OutsideServer } from './codes/outside-server'
+import { type PolicyRejected, rejectedPolicyItems } from './codes/policy-rejected'
 import { contradictionItems, type RecordContradicts } from './codes/record-contradicts'
 import { incompleteRecordItems, type RecordIncomplete } from './codes/record-incomplete'
 import { newReleaseItems, type ReleaseUnread } from './codes/release-unread'
@@ -64,6 +65,7 @@ export type Situation =
   | DefaultDenyMissing
   | DnsProxyOffered
   | EntranceDeclared
+  | PolicyRejected
   | RuleExceeds
   | RuleExcept
   | RecordContradicts
@@ -118,6 +120,7 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
       .map((item) => withCheckedOffers(assessment, item)),
     ...baselineItems(assessment, withFiles),
     ...dnsProxyItems(withFiles),
+    ...rejectedPolicyItems(views),
     ...forgottenTrialItems(views),
     ...contradictionItems(judged),
     ...incompleteRecordItems(judged),

@@ -16,6 +16,7 @@ import { unknownItem } from '#policies/items/codes/connection-unknown'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { bypassItems } from '#policies/items/codes/default-deny-bypassed'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
+import { rejectedPolicyItems } from '#policies/items/codes/policy-rejected'
 import { sharedExceptItems } from '#policies/items/codes/rule-except'
 import { openItems } from '#policies/items/codes/rule-open'
 import { forgottenTrialItems } from '#policies/items/codes/trial-forgotten'
@@ -115,7 +116,7 @@ function listUnrecorded(assessment: ClusterAssessment, only: string | undefined)
     closed: new Map(views.map((view) => [view.namespace, closedIn(view)])),
     assumed: new Map(),
     isUnrecorded: true,
-    items: [...items, ...forgottenTrialItems(views)],
+    items: [...items, ...rejectedPolicyItems(views), ...forgottenTrialItems(views)],
     taken: [],
     settled: [],
     leftOut: [],

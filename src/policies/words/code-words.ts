@@ -147,6 +147,14 @@ const wordings: Wordings = {
       ? [note('any decision writes it, and the other items show what it would block')]
       : [fix('review its directory without a decision, to see what a default deny would block')],
   }),
+  'policy-rejected': ({ reason, hint, place }) => ({
+    facts: [
+      why(reason),
+      ...(place === null ? [] : [{ label: 'File', text: place }]),
+      fix(hint ?? 'correct or delete the policy'),
+      note('the review judges the other policies without it'),
+    ],
+  }),
   'default-deny-bypassed': ({ reason }) => ({
     facts: [why(reason), fix('change that, because the namespace stays open until then')],
     accepting: 'Keep it. The default deny then does not stop that traffic.',

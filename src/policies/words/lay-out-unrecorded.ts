@@ -87,11 +87,13 @@ function wordProblems(items: readonly AnyItem[]): readonly string[] {
   const example = firstCut === undefined ? '' : `${secondCut === undefined ? ':' : ', such as'} ${firstCut.title}`
   const admitted = withCode('connection-admitted').flatMap(({ connections }) => connections).length
   const open = withCode('rule-open').filter(({ kind }) => kind === 'open').length
+  const rejected = withCode('policy-rejected').length
   return [
     violated > 0 && `${counted(violated, 'guarantee is', 'guarantees are')} violated.`,
     cut > 0 && `${counted(cut, 'declared connection is', 'declared connections are')} denied${example}.`,
     admitted > 0 && `The rules admit ${counted(admitted, 'connection')} that you blocked.`,
     open > 0 && `${counted(open, 'rule is', 'rules are')} open.`,
+    rejected > 0 && `The network plugin rejects ${counted(rejected, 'policy', 'policies')}.`,
   ].filter((text) => text !== false)
 }
 
