@@ -2,6 +2,7 @@
 
 import type { ObjectRef } from '#base/finding'
 import { printRef } from '#base/finding'
+import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
@@ -16,7 +17,7 @@ import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
 import type { Denial } from '#policies/decisions/decisions'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
-import { patternsWith } from '#policies/decisions/stated-patterns'
+import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
 import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
 import { violatedItem } from '#policies/items/codes/guarantee-violated'
 import type { ForbiddenAccess } from '#wire/applied-record'
@@ -25,9 +26,14 @@ type BrokenDecision = Omit<ForbiddenAccess, 'namespaces'>
 
 /** Each copy is tested with its own exceptions, so that no namespace weakens another's guarantee. Trials do not count. */
 export function findForbiddenAccess(assessment: ClusterAssessment, cluster: Cluster): ForbiddenAccess[] {
+  // A guarantee with a wildcard is in every copy, usually with the same exceptions.
+  const tested = new Map<string, readonly BrokenDecision[]>()
   const found = [...copiesOf(cluster)].flatMap(([namespace, { decisions }]) => {
     const own = { ...assessment, decisions }
-    const guarantees = patternsWith(own, 'deny').flatMap((guarantee) => testGuarantee(own, guarantee) ?? [])
+    const guarantees = patternsWith(own, 'deny').flatMap((guarantee) => {
+      const key = [guarantee, ...exceptionsTo(own, guarantee)].map(({ id }) => id).join()
+      return getOrAdd(tested, key, () => [testGuarantee(own, guarantee) ?? []].flat())
+    })
     const denials = decisions.denials.flatMap((denial) => testDenial(own, denial) ?? [])
     return [...guarantees, ...denials].map((admitted) => ({ admitted, namespace }))
   })
