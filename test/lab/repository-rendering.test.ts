@@ -200,7 +200,9 @@ describeLab('check renders what a repository deploys', () => {
 
   test('the default of a variable is not used if a Secret can set it', async () => {
     const files = { 'app/a.yaml': app('web', 'web').replace('port: 80', `port: "\${PORT:=81}"`) + route(80) }
-    expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substitute: {}}') })).toEqual(['route.port-missing'])
+    expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substitute: {A: b}}') })).toEqual(['route.port-missing'])
+    // Flux substitutes nothing if it has no variable at all.
+    expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substitute: {}}') })).toEqual([])
     expect(await codes({ ...files, 'a.yaml': flux('postBuild: {substituteFrom: [{kind: Secret, name: s}]}') })).toEqual(
       [],
     )
