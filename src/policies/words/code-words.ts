@@ -24,6 +24,7 @@ import {
   wordViolation,
 } from './pattern-words'
 import { counted, dayOf, firstLines } from './phrases'
+import { wordRejectedPolicy } from './rejection-words'
 
 /** `accepting` is the text of a choice whose effect is `accept`. */
 export type CodeWords = { readonly facts: readonly FactLine[]; readonly accepting?: string }
@@ -147,14 +148,7 @@ const wordings: Wordings = {
       ? [note('any decision writes it, and the other items show what it would block')]
       : [fix('review its directory without a decision, to see what a default deny would block')],
   }),
-  'policy-rejected': ({ reason, hint, place }) => ({
-    facts: [
-      why(reason),
-      ...(place === null ? [] : [{ label: 'File', text: place }]),
-      fix(hint ?? 'correct or delete the policy'),
-      note('the review judges the other policies without it'),
-    ],
-  }),
+  'policy-rejected': wordRejectedPolicy,
   'default-deny-bypassed': ({ reason }) => ({
     facts: [why(reason), fix('change that, because the namespace stays open until then')],
     accepting: 'Keep it. The default deny then does not stop that traffic.',
