@@ -138,5 +138,5 @@ function withoutOrigins(text: string): string {
     .replaceAll(/"origin": \{[^}]*\}/g, '')
     .replaceAll(/[\w/-]+export\.json\S* items\\?\[\d+\\?\](?: [A-Z]\w+ [\w.-]+\/[\w.-]+(?= spec))?/g, '')
     .replaceAll(/cluster lab: [\w./-]+/g, '')
-    .replace('Not shown: 1 note (see -o wide). ', '')
+    .replace(/Not shown: \d+ notes? \(see -o wide\)\. /, '')
 }
