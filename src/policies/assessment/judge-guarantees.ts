@@ -67,6 +67,11 @@ const withAppliedMesh = memoize((inventory: Population['inventory']) =>
   inventory.mesh?.applied ? { ...inventory, mesh: inventory.mesh.applied } : inventory,
 )
 
+/** Two guarantees with the same key forbid the same connections. */
+export function keyOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): string {
+  return [guarantee, ...exceptionsTo(assessment, guarantee)].map(({ id }) => id).join()
+}
+
 export function judgeGuarantee(
   assessment: ClusterAssessment,
   guarantee: StatedPattern,
@@ -76,7 +81,7 @@ export function judgeGuarantee(
   if (podEndsOf(pattern).some((end) => isMissing(assessment, end))) return { kind: 'unmatched' }
   const exceptions = exceptionsTo(assessment, guarantee)
   const question = { pattern, exceptions: exceptions.map((one) => one.pattern) }
-  const key = [guarantee, ...exceptions].map(({ id }) => id).join()
+  const key = keyOfGuarantee(assessment, guarantee)
   const search = (state: PolicyState, policyIndex: PolicyIndex): Possibility => {
     const population = populationInState({ ...assessment, policyIndex }, state)
     return getOrAdd(knownResults(population), key, () => findExample(population, question))

@@ -147,7 +147,6 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(
 
 const risksForPerson: ReadonlySet<string> = new Set([
   'admits-denied',
-  'overlaps-guarantee',
   'overrides-exception',
   'moved-to-internet',
   'address-will-change',

@@ -13,11 +13,11 @@ import type { Cluster } from '#objects/model/cluster'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { copiesOf } from '#policies/assessment/copied-decisions'
 import { isAdmissionAccepted } from '#policies/assessment/find-prohibition'
-import { judgeGuarantee } from '#policies/assessment/judge-guarantees'
+import { judgeGuarantee, keyOfGuarantee } from '#policies/assessment/judge-guarantees'
 import type { Denial } from '#policies/decisions/decisions'
 import { titleOfDecision } from '#policies/decisions/decisions'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
-import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
+import { patternsWith } from '#policies/decisions/stated-patterns'
 import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
 import { violatedItem } from '#policies/items/codes/guarantee-violated'
 import type { ForbiddenAccess } from '#wire/applied-record'
@@ -30,10 +30,9 @@ export function findForbiddenAccess(assessment: ClusterAssessment, cluster: Clus
   const tested = new Map<string, readonly BrokenDecision[]>()
   const found = [...copiesOf(cluster)].flatMap(([namespace, { decisions }]) => {
     const own = { ...assessment, decisions }
-    const guarantees = patternsWith(own, 'deny').flatMap((guarantee) => {
-      const key = [guarantee, ...exceptionsTo(own, guarantee)].map(({ id }) => id).join()
-      return getOrAdd(tested, key, () => [testGuarantee(own, guarantee) ?? []].flat())
-    })
+    const guarantees = patternsWith(own, 'deny').flatMap((guarantee) =>
+      getOrAdd(tested, keyOfGuarantee(own, guarantee), () => [testGuarantee(own, guarantee) ?? []].flat()),
+    )
     const denials = decisions.denials.flatMap((denial) => testDenial(own, denial) ?? [])
     return [...guarantees, ...denials].map((admitted) => ({ admitted, namespace }))
   })
