@@ -140,7 +140,7 @@ export async function openPolicies(
     filesOf,
     ambiguityOf,
     candidateOf: (namespace, candidate) => viewOf(namespace, ambiguityOf(namespace) ? candidate : 0),
-    rehearseWrite: async (edited) => rejectReadOnly((await prepareWrite(edited)).edits.keys()),
+    rehearseWrite: async (edited) => void (await prepareWrite(edited)),
     async write(edited) {
       const { edits, read } = await prepareWrite(edited)
       if (edits.size === 0) return
@@ -273,6 +273,8 @@ async function checkEdits(
       if (!isReviewFile(key)) withPolicies.add(namespace)
     }
   }
+  // The proof edits a copy of the files, whose error would name a temporary directory.
+  rejectReadOnly(edits.keys())
   const expected = [...withPolicies]
     .map(filesOf)
     .filter((view) => view.directory === undefined)
