@@ -100,6 +100,20 @@ test('a pattern and a group can be undone after a formatter has dropped the comm
   expect(await evaluate('shop/deploy/web', 'shop/deploy/db:5432')).toBe(1)
 })
 
+test('a connection that one branch allows and another denies is named after their merge', async () => {
+  const { review, read, write, evaluate } = await closedShop()
+  const [line, id] = /^allow (\w+) shop\/app=mail -> .*\n/m.exec(read(access)) ?? []
+  expect(JSON.stringify(await review('--deny', id))).not.toContain('review.opposite-answers')
+  write(access, read(access) + line)
+  expect((await review()).findings).toContainEqual(
+    expect.objectContaining({ code: 'review.opposite-answers', hint: expect.stringContaining(`allow ${id}`) }),
+  )
+  const decisions = 'policies/portolan-decisions.txt'
+  write(decisions, read(decisions).replace(/^deny .*\n/m, ''))
+  expect(JSON.stringify(await review('--allow', id))).not.toContain('review.opposite-answers')
+  expect(await evaluate('shop/deploy/mail', 'shop/deploy/api:8080')).toBe(0)
+})
+
 test('the decisions of two branches about different clients merge', async () => {
   const { review, path, copyPolicies, read } = await closedShop()
   copyPolicies('base')

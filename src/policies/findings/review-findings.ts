@@ -27,6 +27,11 @@ export const reviewFindings = {
     meaning: 'A file has nearly the name of the decisions file, and is not read.',
     fix: 'Rename it to portolan-decisions.txt, or move its lines there.',
   },
+  'review.opposite-answers': {
+    severity: 'warning',
+    meaning: 'A connection is stored as both allowed and denied, as after a merge of two branches. The denial counts.',
+    fix: 'Agree on one answer. Then delete the line of the other one.',
+  },
   'review.owner-label-unused': {
     severity: 'warning',
     meaning: 'No workload or namespace has the label that ownerLabel names, so each namespace is its own owner.',

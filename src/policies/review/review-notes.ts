@@ -33,6 +33,7 @@ import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import type { Outcome, ReviewOptions } from './close-namespaces'
 import { copyNotes } from './keep-copies-current'
 import { missingNamesNote } from './missing-names-note'
+import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
 import { undeclaredPortNotes } from './undeclared-port-notes'
@@ -87,6 +88,7 @@ export function reviewNotes(
     ...allowedFailing(assessed),
     ...passageNotes(assessed),
     ...copyNotes(assessed),
+    ...oppositeAnswerNotes(assessed),
     ...deletedClients(assessed),
     ...unreadNotes(assessed),
     ...deniedElsewhere(assessed),

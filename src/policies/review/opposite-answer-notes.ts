@@ -1,0 +1,23 @@
+/** Warns of a connection that one branch has allowed and another has denied. Their merge keeps both lines. */
+
+import type { Finding } from '#base/finding'
+import { accessFile, namespacesOfLine } from '#policies/access/access-line'
+import type { Assessed } from '#policies/assessment/namespace-view'
+import { decisionsFile, titleOfDecision } from '#policies/decisions/decisions'
+import { linesWithId } from '#policies/decisions/stored-ends'
+import { reviewFinding } from '#policies/findings/review-findings'
+
+export function oppositeAnswerNotes({
+  decisions,
+  namespace,
+}: Pick<Assessed, 'decisions' | 'namespace'>): readonly Finding[] {
+  const denials = new Map(decisions.denials.map((denial) => [denial.id, denial]))
+  return [...denials].flatMap(([id, subject]) => {
+    const lines = linesWithId(decisions, id).filter((line) => namespacesOfLine(line).includes(namespace))
+    if (!lines.some(({ verb }) => verb === 'deny') || !lines.some(({ verb }) => verb === 'allow')) return []
+    return reviewFinding('review.opposite-answers', {
+      message: `${titleOfDecision({ subject })} was both allowed and denied, as after a merge, and the denial counts`,
+      hint: `delete the line "allow ${id}" in ${accessFile}, or else "deny ${id}" in ${decisionsFile}, and decide it again`,
+    })
+  })
+}
