@@ -24,8 +24,8 @@ import { homeOfClosedCluster } from '#policies/review/keep-cluster-closed'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
 import type { Change, Stage } from './assess-change'
 import { closedDirections } from './isolation'
-import { guaranteesOfOpenedOverlays } from './renamed-guarantees'
 import type { ChangeSide } from './side'
+import { mayBreakUntested } from './untested-guarantees'
 
 type Described = { readonly pattern: string; readonly reason: string | null }
 
@@ -115,11 +115,13 @@ export function changedPatternItems(
     ]
     const items = patternItems(after.lasting, stated, states).filter(({ kind }) => kind !== 'fragile')
     const cut = items.find(({ situation }) => situation.kind === 'pattern-denied')
-    const removed = cut && podEndsOf(stated.pattern).find((end) => isRemoved(change, end))
+    const removed = podEndsOf(stated.pattern).find((end) => isRemoved(change, end))
     if (cut && removed) return [{ ...removedEndItem(stated, removed), namespace: cut.namespace }]
+    if (stated.verb === 'deny' && removed && items.every(({ kind }) => kind !== 'open'))
+      return [{ ...removedEndItem(stated, removed), namespace: removed.namespace }]
     if (isAdded || items.every(({ kind }) => kind === 'open')) return items
     const isUntested = items.some(({ situation }) => situation.kind === 'pattern-unmatched')
-    if (isUntested && guaranteesOfOpenedOverlays(change).has(stated.id)) return items
+    if (isUntested && stated.verb === 'deny' && mayBreakUntested(change, stated)) return items
     const known = patternItems(before.lasting, stated, [['files', before.lasting.policyIndex]])
     return items.filter(({ situation }) => !known.some((one) => one.situation.kind === situation.kind))
   })

@@ -57,6 +57,7 @@ import { newlyRefutedItems } from './refuted-change'
 import { replacedDenialNotes } from './replaced-denials'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
 import { countsWithoutRecord, openedAccessNotes, unjudgedPolicyItems } from './unrecorded-change'
+import { untestedGuaranteeNotes } from './untested-guarantees'
 
 /** Every code of an item: those of any review, and those that only a change has. */
 export type ChangeSituation =
@@ -268,6 +269,10 @@ function judge(
       ...objectNotes(applied),
       ...notesOf(change),
       ...untestedDenialNotes(change),
+      ...untestedGuaranteeNotes(
+        change,
+        items.map(({ id }) => id),
+      ),
       ...replacedDenialNotes(change),
       ...uncompared.map(uncomparedCutNote),
     ],

@@ -124,7 +124,13 @@ export function wordUnmatchedPattern({
   if (problem !== undefined)
     return { facts: [line('Why', problem), wordPlaces(places), line('Fix', 'correct the line, or delete it')] }
   if (isRemoved)
-    return { facts: [line('Why', `the change removes ${end}, and this pattern still names it`), wordPlaces(places)] }
+    return {
+      facts: [
+        line('Why', `the change removes ${end}, and this pattern still names it`),
+        wordPlaces(places),
+        ...(verb === 'deny' ? [line('Fix', "write the workload's new name in the line, or delete the line")] : []),
+      ],
+    }
   if (isInputPartial)
     return {
       facts: [

@@ -28,13 +28,13 @@ export type PatternUnmatched = {
   readonly similar: readonly string[]
 }
 
-/** Returns the item for an allowed pattern whose workload a change removes together with its rules. */
+/** Returns the item for a pattern whose workload a change removes. An allowed one loses its rules, and a guarantee its meaning. */
 export function removedEndItem({ id, verb, text, places }: StatedPattern, end: PodsEnd): Item<PatternUnmatched> {
   return {
     id,
-    kind: 'denied',
-    section: 'question',
-    title: text,
+    ...(verb === 'deny'
+      ? { kind: 'unseen', section: 'guarantee', title: `never ${text}` }
+      : { kind: 'denied', section: 'question', title: text }),
     situation: {
       kind: 'pattern-unmatched',
       verb,
@@ -46,7 +46,7 @@ export function removedEndItem({ id, verb, text, places }: StatedPattern, end: P
       similar: [],
     },
     facts: [],
-    choices: [{ ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }],
+    choices: verb === 'deny' ? [] : [{ ...choice('remove', { kind: 'remove-pattern' }), isSuggested: true }],
     connections: [],
     parts: [],
   }
