@@ -126,7 +126,14 @@ export function addDeclaredNeeds(
         if (isRecorded(need) && need.uses.some(({ isProbe }) => !isProbe)) continue
         const other = source.end.owner === undefined ? traffic.source : withKnownEndpoints(sources, server)
         const pair = { source: source.endpoint, target: target.endpoint, protocol, port: target.port }
-        need.uses.push({ pair, lastSeen: 0, peer: { kind: 'declared', end: other, at }, declaration: comment })
+        const peer = { kind: 'declared', end: other, at } as const
+        need.uses.push({
+          pair,
+          lastSeen: 0,
+          peer,
+          declaration: comment,
+          ...(traffic.isToReplica && { isToReplica: true }),
+        })
         const service = 'service' in server ? server.service?.replace('/', '/svc/') : undefined
         const key = `${source.end.key} ${service} ${target.port}`
         if (service !== undefined) behind.set(key, [...(behind.get(key) ?? []), need])

@@ -11,6 +11,7 @@ import {
   printDeclaration,
 } from '#diagnosis/dependencies/declared-connections'
 import { queriedName } from '#diagnosis/dependencies/look-up'
+import { isCallToReplica } from '#diagnosis/dependencies/own-service'
 import { calledServiceOfDeclared, seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
 import { isLookedUp } from '#diagnosis/dependencies/stages/dns-query'
 import { workloadOwningPod } from '#flows/pod-workload'
@@ -107,6 +108,7 @@ export function trafficOfDeclared(
       isFromCiliumProxy: caller.kind === 'route' && caller.isCilium,
       ...(caller.kind === 'external' &&
         caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
+      ...(isCallToReplica(context.cluster, resolution) && { isToReplica: true }),
       lookup,
       host: typeof dependency.target === 'string' ? dependency.target : undefined,
       ...(warning && { warning }),

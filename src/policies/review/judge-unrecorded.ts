@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { badRequest } from '#diagnosis/context/query-error'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { possibleDeclarations } from '#policies/assessment/judge-absent-ends'
@@ -33,7 +34,6 @@ import { finishWrite } from '#policies/plans/finish-write'
 import { rejectBrokenGuarantees } from '#policies/plans/keep-guarantees'
 import { withTriedChoices } from '#policies/plans/try-choices'
 import { updateWaits } from '#policies/plans/update-waits'
-import type { PodInventory } from '#policies/record/select-pods'
 import { directions } from '#policies/standing/judge-need'
 import type { Outcome } from './close-namespaces'
 
@@ -147,9 +147,7 @@ function declaredItems(view: Assessed): readonly Item<Situation>[] {
     (need) => isDeclaredCall(view, need) && namespaceOfItem(view, need) === view.namespace,
   )
   const denied = declared.filter((need) => view.standingOf(need) === 'denied')
-  const meetsPolicy = (need: Need): boolean =>
-    view.policies.length > 0 || (need.uses.length > 0 && view.verdictOf(need).possible !== undefined)
-  const unknown = declared.filter((need) => view.standingOf(need) === 'unknown' && meetsPolicy(need))
+  const unknown = declared.filter((need) => view.standingOf(need) === 'unknown' && meetsPolicy(view, need))
   return [
     ...deniedItems(view, denied).map((item) => ({
       ...item,
@@ -163,6 +161,15 @@ function declaredItems(view: Assessed): readonly Item<Situation>[] {
   ].map((item) => withCauses<Item<Situation>>(view, item))
 }
 
+/** True if a policy can apply to a connection that cannot be evaluated. Only the client's egress can limit a call to the outside. */
+function meetsPolicy(view: Assessed, need: Need): boolean {
+  const { source, target, uses, lookups, possibleUses } = need
+  const isToOutside = target.kind === 'name' && lookups === undefined && possibleUses === undefined
+  if (isToOutside && source.owner !== undefined)
+    return policiesSelecting(view.policyIndex, 'egress', view.endpointOf(source.owner).of).policies.length > 0
+  return view.policies.length > 0 || (uses.length > 0 && view.verdictOf(need).possible !== undefined)
+}
+
 /** Returns the facts of an item without the declarations that are not shown to be denied. */
 function factsOfDenial({ assessment }: Assessed, { facts, connections }: Item): Item['facts'] {
   const possible = new Set(connections.flatMap((need) => possibleDeclarations(assessment, need)))
@@ -174,27 +181,17 @@ function factsOfDenial({ assessment }: Assessed, { facts, connections }: Item): 
 }
 
 /** Whether a setting states the connection. Every workload is assumed to use cluster DNS, which counts only if it calls something. */
-export function isDeclaredCall(assessment: Pick<ClusterAssessment, 'clusterNeeds' | 'inventory'>, need: Need): boolean {
-  const { clusterNeeds } = assessment
+export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>, need: Need): boolean {
   const { owner } = need.source
-  if (!need.group?.isStandard || owner === undefined) return isStated(assessment, need)
+  if (!need.group?.isStandard || owner === undefined) return isStated(need)
   return (clusterNeeds.byNamespace.get(owner.namespace) ?? []).some(
-    (one) => one.source.owner === owner && isStated(assessment, one),
+    (one) => one.source.owner === owner && isStated(one),
   )
 }
 
-function isStated({ inventory }: Pick<ClusterAssessment, 'inventory'>, need: Need): boolean {
-  const { reasons, group, source, target } = need
+function isStated({ reasons, group, source, target, uses }: Need): boolean {
   const isToItself = source.owner === target.owner && source.owner?.running.size === 1
-  return reasons.size > 0 && !group?.isStandard && (!isToItself || callsItsReplicas(inventory, need))
-}
-
-/** True if a setting of a StatefulSet with several pods names its own members. Another workload often has its own URL only to print it. */
-function callsItsReplicas({ index }: PodInventory, { source: { owner }, hosts }: Need): boolean {
-  if (owner?.kind !== 'StatefulSet' || hosts === undefined) return false
-  const isMember = ({ namespace, workload }: (typeof index.pods)[number]): boolean =>
-    namespace === owner.namespace && workload?.kind === owner.kind && workload.name === owner.name
-  return index.pods.filter(isMember).length > 1
+  return reasons.size > 0 && !group?.isStandard && (!isToItself || uses.some(({ isToReplica }) => isToReplica))
 }
 
 /** The first reviewed namespace whose policies stand in the way, or else that of either end. */

@@ -5,6 +5,7 @@ import { connectionsOf } from '#diagnosis/checks/breaks'
 import type { Proof } from '#diagnosis/checks/fault'
 import type { Denial, DependencyFault, Resolution } from '#diagnosis/dependencies/dependency'
 import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagnosis/dependencies/describe-outcome'
+import { isCallToReplica, namesOwnService } from '#diagnosis/dependencies/own-service'
 import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
@@ -138,8 +139,7 @@ function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet):
   const key = keyOf(service)
   const completeness = completenessIn(scope, 'Service', service.namespace)
   const own = (): readonly Service[] => servicesSelecting(scope.context.cluster, workload)
-  // A workload can publish the address of its own Service without connecting to it.
-  const isOwn = (): boolean => own().some((one) => one === resolution.service)
+  const isOwn = (): boolean => namesOwnService(scope.context.cluster, resolution)
   const worded = (fault: DependencyFault): OutcomeText => inSetting(resolution, describeOutcome(resolution, fault))
   const denied = (denial: Denial, proof: Proof): Fault => ({
     ...worded(denial),
@@ -190,7 +190,7 @@ function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet):
       return { ...worded(outcome), isMismatch: true, proof: isOwn() || isSpare ? 'possible' : 'certain' }
     }
     case 'denied':
-      if (resolution.pod === undefined && isOwn()) return undefined
+      if (isOwn() && !isCallToReplica(scope.context.cluster, resolution)) return undefined
       return doubt === undefined ? denied(outcome, denialProof(scope.context).proof) : undefined
     case 'no-backends':
     case 'unknown': {
