@@ -1,10 +1,11 @@
 /** `policy review` and the other commands in a repository that deploys two clusters. */
 import { cpSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { load } from 'js-yaml'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { callTool } from '../../src/cli/mcp/call-tool'
 import { tools } from '../../src/cli/mcp/tools'
 import { checkRepository } from '../../src/sources/repository/check-repository'
+import { openBroker } from '../broker/running-broker'
 import { pageWithChart, playPage } from '../docs/play-page'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
@@ -188,6 +189,25 @@ describeLab('a repository with two clusters', () => {
       expect(JSON.stringify(await checkRepository(path(directory)))).not.toMatch(/staging|not in the repository/)
       const { text } = await callTool(tools.check, {}, { from: [path(directory)] })
       expect([text.includes('4 workloads'), /staging|not in the repository/.test(text)], text).toEqual([true, false])
+    })
+
+    test("is the same for MCP's policy_review, also if it has a directory for the namespace", async () => {
+      const { path, write, read } = await closedProduction()
+      const broker = await openBroker({ now: new Date().toISOString().slice(0, 19) })
+      onTestFinished(() => broker.stop())
+      write('repo/apps/tickets/overlays/staging/kustomization.yaml', 'resources: [../../base, absent.yaml]\n')
+      write('repo/clusters/production/portolan-decisions.txt', 'deny front/kiosk -> tickets/api\n')
+      const flags = { policies: path(directory), from: [path('production.yaml')], broker: broker.url }
+      const review = async () => (await callTool(tools.policy_review, { namespace: 'front' }, flags)).text
+      const violation = /guarantee is violated.*apps\/front\/overlays\/production\/front.kiosk/s
+      expect(await review()).toMatch(violation)
+      write('repo/clusters/production/front/application.yaml', read('repo/clusters/production/front.yaml'))
+      rmSync(path('repo/clusters/production/front.yaml'))
+      write(
+        'repo/bootstrap/production.yaml',
+        read('repo/bootstrap/production.yaml').replace(/( +)path: .*/, '$&\n$1directory: {recurse: true}'),
+      )
+      expect(await review()).toMatch(violation)
     })
 
     test('stores a guarantee, which holds there and for its overlays, and not in the other cluster', async () => {
