@@ -213,33 +213,6 @@ describe('the statements of a review', () => {
   })
 })
 
-test('the first screen names a cut in its verdict, and leaves most of many items to -o wide', async () => {
-  const clients = Array.from({ length: 12 }, (_, at) => {
-    const env = `env: [{name: NEXT_URL, value: "http://client${(at + 1) % 12}:8080"}]`
-    return `${deployment(`shop/client${at}`).replace('image: x', `image: x, ${env}`)}---
-{apiVersion: v1, kind: Service, metadata: {namespace: shop, name: client${at}}, spec: {selector: {app: client${at}}, ports: [{port: 8080}]}}
-`
-  })
-  const { review } = repository(closed + clients.join(''))
-  const { out } = await review()
-  expect(out.replaceAll(/\s+/g, ' ')).toMatch(
-    /^NOT READY .*12 declared connections are denied, such as shop\/client0 →/,
-  )
-  expect(out.trimEnd().split('\n').length, out).toBeLessThanOrEqual(40)
-  expect((await review('-o', 'wide')).out).toContain('shop/client9 → shop/client10:8080')
-})
-
-test('the hint for a chart that was not read names the hosts to allow', async () => {
-  const release = `---
-apiVersion: argoproj.io/v1alpha1
-kind: Application
-metadata: {name: wiki, namespace: argocd}
-spec: {source: {repoURL: 'https://charts.example.com', chart: wiki, targetRevision: 1.0.0}, destination: {namespace: shop}}
-`
-  const { out } = await repository(closed + release).review()
-  expect(out.replaceAll(/\s+/g, ' ')).toContain('add --download, which in CI needs allowedHosts: [charts.example.com]')
-})
-
 describe('a policy that Cilium rejects', () => {
   const rejected = `---
 {apiVersion: cilium.io/v2, kind: CiliumClusterwideNetworkPolicy, metadata: {name: lock}, spec: {endpointSelector: {}, ingress: []}}

@@ -24,6 +24,7 @@ import { accountForChange, type ChangedFiles, readChangedFiles } from '#sources/
 import { entriesOutside } from '#sources/policies/compare-clusters'
 import { clustersOf } from '#sources/policies/find-clusters'
 import { type GroupedRepository, namespacesOfRepository } from '#sources/policies/group-pieces'
+import { unreadHostsOf } from '#sources/policies/list-unread'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
 import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
 import { basename, join, relative, resolve } from '#system/paths'
@@ -57,6 +58,7 @@ export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command'>
   readonly review: ChangeReview
   readonly warnings: readonly Finding[]
   readonly written: readonly string[]
+  readonly unreadHosts: readonly string[]
 }
 
 export async function openChange(setting: ChangeSetting): Promise<OpenedChange> {
@@ -72,8 +74,9 @@ export async function judgeChange(
   judgedApart: readonly string[] = [],
 ): Promise<JudgedChange> {
   const { context, namespace, isUnrecorded, directory, command } = setting
-  const place = { directory, command, base: setting.base }
   const [base, head] = stores
+  const unreadHosts = setting.reading.download ? [] : unreadHostsOf(head.repository)
+  const place = { directory, command, base: setting.base, unreadHosts }
   const namesIn = ({ workloads, pods }: Directory): readonly string[] => {
     const running = [...workloads, ...pods].flatMap((one) => one.namespace || [])
     const written = stores.flatMap(({ repository }) => namespacesOfRepository(repository))

@@ -13,7 +13,7 @@ import type { Io } from '../io'
 import { isDataFormat } from '../output'
 import { printReport } from '../print-report'
 import type { JudgedChange } from './judge-change'
-import { statuses, writerOf } from './print-review'
+import { screenWriterOf, statuses, writerOf } from './print-review'
 
 /** `clusters` is empty unless the change touches one of several. */
 export function printChange(
@@ -29,12 +29,13 @@ export function printChange(
     const sections = changes.map(({ review, directory, ...layout }) => ({
       title: clusters.some((one) => one.directory === directory) ? directory : 'The directory as a whole',
       status: review.status,
-      blocks: layOutChange(review, { ...layout, isWide: output === 'wide' }),
+      blocks: layOutChange(review, { ...layout, isWide: output === 'wide', isBrief: output === 'text' }),
     }))
     if (clusters.length === 0) return sections.flatMap(({ blocks }) => blocks)
     return layOutChangedClusters(status, clusters, sections)
   }
-  return printReport(io, { result, findings, status: statuses[status] }, output, () => writerOf(io, output)(layOut()))
+  const write = output === 'text' ? screenWriterOf(io) : writerOf(io, output)
+  return printReport(io, { result, findings, status: statuses[status] }, output, () => write(layOut()))
 }
 
 /** The items, policies, account and findings are those of all clusters. The other fields are those of the first with a record. */

@@ -10,6 +10,7 @@ import type { ListedCluster } from '#policies/review/listed-cluster'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { type Review, summarizeReview } from '#policies/review/summarize-review'
 import { withClusterList } from '#policies/words/cluster-words'
+import { fitScreen } from '#policies/words/fit-screen'
 import type { ReportFacts } from '#policies/words/lay-out-report'
 import { layOutReview } from '#policies/words/lay-out-review'
 import { layOutUnrecorded } from '#policies/words/lay-out-unrecorded'
@@ -22,6 +23,7 @@ import { resultOfReview } from '#query/review/review-result'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
+import { unreadHostsOf } from '#sources/policies/list-unread'
 import { closedSiblingsOf } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { readCommit } from '#sources/repository/read-commit'
@@ -37,7 +39,7 @@ export type PrintSetting = Commands & {
   readonly origin: string
   /** Undefined if the review judges the applied policies. */
   readonly files: { readonly store: PolicyStore; readonly directory: string } | undefined
-  readonly flags: ApplyFlags & { readonly like?: string | undefined }
+  readonly flags: ApplyFlags & { readonly like?: string | undefined; readonly download?: boolean | undefined }
   readonly output: string
   /** The problems of the input. */
   readonly findings: readonly Finding[]
@@ -61,6 +63,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
   const review = summarizeReview(decided)
   const { isUnrecorded } = decided.outcome
   const isWide = output === 'wide'
+  const isBrief = output === 'text' && !setting.listsUsual
   const planned = files && planApply({ ...setting, ...files, review: decided, isWide })
   const changes = files === undefined ? [] : listChangedFiles(decided, files.store)
   const pathsIn = (namespace: string): readonly string[] =>
@@ -86,7 +89,8 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
     (isUnrecorded ? layOutUnrecorded : layOutReview)(review, {
       ...setting,
       isWide,
-      isBrief: output === 'text' && !setting.listsUsual,
+      isBrief,
+      unreadHosts: files === undefined || setting.flags.download ? [] : unreadHostsOf(files.store.repository),
       hasDecided: changes.length > 0,
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
@@ -103,8 +107,9 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       ),
       recordingAdvice: isUnrecorded || lacksRecord ? howToRecord(cluster) : undefined,
     })
+  const write = setting.write ?? (isUnrecorded && isBrief ? screenWriterOf(io) : writerOf(io, output))
   return printReport(io, { result, findings, status: statuses[review.status] }, output, () =>
-    (setting.write ?? writerOf(io, output))(withClusterList(layOut(), clusters, files?.directory)),
+    write(withClusterList(layOut(), clusters, files?.directory)),
   )
 }
 
@@ -117,6 +122,12 @@ function readReportFacts({ origin, files }: PrintSetting): ReportFacts {
 
 export function writerOf(io: Io, output: string): (blocks: readonly Block[]) => string {
   return output === 'markdown' ? writeMarkdown : (blocks) => writeTerminal(blocks, terminalStyle(io))
+}
+
+/** Returns a writer for the terminal that leaves out what does not fit on one screen. */
+export function screenWriterOf(io: Io): (blocks: readonly Block[]) => string {
+  const write = writerOf(io, 'text')
+  return (blocks) => write(fitScreen(blocks, (some) => write(some).trimEnd().split('\n').length))
 }
 
 function distinctPaths(changes: readonly ChangedFile[]): readonly string[] {

@@ -5,11 +5,13 @@ import { ipToBigint, parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { printInstant } from '#flows/instant'
+import { isOnHost, localityOf } from '#network/policy/evaluate/endpoint-facts'
 import { ownerOf } from '#network/policy/evaluate/pod-owner'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { streamMatrix } from '#network/policy/matrix/build-matrix'
+import { onlyOnSameNode } from '#network/policy/matrix/class-connections'
 import { diffMatrices, type MatrixChange } from '#network/policy/matrix/diff-matrices'
-import type { ConnectivityMatrix } from '#network/policy/matrix/matrix'
+import type { ConnectivityMatrix, MatrixRow } from '#network/policy/matrix/matrix'
 import { podsListedSeparately } from '#network/policy/matrix/workload-endpoints'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -65,7 +67,8 @@ export const changedAccess = memoize((change: Change): readonly ChangedAccess[] 
         ({ members: [first] }) => first.kind === 'pod' && retired.has(printOwner(ownerOf(index.cluster, first.pod))),
       ),
     )
-    return { workloads, rows: [...batches].flat().filter(({ src, dst }) => !gone.has(src) && !gone.has(dst)) }
+    const isListed = (row: MatrixRow): boolean => !gone.has(row.src) && !gone.has(row.dst) && !isOwnNode(row)
+    return { workloads, rows: [...batches].flat().filter(isListed) }
   }
   const old = matrixOf(before.lasting, new Set())
   const pairOf = ({ src, dst }: MatrixChange): string => `${src} ${dst}`
@@ -83,6 +86,15 @@ export const changedAccess = memoize((change: Change): readonly ChangedAccess[] 
     }
   })
 })
+
+/** True if a host-network pod has only the access of a pod's own node, which no policy can take away. */
+function isOwnNode({ src, dst, conn }: MatrixRow): boolean {
+  if (src.kind !== 'workload' || dst.kind !== 'workload') return false
+  const [onHost, other] = [src, dst].filter(({ members }) => members.some(isOnHost))
+  if (onHost === undefined || other !== undefined) return false
+  const isApart = src.members.some((source) => dst.members.some((target) => localityOf(source, target) === 'apart'))
+  return !isApart || conn === onlyOnSameNode
+}
 
 function indexLastUses(change: Change, { workloads }: ConnectivityMatrix): (row: MatrixChange) => number {
   const { clusterNeeds, inventory } = change.after.lasting

@@ -4,12 +4,12 @@ import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
-import { describePeer } from '#network/policy/evaluate/describe-policy'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
 import { coversRule, coversSelector, coversSubject } from '#network/policy/lint/covers'
 import type { CompiledPolicy, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
 import { narrowedRule, splitRules } from '#network/policy/rules/split-rules'
 import type { LabelSelector } from '#objects/model/selector'
+import { describeSelected } from '#policies/items/describe-selector'
 import { portsTitle, ruleTitle } from '#policies/items/rule-titles'
 import { demandOf } from '#policies/reach/pod-requirements'
 import type { Change } from './assess-change'
@@ -41,7 +41,7 @@ function rulesBeyond(
 ): readonly ChangedRule[] {
   const opposite = effect === 'opens' ? 'closes' : 'opens'
   const name = printRef(policy.source.object)
-  const subject = describePeer(policy.subject)
+  const subject = describeSelected(policy.subject)
   const covering = others.filter((other) => other.direction === policy.direction && selectsAllOf(other, policy))
   const known = covering.filter(({ tier }) => tier === policy.tier).flatMap(partsOf)
   const parts = partsOf(policy).filter((part) => !known.some((other) => coversPart(other, part)))
@@ -61,7 +61,7 @@ function rulesBeyond(
 }
 
 function titleOfPeer(peer: PeerMatch | undefined): string {
-  return peer === undefined ? 'everyone' : describePeer(peer)
+  return peer === undefined ? 'everyone' : describeSelected(peer)
 }
 
 function partsOf(policy: CompiledPolicy): readonly RuleWithPeer[] {

@@ -8,7 +8,6 @@ import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import { classifyAddress } from '#flows/address'
 import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
-import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchPeer } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
@@ -18,6 +17,7 @@ import { type Assessed, type NamespacePolicies, ownDirections, viewOf } from '#p
 import { servingRulesOf } from '#policies/assessment/stated-cuts'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { waitOf } from '#policies/decisions/waits'
+import { describeSelected } from '#policies/items/describe-selector'
 import { isUnexplained } from '#policies/items/irregularity'
 import { allowingRules, isRarelyRecorded, pathOfRule, prefixOf } from '#policies/items/rule-parts'
 import { ruleTitle, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
@@ -249,7 +249,7 @@ function describeGrants(
   grants: readonly [PeerOnPort, ...PeerOnPort[]],
 ): ChangeSummary['unmatched'][number] {
   const [{ policy, rule, peer }] = grants
-  const peers = new Set(grants.map((grant) => (grant.peer === undefined ? 'everyone' : describePeer(grant.peer))))
+  const peers = new Set(grants.map((grant) => (grant.peer === undefined ? 'everyone' : describeSelected(grant.peer))))
   const ports = rule.ports === 'any' ? 'any' : [...new Set(grants.flatMap(({ port }) => port ?? []))]
   return {
     title: ruleTitle(policy, subjectTitle(view, policy), joinWithLimit([...peers], 3), ports),

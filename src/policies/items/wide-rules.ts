@@ -9,7 +9,6 @@ import { joinWithLimit } from '#base/text'
 import { type FlowEvaluator, hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { podsByAddress } from '#network/policy/audit/pod-range'
-import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
@@ -22,6 +21,7 @@ import { anyAddress, type Need, privateAddresses } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { ClassifiedUse, Judging } from '#policies/standing/judging'
+import { describeSelected } from './describe-selector'
 import type { RulePart } from './item'
 import { addressRangeOf, allowingRules, keyOfPart, partsOf, peerParts, prefixOf, strangerOf } from './rule-parts'
 import { selectsEveryPod } from './rule-titles'
@@ -111,7 +111,7 @@ function classifyRule(view: NamespacePolicies, policy: CompiledPolicy, rule: Pol
     breadth,
     peers,
     parts: peerParts(policy, rule, peers),
-    peerTitle: joinWithLimit([...new Set(peers.map(describePeer))], 3),
+    peerTitle: joinWithLimit([...new Set(peers.map(describeSelected))], 3),
   })
   const found = findCrowd(view, rule)
   const ofCrowd = found === undefined ? [] : [{ ...wide('crowd', found.peers), ...found }]

@@ -2,13 +2,13 @@
 
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { describePeer } from '#network/policy/evaluate/describe-policy'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
+import { describeSelected } from '#policies/items/describe-selector'
 import type { Item, RulePart } from '#policies/items/item'
 import { selectedWith } from '#policies/items/rule-ends'
 import { keyOfPart } from '#policies/items/rule-parts'
@@ -94,7 +94,7 @@ function excessOfSharedRules({ removed }: Plan): readonly Excess[] {
   return removed.flatMap((item) =>
     item.parts.flatMap(({ policy, bystanders = [] }) =>
       bystanders.map((peer) => ({
-        effect: `also close that port to ${describePeer(peer)}, which shares the rule in ${printRef(policy.source.object)}; split the rule by hand`,
+        effect: `also close that port to ${describeSelected(peer)}, which shares the rule in ${printRef(policy.source.object)}; split the rule by hand`,
         items: [item],
         closes: policy.direction,
       })),

@@ -2,11 +2,11 @@
 
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { describePeer } from '#network/policy/evaluate/describe-policy'
-import type { CompiledPolicy, Direction, PeerMatch } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { type Baseline, connectionOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import type { Assessed, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { titleOfDecision } from '#policies/decisions/decisions'
+import { describeSelected } from '#policies/items/describe-selector'
 import { distinctValues } from '#policies/items/facts'
 import { isRarelyRecorded } from '#policies/items/rule-parts'
 import { portsTitle, selectsEveryPod, subjectTitle } from '#policies/items/rule-titles'
@@ -31,7 +31,7 @@ export function describeWideAccess(view: Assessed, isWanted: (rule: WideRule) =>
   const listed = rules.filter((wide) => !baselines.some((baseline) => isAtPeerOf(view, baseline, wide)))
   const access = listed.map(({ breadth, policy, rule, peers, crowd, peerTitle }): WideAccess => {
     const ports = rule.ports === 'any' || breadth === 'every-port' ? null : portsTitle(rule.ports)
-    const peer = crowd === undefined ? joinWithLimit([...new Set(peers.map(namePeer))], 3) : peerTitle
+    const peer = crowd === undefined ? joinWithLimit([...new Set(peers.map(describeSelected))], 3) : peerTitle
     return { breadth, direction: policy.direction, subject: nameSubject(view, policy), peer, ports }
   })
   return distinctValues(access)
@@ -41,15 +41,6 @@ function nameSubject(view: NamespacePolicies, policy: CompiledPolicy): string {
   const later = laterSubjectsOf(view, policy).map((owner) => workloadEnd(owner).title)
   const title = subjectTitle(view, policy)
   return later.length === 0 ? title : `${title} (from now on also ${joinWithLimit(later, 3)})`
-}
-
-/** Describes a peer. A selector that has only the name of a namespace becomes "namespace dev". */
-function namePeer(peer: PeerMatch): string {
-  if (peer.kind !== 'pods' || 'name' in peer.namespaces) return describePeer(peer)
-  const { matchLabels, matchExpressions } = peer.namespaces.selector
-  const { 'kubernetes.io/metadata.name': name, ...others } = matchLabels
-  const isOnlyName = name !== undefined && Object.keys(others).length + matchExpressions.length === 0
-  return describePeer(isOnlyName ? { ...peer, namespaces: { name } } : peer)
 }
 
 /**

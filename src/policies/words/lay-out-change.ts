@@ -1,4 +1,4 @@
-/** Lays out the review of a change. What it cuts comes first, and then the approver's summary, in which nothing is cut short. */
+/** Lays out the review of a change. What it cuts comes first, and then the approver's summary. */
 
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
@@ -11,6 +11,7 @@ import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
 import { layOutAccount } from './account-words'
 import { wordUnprovenDenials } from './denial-words'
+import { layOutDownload } from './download-words'
 import { wordPlaces } from './item-words'
 import { layOutItem } from './lay-out-items'
 import { type Block, field, gap } from './layout'
@@ -32,6 +33,10 @@ import {
 
 export type ChangeLayout = {
   readonly isWide: boolean
+  /** The caller shortens the layout to one screen. */
+  readonly isBrief?: boolean
+  /** The hosts of the charts and bases that `--download` would read. */
+  readonly unreadHosts?: readonly string[]
   readonly written: readonly string[]
   /** Repeats the review without its base and its decisions. */
   readonly command: string
@@ -57,7 +62,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...field('Wrote', wordWritten(layout.written)),
     ...layOutProblems(cuts, layout.isWide),
     gap,
-    ...layOutSummary(change, access),
+    ...layOutSummary(change, access, layout.isBrief ? Number.POSITIVE_INFINITY : maxOpened),
     ...(hasGain
       ? [
           exposureTable(
@@ -73,10 +78,11 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
       items.filter((item) => !cuts.includes(item)),
       layout.isWide,
     ),
-    ...layOutAccess(access, layout.isWide, !isUnrecorded),
+    ...layOutAccess(access, layout.isWide || layout.isBrief === true, !isUnrecorded),
     ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
+    ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
     ...layOutNextSteps(items, layout),
   ]
 }
@@ -146,9 +152,12 @@ function countWideRules(wide: ChangeSummary['wide']): number {
   ).size
 }
 
+const maxOpened = 10
+
 function layOutSummary(
   { summary, decisions, trials, isUnrecorded, rules = [] }: ChangeReview,
   access: readonly FoldedAccess[],
+  maxUnexplained: number,
 ): readonly Block[] {
   const all = Number.POSITIVE_INFINITY
   // A recorded connection that only the next pods lose is an item, and is not among those that stop.
@@ -189,7 +198,7 @@ function layOutSummary(
           `${title} is allowed, but ${isPartlyUsed ? 'only a part of it was' : 'was never'} recorded or declared (${wordPlaces([place])})`,
       ),
     ),
-    ...field('Opens', [...ruleLines('opens'), ...wordUnexplained(access)]),
+    ...field('Opens', [...ruleLines('opens'), ...firstLines(wordUnexplained(access), maxUnexplained)]),
     ...field('Closes', ruleLines('closes')),
     ...field(
       'New trial',
@@ -211,12 +220,10 @@ function layOutSummary(
   ]
 }
 
-const maxOpened = 10
-
 /** One line for each server and its ports. The table of gained access has every pair. */
 function wordUnexplained(access: readonly FoldedAccess[]): readonly string[] {
   const gains = access.filter(({ isUnexplained }) => isUnexplained)
-  const lines = [...groupBy(gains, ({ dst, after }) => `${wordEnd(dst)} ${after}`).values()].map((same) => {
+  return [...groupBy(gains, ({ dst, after }) => `${wordEnd(dst)} ${after}`).values()].map((same) => {
     const [{ dst, after }] = same
     const clients = joinWithLimit(
       same.map(({ src }) => wordEnd(src)),
@@ -224,7 +231,6 @@ function wordUnexplained(access: readonly FoldedAccess[]): readonly string[] {
     )
     return `${clients} → ${wordEnd(dst)} (${after}), without a recorded or declared connection`
   })
-  return firstLines(lines, maxOpened)
 }
 
 function wordVerified({ wide, baselines, suspicious }: ChangeSummary): string {
@@ -283,18 +289,20 @@ function layOutProblems(items: readonly ChangeItem[], isWide: boolean): readonly
 
 const maxRows = 30
 
-function layOutAccess(access: readonly FoldedAccess[], isWide: boolean, hasRecord: boolean): readonly Block[] {
+function layOutAccess(access: readonly FoldedAccess[], isComplete: boolean, hasRecord: boolean): readonly Block[] {
   const table = (change: FoldedAccess['change'], text: string, lastUse?: string): readonly Block[] => {
     const all = access
       .filter((row) => row.change === change)
       .sort((a, b) => (b.lastUsed ?? '').localeCompare(a.lastUsed ?? ''))
     if (all.length === 0) return []
-    const rows = (isWide ? all : all.slice(0, maxRows)).map(({ src, dst, before, after, lastUsed, awaitsDeletion }) => [
-      wordEnd(src),
-      wordEnd(dst),
-      [before, after].filter(Boolean).join(' → ') + (awaitsDeletion ? ' (once the policy is deleted)' : ''),
-      ...(lastUse === undefined ? [] : [lastUsed === undefined ? 'not recorded' : dayOf(lastUsed)]),
-    ])
+    const rows = (isComplete ? all : all.slice(0, maxRows)).map(
+      ({ src, dst, before, after, lastUsed, awaitsDeletion }) => [
+        wordEnd(src),
+        wordEnd(dst),
+        [before, after].filter(Boolean).join(' → ') + (awaitsDeletion ? ' (once the policy is deleted)' : ''),
+        ...(lastUse === undefined ? [] : [lastUsed === undefined ? 'not recorded' : dayOf(lastUsed)]),
+      ],
+    )
     const more = [{ text: `and ${printCount(all.length - rows.length)} more, which -o wide lists` }]
     return [
       { kind: 'heading', text },

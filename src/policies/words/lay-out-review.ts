@@ -53,6 +53,8 @@ export type ReviewLayout = ItemOptions &
     readonly deleted: readonly string[]
     /** Set for a terminal, which gets only the first questions of a long review. */
     readonly isBrief?: boolean
+    /** The hosts of the charts and bases that `--download` would read. */
+    readonly unreadHosts?: readonly string[]
     /** Set if this command has made decisions. */
     readonly hasDecided?: boolean
     /** These two are set for the report in Markdown. */

@@ -6,11 +6,12 @@ import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isUnmatchedNote } from '#policies/review/unmatched-notes'
 import { layOutDenials } from './denial-words'
+import { layOutDownload } from './download-words'
 import { wordUnenforced } from './headline'
 import type { AnyItem } from './item-words'
-import { layOutItems, type PlacedItem } from './lay-out-items'
+import { layOutItems } from './lay-out-items'
 import { layOutExposure, layOutFindings, listedItems, type ReviewLayout } from './lay-out-review'
-import { type Block, countLines, field, gap } from './layout'
+import { type Block, field, gap } from './layout'
 import { layOutPatternSummary } from './pattern-words'
 import { counted, firstLines } from './phrases'
 import { verdictBlock, wordAccepted, wordFinding, wordWideAccess, wordWritten } from './summary-words'
@@ -19,6 +20,8 @@ import { layOutTrials } from './trial-words'
 export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly Block[] {
   const { status, reports, summary } = review
   const limit = layout.isWide ? Number.POSITIVE_INFINITY : 6
+  // The screen limits the lines of a brief review, and must know how many there are.
+  const maxLines = layout.isBrief ? Number.POSITIVE_INFINITY : limit
   // `Wide` has the rules that do not affect the verdict.
   const placed = listedItems(review).filter(({ item }) => layout.isWide || item.section !== 'wide')
   const problems = wordProblems(placed.map(({ item }) => item))
@@ -43,38 +46,21 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ]),
     ...field('Wrote', wordWritten(layout.written)),
     ...field('Deleted', layout.deleted),
-    ...(layout.isBrief ? layOutFirstItems(placed, layout) : layOutItems(placed, layout)),
+    ...layOutItems(placed, layout),
     gap,
     layOutExposure(review),
     gap,
-    ...layOutDenials(summary.denials, limit),
+    ...layOutDenials(summary.denials, maxLines),
     ...field('Open', wordOpenNamespaces(reports, limit)),
-    ...field('Wide', firstLines(wordWideAccess(summary.wide, limit), limit)),
-    ...field('No match', firstLines([...new Set(unmatched)], limit)),
-    ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), limit)),
-    ...layOutPatternSummary(summary.patterns, limit, false),
+    ...field('Wide', firstLines(wordWideAccess(summary.wide, limit), maxLines)),
+    ...field('No match', firstLines([...new Set(unmatched)], maxLines)),
+    ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
+    ...layOutPatternSummary(summary.patterns, maxLines, false),
     ...layOutFindings({ ...review, reports: withWarnings }, layout.isWide),
     gap,
+    ...layOutDownload(layout.command, layout.unreadHosts ?? []),
     ...field('Next', layout.recordingAdvice ? [layout.recordingAdvice] : []),
     ...layOutTrials([...trials.values()]),
-  ]
-}
-
-const maxItemLines = 20
-const maxTitles = 4
-
-/** Lays out as many items as fit on a screen beside the summary, and names the next ones. */
-function layOutFirstItems(placed: readonly PlacedItem[], layout: ReviewLayout): readonly Block[] {
-  const fits = (count: number): boolean => countLines(layOutItems(placed.slice(0, count), layout)) <= maxItemLines
-  let count = 1
-  while (count < placed.length && fits(count + 1)) count++
-  const rest = placed.slice(count).map(({ item }) => item.title)
-  const shown = layOutItems(placed.slice(0, count), layout)
-  if (rest.length === 0) return shown
-  return [
-    ...shown,
-    { kind: 'heading', text: counted(rest.length, 'more item'), hint: '-o wide lists every item with its flags' },
-    { kind: 'rows', rows: firstLines(rest, maxTitles).map((text) => ({ text })) },
   ]
 }
 

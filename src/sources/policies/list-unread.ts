@@ -96,3 +96,10 @@ function templateOf(object: RawObject, { namespace }: NamespaceScope): UnreadSou
   const policyNames = isGenerator ? [...text.matchAll(/"name":"([^"]+)"/g)].map(([, name = '']) => name) : []
   return { name: keyOfObject(object), digest: digestOf(text), policyNames }
 }
+
+/** Returns the hosts from which `--download` would get the parts that the reviewed directory deploys. */
+export function unreadHostsOf({ entryPoints }: GroupedRepository): readonly string[] {
+  const pieces = entryPoints.filter(({ isRelated, isSample }) => isRelated && !isSample).flatMap((one) => one.pieces)
+  const parts = pieces.flatMap(({ failures, omitted }) => [...failures, ...omitted])
+  return [...new Set(parts.flatMap(({ hosts = [] }) => hosts))].sort()
+}

@@ -62,6 +62,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
     readonly file?: string | undefined
     readonly hint?: string | undefined
     readonly isRemote?: boolean
+    /** Where `--download` would get it. */
+    readonly hosts?: readonly string[] | undefined
     /** Set for a kustomization or a chart whose sources can have a policy. */
     readonly mayHavePolicies?: boolean
     readonly digest?: string | undefined
@@ -200,6 +202,7 @@ function pieceOf(
           reason: part.reason,
           digest: part.digest,
           isRemote: needsDownload(part),
+          hosts: part.hosts,
           mayHavePolicies: tracer.withPolicies.has(part),
         }
       : [],

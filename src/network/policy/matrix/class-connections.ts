@@ -11,7 +11,7 @@ import {
   localityOf,
 } from '#network/policy/evaluate/endpoint-facts'
 import { classOf, type PolicyIndex } from '#network/policy/evaluate/prepare-policies'
-import { prefixEachProtocol, printConnections } from '../connection-text'
+import { allConnectionsLabel, prefixEachProtocol, printConnections } from '../connection-text'
 
 /** `text` is empty if there is no connection. */
 export type ClassConnectionCache = {
@@ -62,6 +62,9 @@ export function connectionsBetween(
 }
 
 const noConnection: ConnectionSet = { allowed: new Map(), unknown: new Map() }
+
+/** The connections of a host-network endpoint and a pod if only their common node connects them. */
+export const onlyOnSameNode = prefixEachProtocol('partly', allConnectionsLabel)
 
 const localities: readonly Locality[] = ['apart', 'perhaps-same-node', 'same-node']
 

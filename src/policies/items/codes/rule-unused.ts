@@ -22,6 +22,7 @@ import type { Need } from '#policies/needs/need'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import type { PodInventory } from '#policies/record/select-pods'
 import { acceptance, removal } from '../choices'
+import { describeSelected } from '../describe-selector'
 import { declaredFacts } from '../facts'
 import { type EndOfRule, examineEnds, type Unmatched } from '../gone-ends'
 import { type AnySituation, type Item, type ListedItem, type RulePart, verbsOf } from '../item'
@@ -54,9 +55,10 @@ export function unusedItems(view: Assessed): readonly Item<RuleUnused>[] {
     .flatMap((policy) => policy.rules.flatMap((rule) => idleParts({ view, usage, policy, rule })))
   // A peer of the file can compile to several, each with its own description.
   const byPart = [...groupBy(idle, ({ part }) => keyOfPart(part)).values()].map(([first]) => first)
-  const byTitle = groupBy(byPart, ({ title }) => title)
-  const items = [...byTitle].flatMap<ListedItem<RuleUnused>>(([title, same]) => {
-    const id = itemId('unused', namespace, title)
+  const byTitle = groupBy(byPart, ({ titleForId }) => titleForId)
+  const items = [...byTitle].flatMap<ListedItem<RuleUnused>>(([titleForId, same]) => {
+    const [{ title }] = same
+    const id = itemId('unused', namespace, titleForId)
     // The title changes when another workload gets the labels of the rule, so an acceptance also has the rule itself.
     const digest = digestOf([namespace, ...same.map(({ meaning }) => meaning)])
     if (decisions.byId.has(id) || acceptedDigests(decisions).has(digest)) return []
@@ -88,7 +90,8 @@ export function unusedItems(view: Assessed): readonly Item<RuleUnused>[] {
       accepts: [{ namespace, id, subject: title, digest }],
     }
   })
-  return joinIpFamilies(items, ({ title }) => byTitle.get(title)?.[0].titleOfBothFamilies)
+  const joinedTitles = new Map(byPart.toReversed().map((one) => [one.title, one.titleOfBothFamilies]))
+  return joinIpFamilies(items, ({ title }) => joinedTitles.get(title))
 }
 
 /** Joins the items for the IPv4 and the IPv6 range of a rule for every address. Each keeps its id. */
@@ -205,6 +208,8 @@ type Examined = {
 /** `meaning` identifies the part whatever workloads match it. */
 type IdlePart = {
   readonly title: string
+  /** Released ids hash the title with the compiled form of each peer. */
+  readonly titleForId: string
   readonly meaning: string
   readonly part: RulePart
   readonly end: EndOfRule
@@ -256,16 +261,20 @@ function idlePart(
   ports: PolicyRule['ports'],
 ): IdlePart {
   const covering = coveringPeers(rule)
-  const titles = peers.map((peer) => {
-    if (peer === undefined) return 'everyone'
-    return covering.includes(peer) ? 'the internet' : (soleTitle(usage.ownersAt(peer)) ?? describePeer(peer))
-  })
+  const titleOfPeers = (describe: (peer: PeerMatch) => string): string => {
+    const titles = peers.map((peer) => {
+      if (peer === undefined) return 'everyone'
+      return covering.includes(peer) ? 'the internet' : (soleTitle(usage.ownersAt(peer)) ?? describe(peer))
+    })
+    return [...new Set(titles)].join(', ')
+  }
   const selectors = peers.map((peer) => peer && textOfPeer(peer)).join()
   const titleWith = (peerTitle: string): string => ruleTitle(policy, subjectTitle(view, policy), peerTitle, ports)
   const isWholeFamily = peers.length === 1 && prefixOf(peers[0])?.length === 0
   const wide = isWholeFamily ? wideRulesOf(view).find((one) => one.rule === rule && one.breadth === 'crowd') : undefined
   return {
-    title: titleWith([...new Set(titles)].join(', ')),
+    title: titleWith(titleOfPeers(describeSelected)),
+    titleForId: titleWith(titleOfPeers(describePeer)),
     titleOfBothFamilies: wide && titleWith(wide.peerTitle),
     meaning: ruleTitle(policy, selectorText(view.context.cluster, policy), selectors, ports),
     part: { policy, path },
