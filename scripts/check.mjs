@@ -1,4 +1,5 @@
 /** Runs every static check, prints each result, and fails if any check failed. */
+import { readFileSync } from 'node:fs'
 import { installPackages, runShown, say } from './setup.mjs'
 
 const steps = [
@@ -10,11 +11,20 @@ const steps = [
   { name: 'unused files, exports and packages', command: ['knip'] },
 ]
 
+const packageNames = { biome: '@biomejs/biome', tsc: 'typescript' }
+
+/** Returns the script of a program. On Windows, node_modules/.bin has only shims that need a shell. */
+function scriptOf(program) {
+  const directory = `node_modules/${packageNames[program] ?? program}`
+  const { bin } = JSON.parse(readFileSync(new URL(`../${directory}/package.json`, import.meta.url), 'utf8'))
+  return `${directory}/${typeof bin === 'string' ? bin : bin[program]}`
+}
+
 installPackages()
 const results = steps.map(({ name, command: [program, ...args] }) => {
   say(`\n── ${name}: ${program} ${args.join(' ')}`)
   const started = Date.now()
-  const ok = runShown(`node_modules/.bin/${program}`, args) === 0
+  const ok = runShown(process.execPath, [scriptOf(program), ...args]) === 0
   return `${ok ? 'ok    ' : 'FAILED'} ${name} (${((Date.now() - started) / 1000).toFixed(1)} s)`
 })
 say(`\n${results.join('\n')}`)

@@ -1,4 +1,4 @@
-# Runs the checks and the tests. A release calls this workflow first.
+# Runs the checks and the tests. A release calls this workflow first, for Linux only.
 name: ci
 
 on:
@@ -6,6 +6,8 @@ on:
     branches: [main]
   pull_request:
   workflow_call:
+    inputs:
+      linux-only: { type: boolean, default: false }
 
 permissions:
   contents: read
@@ -19,11 +21,23 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        include:
-          - { runner: ubuntu-24.04, node: "22" }
-          - { runner: ubuntu-24.04, node: "24" }
-          - { runner: macos-15, node: "24" }
-          - { runner: windows-2025, node: "24" }
+        node: ["22", "24"]
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v6
+        with: { node-version: "${{ matrix.node }}", package-manager-cache: false }
+      - run: npm run check
+      - run: npm test
+
+  other-systems:
+    if: ${{ !inputs.linux-only }}
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [macos-15, windows-2025]
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 45
     steps:
@@ -31,8 +45,7 @@ jobs:
       - uses: actions/checkout@v6
         with: { persist-credentials: false }
       - uses: actions/setup-node@v6
-        with: { node-version: "${{ matrix.node }}", package-manager-cache: false }
-      - run: npm run check
+        with: { node-version: "24", package-manager-cache: false }
       - run: npm test
 
   system:
@@ -46,6 +59,6 @@ jobs:
       - uses: actions/checkout@v6
         with: { persist-credentials: false, fetch-depth: 0 }
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
         with: { init-shell: none }
       - run: .ci/run

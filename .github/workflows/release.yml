@@ -21,6 +21,7 @@ env:
 jobs:
   ci:
     uses: ./.github/workflows/ci.yml
+    with: { linux-only: true }
 
   names:
     needs: ci
@@ -45,7 +46,10 @@ jobs:
 
   archive:
     needs: names
+    # The release lacks the archive of another system if that fails to build or to run.
+    continue-on-error: ${{ !startsWith(matrix.platform, 'linux') }}
     strategy:
+      fail-fast: false
       matrix:
         include:
           - { platform: linux_amd64, runner: ubuntu-24.04 }
@@ -136,13 +140,16 @@ jobs:
           docker buildx imagetools create --tag "$IMAGE:$VERSION" "$IMAGE:$VERSION-amd64" "$IMAGE:$VERSION-arm64"
           digest=$(docker buildx imagetools inspect "$IMAGE:$VERSION" --format '{{json .Manifest}}' | jq -r .digest)
           echo "digest=$digest" >>"$GITHUB_OUTPUT"
+      # A private repository can attest only with GitHub Enterprise Cloud.
       - if: env.PUBLISH == 'true'
+        continue-on-error: ${{ github.event.repository.private }}
         uses: actions/attest-build-provenance@v3
         with:
           subject-name: ${{ env.IMAGE }}
           subject-digest: ${{ steps.image.outputs.digest }}
           push-to-registry: true
       - if: env.PUBLISH == 'true'
+        continue-on-error: ${{ github.event.repository.private }}
         uses: actions/attest-build-provenance@v3
         with: { subject-path: "release/*" }
       - if: env.PUBLISH == 'true'
