@@ -1,4 +1,5 @@
 /** Compiles every policy that Calico enforces, in evaluation order (felix/calc/policy_sorter.go). */
+
 import type { Finding } from '#base/finding'
 import { compareText } from '#base/text'
 import { compileNetworkPolicy } from '#network/policy/rules/compile-kubernetes-policies'
@@ -10,6 +11,7 @@ import { selectorKeys } from '#objects/model/calico-selector'
 import type { Cluster } from '#objects/model/cluster'
 import { locationOf } from '#objects/model/meta'
 import type { TierPolicy, TierPolicyKind, TierRule } from '#objects/model/tier-policy'
+import { eksClusterPolicyKind } from '#objects/model/tier-policy'
 import { subjectSelector } from './combine-selectors'
 import { compileRule } from './compile-rule'
 import { calicoObjectsOf } from './endpoints'
@@ -40,6 +42,7 @@ const releases: Readonly<Record<TierPolicyKind, readonly [number, number]>> = {
   AdminNetworkPolicy: [29, 31],
   BaselineAdminNetworkPolicy: [30, 31],
   ClusterNetworkPolicy: [32, last],
+  [eksClusterPolicyKind]: [last, last],
 }
 
 export function compileCalico(cluster: Cluster): CalicoCompilation {

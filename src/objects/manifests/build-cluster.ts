@@ -34,7 +34,7 @@ import {
 } from './gaps/invalid-object'
 import { podCreatorOf } from './gaps/pod-creator'
 import { templateGaps } from './gaps/template-objects'
-import { findNamePolicyRow, type KindRow, kindTable } from './kind-table'
+import { findPlatformPolicyRow, type KindRow, kindTable } from './kind-table'
 import { type CalicoKindRow, findCalicoKind } from './kinds/calico/kinds'
 import { parseSecret } from './kinds/config-map'
 import { type ParseContext, rootFields } from './kinds/fields'
@@ -122,7 +122,8 @@ function parseIntoDraft(object: RawObject, draft: ClusterDraft): void {
     addSecret(object, draft)
     return
   }
-  const row = kindTable.get(kind) ?? findNamePolicyRow(kind, apiVersion)
+  const ownKind = referenceKind(kind, apiVersion)
+  const row = kindTable.get(ownKind) ?? findPlatformPolicyRow(ownKind, apiVersion)
   if (row === undefined && addPlatformObject(object, draft)) {
     addGap(draft, unsupportedPolicyGap(object))
     return
@@ -136,7 +137,7 @@ function parseIntoDraft(object: RawObject, draft: ClusterDraft): void {
     skipObject(object, row, draft)
     return
   }
-  const reading: ParseContext = { kind, origin, findings: draft.findings, namespace: '', name: '' }
+  const reading: ParseContext = { kind: ownKind, origin, findings: draft.findings, namespace: '', name: '' }
   const root = rootFields(reading, value)
   const start = draft.findings.length
   const meta = parseMeta(root, row.isNamespaced)

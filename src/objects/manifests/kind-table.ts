@@ -3,7 +3,7 @@
 import type { Meta } from '#objects/model/meta'
 import { namePolicyKinds } from '#objects/model/policy-kinds'
 import { gatewayGroup, gatewayRouteKinds, type Route } from '#objects/model/route'
-import type { TierPolicyKind } from '#objects/model/tier-policy'
+import { eksClusterPolicyKind, type TierPolicyKind } from '#objects/model/tier-policy'
 import { trafficGroup, trafficGroupAlias } from '#objects/model/traffic-policy/traffic-policy'
 import type { WorkloadKind } from '#objects/model/workload'
 import { addToDraft, addToDraftAs, addWorkload, type ClusterDraft, markAssumed } from './draft'
@@ -102,8 +102,9 @@ export const kindTable: ReadonlyMap<string, KindRow> = new Map<string, KindRow>(
   ['ReferenceGrant', { groups: [gatewayGroup], isNamespaced: true, add: addReferenceGrant }],
 ])
 
-/** Other versions of these kinds belong to other programs, and have other fields. */
-export function findNamePolicyRow(kind: string, apiVersion: string): KindRow | undefined {
+/** Finds a policy kind of a platform by its kind in references. Other versions belong to other programs, and have other fields. */
+export function findPlatformPolicyRow(kind: string, apiVersion: string): KindRow | undefined {
+  if (kind === eksClusterPolicyKind) return { ...tierRow(kind), groups: ['networking.k8s.aws'] }
   const type = namePolicyKinds.find((one) => one.kind === kind && `${one.group}/${one.version}` === apiVersion)
   if (type === undefined) return undefined
   const parse = placed((root, meta) => parseNamePolicy(root, meta, type))

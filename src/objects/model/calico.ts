@@ -1,4 +1,5 @@
 /** The types of Calico's objects (projectcalico.org/v3 and crd.projectcalico.org/v1). */
+
 import type { Family } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
@@ -6,6 +7,7 @@ import type { CalicoSelector } from './calico-selector'
 import type { Meta } from './meta'
 import type { NetworkPolicy } from './network-policy'
 import type { NamedPort } from './pod'
+import { eksClusterPolicyKind, eksClusterPolicyVersion } from './tier-policy'
 
 /** Calico's API groups. The first has the stored CRD objects, and needs no Calico API server. */
 export const calicoGroups = ['crd.projectcalico.org', 'projectcalico.org'] as const
@@ -15,6 +17,7 @@ export const calicoNetworkPolicyKind = 'NetworkPolicy.projectcalico.org'
 
 /** The kind that references to an object use. */
 export function referenceKind(kind: string, apiVersion: string): string {
+  if (kind === 'ClusterNetworkPolicy' && apiVersion === eksClusterPolicyVersion) return eksClusterPolicyKind
   const isCalico = calicoGroups.some((group) => apiVersion.startsWith(`${group}/`))
   return isCalico && kind === 'NetworkPolicy' ? calicoNetworkPolicyKind : kind
 }
@@ -105,8 +108,8 @@ export type CalicoObject =
   | HostEndpoint
   | { readonly kind: 'set'; readonly meta: Meta; readonly nets: readonly Prefix[] }
   | { readonly kind: 'tier'; readonly meta: Meta; readonly order: number | undefined; readonly passes: boolean }
-  /** `minor` is 32 for Calico 3.32. */
-  | { readonly kind: 'version'; readonly meta: Meta; readonly minor: number | undefined }
+  /** `minor` is 32 for Calico 3.32. `group` is the API group that served the object. */
+  | { readonly kind: 'version'; readonly meta: Meta; readonly group: string; readonly minor: number | undefined }
   | {
       readonly kind: 'felix'
       readonly meta: Meta

@@ -2,6 +2,7 @@
 
 import type { NetworkComponent } from './platforms'
 import { policyKindsIn } from './policy-kinds'
+import { eksClusterPolicyKind } from './tier-policy'
 
 /** Each value is the evidence for the deviation. */
 export type PolicyDeviations = {
@@ -39,7 +40,10 @@ export type KindCondition = { readonly kinds: readonly string[] } & (
   | { readonly needs: 'cilium-setting'; readonly key: string; readonly isOnByDefault: boolean }
   /** A gate of Antrea's controller that is off by default. */
   | { readonly needs: 'antrea-gate'; readonly gate: string }
-  | { readonly needs: 'version-from' | 'version-before'; readonly version: readonly [major: number, minor: number] }
+  | {
+      readonly needs: 'version-from' | 'version-before'
+      readonly version: readonly [major: number, minor: number, patch?: number]
+    }
   /** Images before 1.0 had flags in the place of these variants. */
   | { readonly needs: 'image-variant'; readonly suffix: string }
   | { readonly needs: 'priority'; readonly max: number }
@@ -169,6 +173,9 @@ export const policyAgents: readonly PolicyAgentRow[] = [
   {
     title: 'the AWS network policy agent',
     agent: 'aws-policy-agent',
+    kinds: [eksClusterPolicyKind],
+    // Release 1.3.0 has the kind too, and is reported to be defective.
+    conditions: [{ kinds: [eksClusterPolicyKind], needs: 'version-from', version: [1, 3, 1] }],
     flag: { name: 'enable-network-policy', byDefault: 'false' },
     // The controller writes the PolicyEndpoints, from which the agent takes its rules.
     offSettings: { configMap: 'amazon-vpc-cni', values: { 'enable-network-policy-controller': 'false' } },

@@ -2,6 +2,7 @@
 
 import { calicoNetworkPolicyKind } from './calico'
 import type { Meta } from './meta'
+import { eksClusterPolicyKind } from './tier-policy'
 
 const policyMapNames = ['networkPolicies', 'tierPolicies', 'ciliumPolicies', 'calicoPolicies', 'namePolicies'] as const
 type PolicyMapName = (typeof policyMapNames)[number]
@@ -81,6 +82,7 @@ const policyKindTable: readonly PolicyKindRow[] = [
   { kind: 'AdminNetworkPolicy', map: 'tierPolicies' },
   { kind: 'BaselineAdminNetworkPolicy', map: 'tierPolicies' },
   { kind: 'ClusterNetworkPolicy', map: 'tierPolicies' },
+  { kind: eksClusterPolicyKind, map: 'tierPolicies' },
   { kind: 'CiliumNetworkPolicy', map: 'ciliumPolicies', isEditable: true },
   { kind: 'CiliumClusterwideNetworkPolicy', map: 'ciliumPolicies' },
   { kind: calicoNetworkPolicyKind, map: 'calicoPolicies' },

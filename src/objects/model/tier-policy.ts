@@ -1,6 +1,6 @@
 /**
  * One type for the cluster-wide policies of policy.networking.k8s.io: AdminNetworkPolicy, BaselineAdminNetworkPolicy and
- * ClusterNetworkPolicy.
+ * ClusterNetworkPolicy. EKS has a ClusterNetworkPolicy of its own, with the same meaning.
  */
 import type { PortRange } from '#base/port-range'
 import type { Prefix } from '#base/prefix'
@@ -8,7 +8,15 @@ import type { Meta } from './meta'
 import type { LabelSelector } from './selector'
 import type { Protocol } from './service'
 
-export type TierPolicyKind = 'AdminNetworkPolicy' | 'BaselineAdminNetworkPolicy' | 'ClusterNetworkPolicy'
+/** The kind in references and messages, which distinguishes it from the standard ClusterNetworkPolicy. */
+export const eksClusterPolicyKind = 'ClusterNetworkPolicy.networking.k8s.aws'
+export const eksClusterPolicyVersion = 'networking.k8s.aws/v1alpha1'
+
+export type TierPolicyKind =
+  | 'AdminNetworkPolicy'
+  | 'BaselineAdminNetworkPolicy'
+  | 'ClusterNetworkPolicy'
+  | typeof eksClusterPolicyKind
 
 export type PolicyTier = 'admin' | 'baseline'
 

@@ -50,23 +50,15 @@ function checkCondition(
     case 'antrea-gate':
       return checkAntreaGate(cluster, condition.gate)
     case 'version-from':
-      return checkImages(
-        agents,
-        (agent) => (hasVersion(agent) ? !isOlderThan(agent, ...condition.version, 0) : undefined),
-        {
-          clause: `which has it from ${condition.version.join('.')}`,
-          fix: `upgrade it to ${condition.version.join('.')}`,
-        },
-      )
+      return checkImages(agents, (agent) => (hasVersion(agent) ? !isBefore(agent, condition.version) : undefined), {
+        clause: `which has it from ${condition.version.join('.')}`,
+        fix: `upgrade it to ${condition.version.join('.')}`,
+      })
     case 'version-before':
-      return checkImages(
-        agents,
-        (agent) => (hasVersion(agent) ? isOlderThan(agent, ...condition.version, 0) : undefined),
-        {
-          clause: `which removed it in ${condition.version.join('.')}`,
-          fix: 'convert the policies to ClusterNetworkPolicy',
-        },
-      )
+      return checkImages(agents, (agent) => (hasVersion(agent) ? isBefore(agent, condition.version) : undefined), {
+        clause: `which removed it in ${condition.version.join('.')}`,
+        fix: 'convert the policies to ClusterNetworkPolicy',
+      })
     case 'image-variant':
       return checkImages(agents, (agent) => isVariant(agent, condition.suffix), {
         clause: `which has it only in the image with the suffix ${condition.suffix}`,
@@ -123,9 +115,13 @@ function checkImages(
   return { ...words, answer: results.every((result) => result === false) ? 'no' : 'unknown' }
 }
 
-/** A tag with a suffix is a vendor's build, which can have other features. */
+/** A tag with a suffix is a vendor's build, which can have other features. AWS has no other builds than its own. */
 function hasVersion({ image }: NetworkAgent): boolean {
-  return /:v?\d+\.\d+\.\d+(?:@|$)/.test(image)
+  return /:v?\d+\.\d+\.\d+(?:-eksbuild\.\d+)?(?:@|$)/.test(image)
+}
+
+function isBefore(agent: NetworkAgent, [major, minor, patch = 0]: readonly [number, number, number?]): boolean {
+  return isOlderThan(agent, major, minor, patch)
 }
 
 function isVariant(agent: NetworkAgent, suffix: string): boolean | undefined {

@@ -22,8 +22,8 @@ const istio = { project: 'Istio', groups: ['security.istio.io'], isNamespaced: t
 export const unsupportedPolicyKinds: readonly ForeignKind[] = [
   { ...antrea, kind: 'NetworkPolicy', isNamespaced: true },
   { ...antrea, kind: 'ClusterNetworkPolicy', isNamespaced: false },
-  { ...eks, kind: 'ClusterNetworkPolicy', isNamespaced: false, scope: eksClusterScope },
   // Only one version of these is evaluated.
+  { ...eks, kind: 'ClusterNetworkPolicy', isNamespaced: false, scope: eksClusterScope },
   ...namePolicyKinds.map(
     ({ platform, kind, group, form }): ForeignKind => ({
       project: platform,

@@ -85,9 +85,9 @@ function parseHostEndpoint(root: Fields, meta: Meta): CalicoObject {
   }
 }
 
-function parseClusterInformation(root: Fields, meta: Meta): CalicoObject {
+function parseClusterInformation(root: Fields, meta: Meta, group: string): CalicoObject {
   const minor = /^v?3\.(\d+)/.exec(nameAt(mapAt(root, 'spec'), 'calicoVersion') ?? '')?.[1]
-  return { kind: 'version', meta, minor: minor === undefined ? undefined : Number(minor) }
+  return { kind: 'version', meta, group, minor: minor === undefined ? undefined : Number(minor) }
 }
 
 function parseFelixConfiguration(root: Fields, meta: Meta): CalicoObject {

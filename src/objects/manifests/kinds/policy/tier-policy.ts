@@ -2,9 +2,11 @@
  * Parses AdminNetworkPolicy and BaselineAdminNetworkPolicy (v1alpha1) and ClusterNetworkPolicy (v1alpha2), and validates
  * them against the experimental CRDs of sigs.k8s.io/network-policy-api v0.1 and v0.2.
  */
+
 import { describeValue } from '#objects/manifests/text/raw-object'
 import type { Meta } from '#objects/model/meta'
 import type { NamespacedPods, PolicyTier, TierPolicy, TierPolicyKind, TierRule } from '#objects/model/tier-policy'
+import { eksClusterPolicyKind, eksClusterPolicyVersion } from '#objects/model/tier-policy'
 import { type Fields, hasField, itemsAt, mapAt, mapsAt, numberAt } from '../fields'
 import { checkUnknownFields, checkVersion, parseUnlessRejected, reportRejection } from './policy-validation'
 import { readSubject } from './tier-pods'
@@ -16,12 +18,14 @@ const versions: Readonly<Record<TierPolicyKind, readonly string[]>> = {
   AdminNetworkPolicy: [`${group}/v1alpha1`],
   BaselineAdminNetworkPolicy: [`${group}/v1alpha1`],
   ClusterNetworkPolicy: [`${group}/v1alpha2`, `${group}/v1beta1`],
+  [eksClusterPolicyKind]: [eksClusterPolicyVersion],
 }
 
 const specFields: Readonly<Record<TierPolicyKind, readonly string[]>> = {
   AdminNetworkPolicy: ['priority', 'subject', 'ingress', 'egress'],
   BaselineAdminNetworkPolicy: ['subject', 'ingress', 'egress'],
   ClusterNetworkPolicy: ['tier', 'priority', 'subject', 'ingress', 'egress'],
+  [eksClusterPolicyKind]: ['tier', 'priority', 'subject', 'ingress', 'egress'],
 }
 
 /** Reports findings and returns undefined for a policy that the API server would reject. */
@@ -51,7 +55,8 @@ function checkName(root: Fields, meta: Meta, kind: TierPolicyKind): void {
 }
 
 function parseTier(spec: Fields, kind: TierPolicyKind): PolicyTier {
-  if (kind !== 'ClusterNetworkPolicy') return kind === 'AdminNetworkPolicy' ? 'admin' : 'baseline'
+  if (kind === 'AdminNetworkPolicy') return 'admin'
+  if (kind === 'BaselineAdminNetworkPolicy') return 'baseline'
   const { tier } = spec.values
   if (tier === 'Admin') return 'admin'
   if (tier !== 'Baseline') {

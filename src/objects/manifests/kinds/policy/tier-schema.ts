@@ -1,5 +1,5 @@
-/** The differences between the three cluster-wide policy kinds: actions, limits and field names. */
-import type { TierAction, TierPolicyKind } from '#objects/model/tier-policy'
+/** The differences between the cluster-wide policy kinds: actions, limits and field names. */
+import { eksClusterPolicyKind, type TierAction, type TierPolicyKind } from '#objects/model/tier-policy'
 
 export type TierPolicySchema = {
   readonly actions: ReadonlyMap<string, TierAction>
@@ -25,6 +25,12 @@ const v1alpha1: TierPolicySchema = {
   hasOptionalNamespaces: false,
 }
 
+const clusterPolicyActions: TierPolicySchema['actions'] = new Map([
+  ['Accept', 'allow'],
+  ['Deny', 'deny'],
+  ['Pass', 'pass'],
+])
+
 export const tierPolicySchemas: Readonly<Record<TierPolicyKind, TierPolicySchema>> = {
   AdminNetworkPolicy: v1alpha1,
   BaselineAdminNetworkPolicy: {
@@ -35,15 +41,13 @@ export const tierPolicySchemas: Readonly<Record<TierPolicyKind, TierPolicySchema
     ]),
   },
   ClusterNetworkPolicy: {
-    actions: new Map([
-      ['Accept', 'allow'],
-      ['Deny', 'deny'],
-      ['Pass', 'pass'],
-    ]),
+    actions: clusterPolicyActions,
     maxRules: 25,
     maxPeers: 25,
     maxPorts: 25,
     portFields: ['protocols', 'ports'],
     hasOptionalNamespaces: true,
   },
+  // aws/amazon-network-policy-controller-k8s at ecc7e6a, api/v1alpha1/clusternetworkpolicy_types.go
+  [eksClusterPolicyKind]: { ...v1alpha1, actions: clusterPolicyActions },
 }
