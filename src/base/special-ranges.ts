@@ -29,7 +29,7 @@ const table: readonly (readonly [cidr: string, use: RangeUse])[] = [
   ['198.51.100.0/24', 'reserved'], // Documentation
   ['203.0.113.0/24', 'reserved'], // Documentation
   ['224.0.0.0/3', 'no-host'],
-  ['::/127', 'no-host'],
+  ['::/10', 'no-host'], // It ends before the addresses of NAT64.
   ['2001::/23', 'reserved'], // IETF protocols
   ['2001:db8::/32', 'reserved'], // Documentation
   ['2002::/16', 'reserved'], // 6to4

@@ -66,9 +66,9 @@ describe('addresses', () => {
       '224.0.0.1',
     ])
       expect([text, classifyAddress(text)]).toEqual([text, 'private'])
-    for (const text of ['::', '::1', 'fc00::1', 'fdff::1', 'fe80::1', 'ff02::1', '255.255.255.255'])
+    for (const text of ['::', '::1', '::2', 'fc00::1', 'fdff::1', 'fe80::1', 'ff02::1', '255.255.255.255'])
       expect([text, classifyAddress(text)]).toEqual([text, 'private'])
-    for (const text of ['8.8.8.8', '172.32.0.1', '100.128.0.1', '2001:db8::1', '::2', '223.255.255.255'])
+    for (const text of ['8.8.8.8', '172.32.0.1', '100.128.0.1', '2001:db8::1', '64:ff9b::1', '223.255.255.255'])
       expect([text, classifyAddress(text)]).toEqual([text, 'internet'])
   })
 })

@@ -4,29 +4,25 @@ import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Prefix } from '#base/prefix'
 import { containsIp, parsePrefixOrIp, prefixesOverlap, prefixOf } from '#base/prefix'
+import { privateRanges } from '#base/special-ranges'
 import type { Cluster } from '#objects/model/cluster'
 import { isFromManifest } from '#objects/model/pod'
 
 const prefixesOf = (texts: readonly string[]): readonly Prefix[] => texts.flatMap((text) => parsePrefixOrIp(text) ?? [])
 
 const linkLocalRanges = prefixesOf(['169.254.0.0/16', 'fe80::/10'])
+/** These are not private, and so have the next pod only in a cluster that already uses them. */
+const rarePodRanges = prefixesOf(['198.18.0.0/15', '240.0.0.0/4'])
 /** The blocks from which pod networks are usually taken. */
-const usualPodRanges = prefixesOf([
-  '10.0.0.0/8',
-  '172.16.0.0/12',
-  '192.168.0.0/16',
-  '100.64.0.0/10',
-  '198.18.0.0/15',
-  '240.0.0.0/4',
-  'fc00::/7',
-])
+const usualPodRanges = [...privateRanges, ...rarePodRanges]
 
 /** No pod has a link-local address. The next pod's address is near the nodes' pod CIDRs, or else private if those of all present pods are. */
 export function mayContainPods(cluster: Cluster, range: Prefix): boolean {
   if (linkLocalRanges.some((block) => range.length >= block.length && containsIp(block, range.ip))) return false
   const ofNodes = podRangesOfNodes(cluster)
   if (ofNodes !== undefined) return ofNodes.some((block) => prefixesOverlap(block, range))
-  return usualPodRanges.some((block) => prefixesOverlap(block, range)) || !podAddressesOf(cluster.pods).areUsual
+  const { blocks, areUsual } = podAddressesOf(cluster.pods)
+  return !areUsual || blocks.some((block) => prefixesOverlap(block, range))
 }
 
 /** A new node takes its pod CIDR from the same range as the others. This many bits leave room for 1,024 nodes. */
@@ -37,12 +33,20 @@ const podRangesOfNodes = memoize(({ nodes, pods }: Cluster): readonly Prefix[] |
   const cidrs = prefixesOf([...nodes.values()].flatMap(({ podCIDRs }) => podCIDRs))
   const { ips } = podAddressesOf(pods)
   if (ips.length === 0 || !ips.every((ip) => cidrs.some((cidr) => containsIp(cidr, ip)))) return undefined
-  return cidrs.map(({ ip, length }) => prefixOf(ip, Math.max(0, length - nodeBits)))
+  return cidrs.map(({ ip, length }) => {
+    const block = usualPodRanges.find((usual) => containsIp(usual, ip))
+    return prefixOf(ip, Math.max(Math.min(block?.length ?? 0, length), length - nodeBits))
+  })
 })
 
 const podAddressesOf = memoize((pods: Cluster['pods']) => {
   const ips = [...pods.values()]
     .filter((pod) => !pod.hostNetwork && !isFromManifest(pod))
     .flatMap(({ podIPs }) => podIPs.flatMap((text) => parseIp(text) ?? []))
-  return { ips, areUsual: ips.length > 0 && ips.every((ip) => usualPodRanges.some((block) => containsIp(block, ip))) }
+  const blocks = [...privateRanges, ...rarePodRanges.filter((block) => ips.some((ip) => containsIp(block, ip)))]
+  return {
+    ips,
+    blocks,
+    areUsual: ips.length > 0 && ips.every((ip) => usualPodRanges.some((block) => containsIp(block, ip))),
+  }
 })
