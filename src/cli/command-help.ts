@@ -87,6 +87,10 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     "portolan policy reach 'shop/web -> *' --hops 2 --from samples/policies",
     "portolan policy reach '* -> shop/db:5432' --from samples/policies",
   ],
+  'policy isolate': [
+    'portolan policy isolate shop/web --from samples/review --from samples/review-deny',
+    'portolan policy isolate shop/statefulset/db --from samples/review --from samples/review-deny -o json',
+  ],
   'policy trial': [
     'portolan policy trial shop/web --from samples/policies',
     'portolan policy trial -n shop --for 2h --from samples/policies',
@@ -139,9 +143,11 @@ const commonOptions: Readonly<Record<string, string>> = {
   'policy reach': 'hops from context output',
   'policy diff': 'context namespace output',
   'policy lint': 'from context namespace output',
+  'policy isolate': 'namespace from context output',
   'policy trial': 'namespace for except from context output',
   'policy list': 'from context namespace output',
-  'policy review': 'namespace all-namespaces start interactive allow deny remove reason base broker flows from output',
+  'policy review':
+    'namespace all-namespaces start interactive allow deny enforce remove reason base broker flows from output',
   'policy audit': 'from context namespace policies broker flows since output',
   'generate networkpolicy': 'declared from context namespace all-namespaces broker flows since allow-dns output-dir',
   'generate ciliumnetworkpolicy':

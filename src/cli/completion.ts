@@ -42,7 +42,7 @@ const maxWaitMs = 4000
 const takesServices = /^portolan (explain|endpoints|path|top|flows|policy (eval|list))$/
 
 function argumentsOf({ path, command }: Entry, printNames: (kind: NameKind) => string | undefined): string | undefined {
-  if (path === 'portolan policy trial') return printNames('workloads')
+  if (path === 'portolan policy trial' || path === 'portolan policy isolate') return printNames('workloads')
   return takesServices.test(path) ? printNames('services') : wordsOf(command)
 }
 

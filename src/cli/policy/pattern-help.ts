@@ -18,6 +18,8 @@ export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080' 
   Every review tests the policies against each guarantee. Its exceptions are
   --except, which writes no rule, and --allow with a narrower pattern. To lift a
   guarantee, delete its lines from portolan-decisions.txt.
+  --enforce 'dev/* -> payments/*'  is a guarantee that blocks: no namespace can
+  override its deny policies. --remove PATTERN deletes them, and keeps the rest.
   --remove 'shop/web -> shop/db:5432'  deletes the rules that allow it
   --allow 'shop/* -> shop/*:*'  lets the pods of a namespace call each other
   --group 'search/cluster=main'  or 'storage/*'  writes each rule of one of

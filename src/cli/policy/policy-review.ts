@@ -38,7 +38,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .addOption(
       new Option('--base <dir>', 'Judge only the change from this checkout or render to DIR')
         .argParser(asText)
-        .conflicts(['start', 'ask', 'owner', 'deny', 'remove', 'failOn']),
+        .conflicts(['start', 'ask', 'owner', 'deny', 'enforce', 'remove', 'failOn']),
     )
     .addOption(
       new Option('--start <name|all>', 'With -A, close this namespace too; may repeat')
@@ -68,7 +68,7 @@ export function addPolicyReview(policy: Command, { io, end }: CommandContext): v
     .addOption(
       new Option('--web', 'Serve this review to a browser on loopback, which writes the files').conflicts([
         ...['base', 'interactive', 'output'],
-        ...['ask', 'allow', 'deny', 'remove', 'reason'],
+        ...['ask', 'allow', 'deny', 'enforce', 'remove', 'reason'],
       ]),
     )
     .addOption(
@@ -167,7 +167,7 @@ function rejectMisuse(
   decisions: readonly GivenDecision[],
 ): void {
   const { namespace, allNamespaces, start, direction, failOn, base, like, interactive, output, web } = flags
-  const { allow, deny, remove, ask } = choicesOf(decisions)
+  const { allow, deny, enforce, remove, ask } = choicesOf(decisions)
   const hasScope = (namespace ?? allNamespaces ?? base ?? web ?? flags.owner) !== undefined
   if (!hasScope && namesRecord(flags)) throw badArgument('-n NAMESPACE or -A is required')
   if (flags.owner !== undefined && allow?.some((id) => id === 'usual' || id === 'all'))
@@ -191,6 +191,7 @@ function rejectMisuse(
     Object.entries({
       ask,
       allow,
+      enforce,
       deny,
       remove,
       start,
@@ -226,7 +227,9 @@ function repeatOptions(command: Command): string {
     const name = option.attributeName()
     if (
       command.getOptionValueSource(name) !== 'cli' ||
-      /^(?:base|ask|allow|deny|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(name) ||
+      /^(?:base|ask|allow|deny|enforce|except|remove|reason|interactive|web|output|namespace|allNamespaces)$/.test(
+        name,
+      ) ||
       // The browser can change these, and adds them itself.
       (command.getOptionValue('web') === true && /^(?:start|direction)$/.test(name))
     )

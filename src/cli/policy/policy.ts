@@ -4,6 +4,7 @@ import type { AddCommand } from '../command'
 const subcommands: Readonly<Record<string, () => Promise<AddCommand>>> = {
   review: async () => (await import('./policy-review')).addPolicyReview,
   trial: async () => (await import('./policy-trial')).addPolicyTrial,
+  isolate: async () => (await import('./policy-isolate')).addPolicyIsolate,
   list: async () => (await import('./policy-list')).addPolicyList,
   eval: async () => (await import('./policy-eval')).addPolicyEval,
   reach: async () => (await import('./policy-reach')).addPolicyReach,

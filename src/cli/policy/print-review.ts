@@ -78,6 +78,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       apply: {
         watch: planned.plan.watch,
         enforce: planned.plan.enforce,
+        ...(planned.plan.denyPolicies && { denyPolicies: planned.plan.denyPolicies }),
         ...(planned.plan.endTrial !== undefined && { endTrial: planned.plan.endTrial }),
         ...(planned.plan.others.length > 0 && { omittedNamespaces: planned.plan.others }),
       },

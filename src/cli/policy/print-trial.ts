@@ -1,27 +1,18 @@
 /** Prints what a trial opens, what it risks and how it ends. */
+
 import { shellCommand } from '#base/shell-command'
-import { printLabeledField, type TerminalStyle } from '#base/terminal'
-import { escapeControlCharacters, joinWithLimit, pluralize, printLines } from '#base/text'
+import type { TerminalStyle } from '#base/terminal'
+import { joinWithLimit, pluralize } from '#base/text'
 import { printSelector } from '#network/policy/selector-text'
 import type { Gap } from '#objects/model/gap'
 import type { TrialPlan, WorkloadAccess } from '#policies/trial/plan-trials'
 import { describeSubject, endRolloutCommand } from '#policies/trial/trial-marks'
 import { printPort } from '#policies/trial/trial-workloads'
+import { maxListed, type NoteStyle, printCommand, printField, printList } from './print-notes'
 
-type NoteOptions = {
-  readonly style: TerminalStyle
-  readonly until: string
-  readonly except: readonly string[]
-  readonly isWide: boolean
-  /** The flags that selected the cluster, which the printed commands repeat. */
-  readonly context: string | undefined
-  readonly kubeconfig: string | undefined
-}
+type NoteOptions = NoteStyle & { readonly until: string; readonly except: readonly string[] }
 
 type TrialInput = { readonly cluster: string | undefined; readonly hasFiles: boolean; readonly gaps: readonly Gap[] }
-
-const labelWidth = 11
-const maxListed = 5
 
 export function printTrialInput(style: TerminalStyle, { cluster, hasFiles, gaps }: TrialInput): string {
   const source =
@@ -41,7 +32,10 @@ export function printTrialInput(style: TerminalStyle, { cluster, hasFiles, gaps 
 export function printTrialNotes(plan: TrialPlan, options: NoteOptions): string {
   const { subject, manifests, access, overridden, stillDenying } = plan
   const { style, until } = options
-  const denying = stillDenying.length === 0 ? [] : [`The trial cannot override ${listPolicies(stillDenying, options)}.`]
+  const denying = [
+    ...(stillDenying.length === 0 ? [] : [`The trial cannot override ${printList(stillDenying, options)}.`]),
+    ...describeKeptDenials([plan]),
+  ]
   if (manifests.length === 0)
     return (
       printField(style, 'No trial', [
@@ -56,13 +50,24 @@ export function printTrialNotes(plan: TrialPlan, options: NoteOptions): string {
   return [
     printField(style, 'Trial', [`${describeSubject(subject)} until ${until}: ${count}.`, describeAccess(plan)]),
     printField(style, 'Risk', describeRisks(plan)),
-    printField(style, 'Overrides', overridden.length === 0 ? [] : [listPolicies(overridden, options)]),
+    printField(style, 'Overrides', overridden.length === 0 ? [] : [printList(overridden, options)]),
     printField(style, 'Closed', [...denying, ...limits]),
     printLeftovers(plan, options),
     printField(style, 'Commit', describeCommit(plan, namespaces.size)),
     printField(style, 'End', ['The trial does not end by itself. Delete its file if you commit it, or run:']),
     printCommand(plan.endCommand, options),
   ].join('')
+}
+
+function describeKeptDenials(plans: readonly TrialPlan[]): readonly string[] {
+  const sentences = plans
+    .flatMap(({ keptDenials }) => keptDenials)
+    .map(({ kind, subject }) =>
+      kind === 'guarantee'
+        ? `A trial does not lift the guarantee never ${subject}.`
+        : `A trial does not lift the isolation of ${subject}.`,
+    )
+  return [...new Set(sentences)]
 }
 
 function describeCommit({ needsOwnCommit }: TrialPlan, namespaceCount: number): readonly string[] {
@@ -90,12 +95,11 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
       `${names} until ${until}.`,
       'Once applied, the own end of each namespace allows every connection.',
     ]),
-    printField(style, 'Overrides', overridden.length === 0 ? [] : [listPolicies(overridden, options)]),
-    printField(
-      style,
-      'Closed',
-      denying.length === 0 ? [] : [`The trials cannot override ${listPolicies(denying, options)}.`],
-    ),
+    printField(style, 'Overrides', overridden.length === 0 ? [] : [printList(overridden, options)]),
+    printField(style, 'Closed', [
+      ...(denying.length === 0 ? [] : [`The trials cannot override ${printList(denying, options)}.`]),
+      ...describeKeptDenials(plans),
+    ]),
     printField(style, 'End', ['The trials do not end by themselves. To end them all, run:']),
     printCommand(endRolloutCommand, options),
   ].join('')
@@ -133,7 +137,7 @@ function describeLimits(access: WorkloadAccess, options: NoteOptions): readonly 
     ),
     ...(access.closedPlatformNamespaces.length > 0
       ? [
-          `The trial skips the platform’s namespaces, whose policies still decide: ${listPolicies(access.closedPlatformNamespaces, options)}.`,
+          `The trial skips the platform’s namespaces, whose policies still decide: ${printList(access.closedPlatformNamespaces, options)}.`,
         ]
       : []),
     ...(except.length > 0 ? [`The policies of ${joinWithLimit(except)} still decide for their pods.`] : []),
@@ -149,20 +153,4 @@ function printLeftovers({ leftovers }: TrialPlan, options: NoteOptions): string 
     printField(options.style, 'Earlier', ['These policies of an earlier trial apply until you delete them:']) +
     commands.join('')
   )
-}
-
-function listPolicies(policies: readonly string[], { isWide }: NoteOptions): string {
-  if (isWide || policies.length <= maxListed) return joinWithLimit(policies, policies.length)
-  return `${joinWithLimit(policies, maxListed)} (-o wide lists all)`
-}
-
-function printField(style: TerminalStyle, label: string, paragraphs: readonly string[]): string {
-  return printLines(printLabeledField(style, label.padEnd(labelWidth), paragraphs.map(escapeControlCharacters)))
-}
-
-function printCommand(command: string, { context, kubeconfig }: NoteOptions): string {
-  const words = [command]
-  if (kubeconfig !== undefined) words.push(shellCommand`--kubeconfig ${kubeconfig}`)
-  if (context !== undefined) words.push(shellCommand`--context ${context}`)
-  return `${' '.repeat(labelWidth + 2)}${escapeControlCharacters(words.join(' '))}\n`
 }

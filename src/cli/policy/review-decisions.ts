@@ -9,7 +9,7 @@ import { asText, repeatableOption } from '../options'
 import { patternHelp, reviewPatternHelp } from './pattern-help'
 
 /** A decision or a reason, in the order of the command line. */
-type Word = { readonly verb: AnswerVerb | 'reason' | 'except' | 'group'; readonly text: string }
+type Word = { readonly verb: AnswerVerb | 'reason' | 'except' | 'group' | 'enforce'; readonly text: string }
 
 /** Returns a function that gives the decisions once the command line is parsed. */
 export function addDecisionOptions(command: Command): () => readonly GivenDecision[] {
@@ -20,9 +20,10 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
   }
   add('allow', 'id|usual|all|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
   add('deny', 'id|pattern', 'Block the connections of an item, or guarantee that a PATTERN never connects; may repeat')
+  add('enforce', 'pattern', 'State a guarantee, and write cluster-wide deny policies for it; may repeat')
   add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
   add('group', 'pods', 'State that these pods are one application, whose rules cover its next member; may repeat')
-  add('except', 'pattern', 'Leave this out of the preceding --deny PATTERN, and write no rule; may repeat')
+  add('except', 'pattern', 'Leave this out of the preceding --deny or --enforce, and write no rule; may repeat')
   add(
     'remove',
     'id|gone|pattern|pods',
@@ -46,7 +47,7 @@ function attachReasons(words: readonly Word[]): readonly GivenDecision[] {
       continue
     }
     if (verb !== 'reason') {
-      group.push(verb === 'group' ? { verb: 'allow', id: wordOfGroup(text) } : { verb, id: text })
+      group.push(decisionOf(verb, text))
       continue
     }
     if (group.length === 0) throw badArgument('--reason needs a decision before it: add --allow, --deny or --remove')
@@ -58,6 +59,11 @@ function attachReasons(words: readonly Word[]): readonly GivenDecision[] {
     group = []
   }
   return [...decisions, ...group]
+}
+
+function decisionOf(verb: AnswerVerb | 'group' | 'enforce', text: string): GivenDecision {
+  if (verb === 'group') return { verb: 'allow', id: wordOfGroup(text) }
+  return verb === 'enforce' ? { verb: 'deny', id: text, isEnforced: true } : { verb, id: text }
 }
 
 function withException(decision: GivenDecision | undefined, pattern: string): GivenDecision {

@@ -1,4 +1,4 @@
-/** Reads the access that policies allow. It covers the kinds that Portolan edits, and is the same under every network plugin. */
+/** Reads the access that policies allow or deny. It covers the kinds that Portolan writes, and is the same under every network plugin. */
 
 import type { ObjectRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
@@ -15,10 +15,11 @@ import {
   namespaceLabelPrefix,
 } from '#objects/model/cilium-policy'
 import type { Cluster } from '#objects/model/cluster'
-import { refOf } from '#objects/model/meta'
+import { type Meta, refOf } from '#objects/model/meta'
 import { type NamePolicy, type NameRule, normalizeName } from '#objects/model/name-policy'
 import type { NetworkPolicy, NetworkPolicyPeer, NetworkPolicyRule } from '#objects/model/network-policy'
 import type { LabelSelector } from '#objects/model/selector'
+import type { NamespacedPods, TierPeer, TierPolicy } from '#objects/model/tier-policy'
 import {
   type Access,
   type AccessEnd,
@@ -31,7 +32,7 @@ import {
   podsIn,
 } from './access'
 
-/** One peer of an allow rule, on one of its ports. A rule without peers or ports has its own path in their place. */
+/** One peer of a rule, on one of its ports. A rule without peers or ports has its own path in their place. */
 export type RuleAccess = Access & {
   readonly direction: Direction
   readonly policy: ObjectRef
@@ -62,7 +63,7 @@ const policiesByNamespace = memoize(({ networkPolicies, namePolicies, ciliumPoli
 
 type Located<Value> = { readonly path: string; readonly value: Value }
 
-type AllowRule = {
+type AccessRule = {
   readonly path: string
   readonly direction: Direction
   readonly subject: AccessEnd
@@ -70,9 +71,19 @@ type AllowRule = {
   readonly ports: readonly Located<AccessPort>[]
 }
 
-const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] => {
-  const rules = 'specs' in policy ? ciliumRules(policy) : standardRules(policy)
-  const ref = refOf(policy.meta)
+/** Returns the access that the deny rules of cluster-wide policies take away. */
+export function deniedAccessOf(policies: readonly (TierPolicy | CiliumPolicy)[]): readonly RuleAccess[] {
+  return policies.flatMap((policy) =>
+    accessOfRules(policy.meta, 'specs' in policy ? ciliumRules(policy, 'deny') : tierDenyRules(policy)),
+  )
+}
+
+const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] =>
+  accessOfRules(policy.meta, 'specs' in policy ? ciliumRules(policy, 'allow') : standardRules(policy)),
+)
+
+function accessOfRules(meta: Meta, rules: readonly AccessRule[]): readonly RuleAccess[] {
+  const ref = refOf(meta)
   return rules.flatMap(({ path, direction, subject, peers, ports }) =>
     peers.flatMap((peer) =>
       (ports.length === 0 ? [{ path, value: allPorts }] : ports).map((port) => ({
@@ -81,18 +92,47 @@ const accessOfPolicy = memoize((policy: EditablePolicy): readonly RuleAccess[] =
         ports: [port.value],
         direction,
         policy: ref,
-        isHandwritten: policy.meta.labels['app.kubernetes.io/managed-by'] !== 'portolan',
+        isHandwritten: meta.labels['app.kubernetes.io/managed-by'] !== 'portolan',
         rulePath: path,
         peerPath: peer.path,
         portPath: port.path,
       })),
     ),
   )
-})
+}
 
 const bothDirections = ['ingress', 'egress'] as const
 
-function standardRules(policy: NetworkPolicy | NamePolicy): readonly AllowRule[] {
+function tierDenyRules(policy: TierPolicy): readonly AccessRule[] {
+  return bothDirections.flatMap((direction) =>
+    policy[direction]
+      .filter(({ action }) => action === 'deny')
+      .map(({ path, peers, ports }) => ({
+        path,
+        direction,
+        subject: endOfTierPods(policy.subject),
+        peers: peers.flatMap((peer) => endsOfTierPeer(peer).map((value) => ({ path: peer.path, value }))),
+        ports: locate(
+          ports,
+          (port): AccessPort =>
+            port.kind === 'named'
+              ? accessPort('TCP', port.name)
+              : { kind: 'numbers', protocol: port.protocol, ...port.range },
+        ),
+      })),
+  )
+}
+
+function endOfTierPods({ namespaceSelector, podSelector }: NamespacedPods): AccessEnd {
+  return { kind: 'pods', namespaces: namespaceSelector, pods: podSelector }
+}
+
+function endsOfTierPeer(peer: TierPeer): readonly AccessEnd[] {
+  if (peer.kind === 'networks') return peer.cidrs.map((cidr) => ({ kind: 'range', cidr, except: [] }))
+  return [peer.kind === 'pods' ? endOfTierPods(peer) : otherEnd(peer)]
+}
+
+function standardRules(policy: NetworkPolicy | NamePolicy): readonly AccessRule[] {
   const { namespace } = policy.meta
   const subject = podsIn(namespace, policy.podSelector)
   return bothDirections
@@ -136,12 +176,13 @@ function portOfRule(protocol: string, port: number | string, endPort: number | u
   return { kind: 'numbers', protocol, from: port, to: endPort || port }
 }
 
-function ciliumRules({ meta: { namespace }, specs }: CiliumPolicy): readonly AllowRule[] {
+function ciliumRules({ meta, specs }: CiliumPolicy, action: 'allow' | 'deny'): readonly AccessRule[] {
+  const namespace = meta.namespace || '*'
   return specs.flatMap(({ endpointSelector, sections }) => {
     if (endpointSelector === undefined) return []
     const subject = endOfCiliumSelector(endpointSelector.selector, namespace)
     return bothDirections.flatMap((direction) =>
-      (sections[direction] ?? []).map((entry) => ({
+      (sections[action === 'allow' ? direction : (`${direction}Deny` as const)] ?? []).map((entry) => ({
         path: entry.path,
         direction,
         subject,

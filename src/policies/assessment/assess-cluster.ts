@@ -13,6 +13,7 @@ import { hasDeclinedRange } from '#policies/decisions/decided-needs'
 import type { Decisions } from '#policies/decisions/decisions'
 import { type DeployedState, deployedState } from '#policies/files/deployed-state'
 import { rejectErrors } from '#policies/files/parse-policies'
+import { withoutIsolations } from '#policies/marks/deny-marks'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { joinDeployed } from '#policies/needs/deployed-objects'
 import type { ClusterNeeds, HasWrittenRule, Need } from '#policies/needs/need'
@@ -44,7 +45,7 @@ export type ClusterAssessment = Evidence &
     readonly leftOut: DeployedState['leftOut']
     /** The ledger under the policies that the cluster has now. */
     readonly today: Ledger
-    /** The same once its trials have ended. */
+    /** The same once its trials and isolations have ended. */
     readonly todayWithoutTrials: Ledger
     readonly decisions: Decisions
     readonly standingOf: (need: Need) => Standing
@@ -118,7 +119,7 @@ function compile(
         judged,
         deployed,
       })
-  const merged = withEnforcementAssumed(createContext({ cluster: withoutTrials(cluster) }, evidence.context.options))
+  const merged = withEnforcementAssumed(createContext({ cluster: withoutTemporary(cluster) }, evidence.context.options))
   const isShownByFlows = evidence.isFromCilium && merged.environment.policyEngine.source === 'default'
   const context = {
     ...(isShownByFlows ? withCilium(merged) : merged),
@@ -141,22 +142,22 @@ function compile(
   const sources = { ...evidence, isPluginUnknown: context.environment.policyEngine.source === 'default' }
   const policiesOf = (state: Cluster): PolicyIndex => reviewedPoliciesOf({ ...context, cluster: state })
   const rollout = {
-    alternatives: alternatives.map(withoutTrials).map(policiesOf),
-    before: before && policiesOf(before),
+    alternatives: alternatives.map(withoutTemporary).map(policiesOf),
+    before: before && policiesOf(withoutIsolations(before)),
     deployed,
   }
   const ledger = createLedger(sources, clusterNeeds, policies, rollout)
   const trials = listTrials(cluster, (evidence.clock ?? evidence.now) / 1000)
   const today =
-    isApplied && trials.length === 0
+    isApplied && withoutTemporary(cluster) === cluster
       ? ledger
       : (earlier?.today ?? createLedger(sources, clusterNeeds, reviewedPoliciesOf(applied)))
-  const lasting = withoutTrials(applied.cluster)
+  const lasting = withoutTemporary(applied.cluster)
   return {
     ...evidence,
     ...ledger,
     trials,
-    onTrial: trials.length === 0 ? ledger : createLedger(sources, clusterNeeds, policiesOf(cluster)),
+    onTrial: trials.length === 0 ? ledger : createLedger(sources, clusterNeeds, policiesOf(withoutIsolations(cluster))),
     context,
     workspace,
     judged,
@@ -172,6 +173,11 @@ function compile(
           ? today
           : createLedger(sources, clusterNeeds, policiesOf(lasting))),
   }
+}
+
+/** A trial and an isolation end, so the rules must be right without them. */
+function withoutTemporary(cluster: Cluster): Cluster {
+  return withoutIsolations(withoutTrials(cluster))
 }
 
 export function reviewedPoliciesOf(context: Context): PolicyIndex {

@@ -43,6 +43,7 @@ import { type ClientReplaced, replacedClientItems } from './codes/client-replace
 import type { DefaultDenyRemoved } from './codes/default-deny-removed'
 import { type DenialLost, lostDenialItems } from './codes/denial-lost'
 import { type DenialUntested, untestedDenialItems, untestedDenialNotes } from './codes/denial-untested'
+import { type DenyPolicyRemoved, removedDenyPolicyItems } from './codes/deny-policy-removed'
 import { changedMeshItems, type MeshChanged, meshEditsOf } from './codes/mesh-changed'
 import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-removed'
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
@@ -68,6 +69,7 @@ export type ChangeSituation =
   | DefaultDenyRemoved
   | DenialLost
   | DenialUntested
+  | DenyPolicyRemoved
   | MeshChanged
   | NamespaceRemoved
   | NamespaceTrialStarted
@@ -228,6 +230,7 @@ function judge(
     ...newOpenNamespaceItems(change),
     ...newTrialItems(change),
     ...lostDenialItems(change),
+    ...removedDenyPolicyItems(change),
     ...untestedDenialItems(change),
     ...changedMeshItems(change),
     ...changedRejectedItems(change.after.lasting.context, change.policies, change.touched[0] ?? 'default'),

@@ -7,6 +7,7 @@ import { memoize } from '#base/memoize'
 import type { Cluster } from '#objects/model/cluster'
 import { emptyCluster } from '#objects/model/cluster'
 import { type Meta, refOf } from '#objects/model/meta'
+import { enforcedPatternOf } from '#policies/marks/deny-marks'
 import { type Deployed, versionsOf } from '#policies/needs/deployed-objects'
 import { trialLabel } from '#policies/trial/trial-marks'
 import { type Fate, fateOf, isPruned, type Ownership, ownerMarkOf, type Policy } from './policy-fate'
@@ -185,7 +186,10 @@ export function deployedState(applied: Cluster, { parsed, judged, deployed }: Cl
   return { cluster, alternatives, before, leftOut }
 }
 
-/** The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them. */
+/**
+ * The policies of the namespace, and the cluster-wide ones, that are not applied as the files have them.
+ * Those of a guarantee are applied by themselves, so only the empty namespace has them.
+ */
 export function unappliedPolicies(
   applied: Cluster,
   { cluster: files }: Pick<ParsedFiles, 'cluster'>,
@@ -193,7 +197,7 @@ export function unappliedPolicies(
 ): readonly string[] {
   return policyKinds.flatMap((kind) =>
     [...policiesOf(files, kind)]
-      .filter(([, { meta }]) => [namespace, ''].includes(meta.namespace))
+      .filter(([, { meta }]) => meta.namespace === namespace || (meta.namespace === '' && !enforcedPatternOf(meta)))
       .filter(([key, policy]) => !haveSameMeaning(policy, applied[kind].get(key)))
       .map(([, { meta }]) => printRef(refOf(meta))),
   )

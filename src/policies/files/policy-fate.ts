@@ -2,6 +2,7 @@
 
 import type { CiliumSpec } from '#objects/model/cilium-policy'
 import type { Meta } from '#objects/model/meta'
+import { isOfIsolation } from '#policies/marks/deny-marks'
 import { trialLabel } from '#policies/trial/trial-marks'
 import type { PlainDirectory } from './rendering'
 
@@ -38,7 +39,7 @@ export function fateOf(
   { owners, unread = [], unrendered = [], keptMarks, hasClusterWide, isRendered }: Ownership,
 ): Fate {
   const { meta } = policy
-  if (meta.ownerReferences.length > 0 || trialLabel in meta.labels) return 'stays'
+  if (meta.ownerReferences.length > 0 || trialLabel in meta.labels || isOfIsolation(meta)) return 'stays'
   const mark = ownerMarkOf(meta)
   const owner = owners?.get(mark ?? '')
   // The files may still have it.

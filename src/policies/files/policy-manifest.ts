@@ -6,6 +6,7 @@ import { memoize } from '#base/memoize'
 import { intendedKindOf, intendedKindsIn } from '#objects/manifests/mistyped-kind'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { referenceKind } from '#objects/model/calico'
+import { guaranteeMark } from '#policies/marks/deny-marks'
 
 /** The text of an edited file that is to be deleted. */
 export const deletedFile = ''
@@ -24,6 +25,10 @@ const isPolicyKind = (kind: string): boolean => /NetworkPolicy$|^CiliumCIDRGroup
 
 export const isClusterWide = ({ kind }: Pick<RawObject, 'kind'>): boolean =>
   /Cluster|Admin|Global|CIDRGroup|^Tier$/.test(kind)
+
+export function enforcesGuarantee(object: RawObject): boolean {
+  return isClusterWide(object) && guaranteeMark in recordOf(recordOf(object.value.metadata).annotations)
+}
 
 export function namespaceOf(object: RawObject): string | undefined {
   const { namespace } = recordOf(object.value.metadata)

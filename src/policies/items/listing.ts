@@ -1,7 +1,9 @@
 /** Lists a connection between two reviewed namespaces under one of them, so that it is one item. */
 
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isDeniedToday } from '#policies/assessment/denied-today'
 import type { EditScope } from '#policies/assessment/namespace-view'
@@ -21,7 +23,9 @@ import {
 import type { PodOwner } from '#policies/record/pod-owners'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
+import type { Obstacle } from '#policies/standing/judge-need'
 import type { Standing } from '#policies/standing/standing'
+import { overridesNamespaces } from '#policies/trial/affected-policies'
 import type { Trial } from '#policies/trial/list-trials'
 import { irregularityOf } from './irregularity'
 import { guaranteeAgainstRule } from './pattern-facts'
@@ -113,8 +117,18 @@ export function awaitedWorkload(assessed: Assessed, need: Need): PodOwner | unde
 /** Whether a rule in the files would help. Only Cilium has rules for pings. */
 export function canBeAllowed(assessed: EditScope & Pick<Assessed, 'policyIndex'>, need: Need): boolean {
   const isSupported = !isPing(need) || assessed.policyIndex.semantics.hasEntities
-  return isSupported && removableObstacles(assessed, need).length > 0
+  const overriding = overridingPolicies(assessed.policyIndex)
+  const isFinal = ({ isByRule, policies }: Obstacle): boolean =>
+    isByRule && policies.some((policy) => overriding.has(printRef(policy)))
+  return (
+    isSupported && removableObstacles(assessed, need).length > 0 && !assessed.verdictOf(need).obstacles.some(isFinal)
+  )
 }
+
+const overridingPolicies = memoize(
+  ({ policies }: PolicyIndex): ReadonlySet<string> =>
+    new Set(policies.filter(overridesNamespaces).map(({ source }) => printRef(source.object))),
+)
 
 /** The needs with this standing that are listed under the namespace. */
 export function needsWith(assessed: Assessed, standing: Standing): readonly Need[] {

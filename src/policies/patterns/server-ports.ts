@@ -23,10 +23,14 @@ export const portsOfDns: PortRanges = dnsPorts.reduce(unitePorts)
 export function portsAtServer(sources: PortSources, pattern: Pattern, server: Endpoint): PortRanges {
   const ports = portsOfPattern(pattern)
   if (pattern.server.kind === 'api-server') return withApiServerPorts(sources.inventory, ports)
-  if (isSingular(pattern.server) || !isClusterDns(sources, server)) return ports
-  const ranges = [...ports.values()].flat()
-  const namesDnsPort = ranges.some(({ from, to }) => dnsNumbers.includes(from) || dnsNumbers.includes(to))
-  return namesDnsPort ? ports : subtractPorts(ports, portsOfDns)
+  return leavesOutDns(pattern) && isClusterDns(sources, server) ? subtractPorts(ports, portsOfDns) : ports
+}
+
+/** True if the pattern names neither one server nor the port of DNS. */
+export function leavesOutDns(pattern: Pattern): boolean {
+  if (isSingular(pattern.server)) return false
+  const ranges = [...portsOfPattern(pattern).values()].flat()
+  return !ranges.some(({ from, to }) => dnsNumbers.includes(from) || dnsNumbers.includes(to))
 }
 
 function isSingular(end: PatternEnd): boolean {
@@ -43,7 +47,8 @@ export function withApiServerPorts({ index }: PodInventory, ports: PortRanges): 
   return own.reduce(unitePorts, subtractPorts(ports, singlePort('TCP', 443)))
 }
 
-const dnsApps: readonly string[] = ['kube-dns', 'coredns', 'node-local-dns']
+/** The values of the label `k8s-app` that cluster DNS has in kube-system. */
+export const dnsApps: readonly string[] = ['kube-dns', 'coredns', 'node-local-dns']
 
 export function isClusterDns({ inventory, policyIndex }: PortSources, endpoint: Endpoint): boolean {
   const { resolver, heldAddresses = [] } = policyIndex.semantics.view ?? {}

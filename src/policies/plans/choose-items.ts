@@ -21,6 +21,8 @@ export type Choices = Readonly<Partial<Record<AnswerVerb, readonly string[] | un
   readonly reason?: string | undefined
   /** The exceptions that write no rule, by the pattern of `deny` to which they belong. */
   readonly except?: Readonly<Record<string, readonly string[]>> | undefined
+  /** Those patterns of `deny` that also get cluster-wide deny policies. */
+  readonly enforce?: readonly string[] | undefined
   /** The ids that the user gave to decide for good. Patterns add further ids to `allow`, which must end no wait. */
   readonly answers?: readonly string[] | undefined
   /** The reasons of single choices, by their id, `all` or `usual`. */

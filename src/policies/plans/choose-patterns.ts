@@ -5,6 +5,7 @@ import { canAllowNames, canAllowPortRanges, policySupportOf } from '#diagnosis/c
 import { badRequest } from '#diagnosis/context/query-error'
 import { canHaveName } from '#objects/model/name-policy'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { denyPoliciesInFiles } from '#policies/assessment/enforced-guarantees'
 import { patternsWith, type StatedPattern, statePattern } from '#policies/decisions/stated-patterns'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { looksLikePattern, parsePattern } from '#policies/patterns/parse-pattern'
@@ -30,7 +31,9 @@ import type { Choices } from './choose-items'
 import { portsOfRule } from './pattern-rules'
 
 /** `ids` are the other decisions. A pattern that is not stored has no places. */
-export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except', readonly StatedPattern[]>> & {
+export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except' | 'enforce', readonly StatedPattern[]>> & {
+  /** The guarantees whose deny policies are to be deleted. */
+  readonly unenforce: readonly string[]
   readonly ids: Choices
 }
 
@@ -39,16 +42,30 @@ export type ChosenPatterns = Readonly<Record<ChoiceVerb | 'except', readonly Sta
  * The id of a stored pattern stands for that pattern.
  */
 export function choosePatterns(
-  assessment: Judging & Pick<ClusterAssessment, 'context' | 'decisions' | 'later'>,
+  assessment: Judging & Pick<ClusterAssessment, 'context' | 'decisions' | 'later' | 'workspace'>,
   choices: Choices,
 ): ChosenPatterns {
   const stored = new Map(assessment.decisions.patterns.map((one) => [one.id, one]))
   const isPattern = (verb: ChoiceVerb, word: string): boolean => isPatternText(verb, word) || stored.has(word)
+  const textOf = (word: string, flag: string): string =>
+    stored.get(word)?.text ?? printPattern(parsePattern(word, flag))
+  const enforced = (choices.enforce ?? []).map((word) => textOf(word, '--enforce'))
+  const removesDenyPolicies = (verb: ChoiceVerb, word: string): boolean =>
+    verb === 'remove' &&
+    isPattern(verb, word) &&
+    denyPoliciesInFiles(assessment.workspace).has(textOf(word, '--remove'))
+  const unenforce = (choices.remove ?? [])
+    .filter((word) => removesDenyPolicies('remove', word))
+    .map((word) => textOf(word, '--remove'))
+  const undone = unenforce.find((text) => enforced.includes(text))
+  if (undone !== undefined)
+    throw badRequest(`--enforce '${undone}' conflicts with --remove of the same pattern; remove one of them`)
   const [allow = [], deny = [], remove = []] = choiceVerbs.map((verb) =>
     (choices[verb] ?? [])
-      .filter((word) => isPattern(verb, word))
+      .filter((word) => isPattern(verb, word) && !removesDenyPolicies(verb, word))
       .map((word) => {
-        const chosen = resolve(assessment, verb, stored.get(word)?.pattern ?? parsePattern(word, `--${verb}`))
+        const option = verb === 'deny' && choices.enforce?.includes(word) ? '--enforce' : `--${verb}`
+        const chosen = resolve(assessment, verb, stored.get(word)?.pattern ?? parsePattern(word, option), option)
         return { ...chosen, reason: chosen.reason ?? choices.reasons?.get(word) }
       }),
   )
@@ -71,7 +88,8 @@ export function choosePatterns(
       .map((text) => resolveException(assessment, guarantee, parsePattern(text, '--except')))
       .map((one) => stored.get(one.id) ?? { ...one, reason: choices.reasons?.get(word) })
   })
-  return { allow, deny, remove, except, ids }
+  const enforce = deny.filter(({ text }) => enforced.includes(text))
+  return { allow, deny, remove, except, enforce, unenforce, ids }
 }
 
 function isPatternText(verb: ChoiceVerb, word: string): boolean {
@@ -101,9 +119,10 @@ function resolve(
   assessment: Judging & Pick<ClusterAssessment, 'context' | 'decisions' | 'later'>,
   verb: ChoiceVerb,
   pattern: Pattern,
+  option: string,
 ): StatedPattern {
   const text = printPattern(pattern)
-  const flag = `--${verb} '${text}'`
+  const flag = `${option} '${text}'`
   const find = (own: StatedPattern['verb']): StatedPattern | undefined =>
     patternsWith(assessment, own).find((one) => one.text === text)
   const [allowed, guarantee] = [find('allow'), find('deny')]
@@ -122,7 +141,7 @@ function resolve(
     )
   const removed = verb === 'remove' ? (allowed ?? find('except')) : undefined
   if (removed !== undefined) return removed
-  rejectUnknownNames(populationOf(assessment), pattern, `--${verb}`)
+  rejectUnknownNames(populationOf(assessment), pattern, option)
   if (verb === 'remove') return statePattern({ verb: 'allow', pattern })
   const problem = verb === 'allow' ? whyUnwritable(assessment, pattern) : undefined
   if (problem !== undefined) throw badRequest(`${flag}: ${problem}`)

@@ -24,6 +24,7 @@ import { needOfId } from './find-item'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { removePatternAccess } from './remove-pattern-access'
 import { withdrawPattern } from './withdraw-pattern'
+import { deleteDenyPolicies, withChangedExceptions, writeDenyPolicies } from './write-deny-policies'
 import { writePattern, writePatternWhileClosing } from './write-pattern'
 
 /** `ids` are the other decisions, with the connections that get their own rules back. */
@@ -36,13 +37,14 @@ export function decidePatterns(
   choices: Choices & { readonly assess: Assessor },
 ): DecidedPatterns | undefined {
   const { assess } = choices
-  const { allow, deny, remove, except, ids } = choosePatterns(given, choices)
-  if (allow.length + deny.length + remove.length === 0) return undefined
+  const { allow, deny, remove, except, enforce, unenforce, ids } = choosePatterns(given, choices)
+  if (allow.length + deny.length + remove.length + unenforce.length === 0) return undefined
   let edited: Edited = { workspace: given.workspace, paths: new Map() }
   const current = (): ClusterAssessment => assess(edited.workspace, judged)
   const take = ({ workspace, paths }: Edited): void => {
     edited = { workspace, paths: joinPaths(edited.paths, paths) }
   }
+  for (const pattern of unenforce) take(deleteDenyPolicies(current(), pattern))
   for (const stated of remove)
     take((stated.places.length > 0 ? withdrawPattern : removePatternAccess)(current(), stated, assess))
   const added = [...deny, ...except, ...allow].filter(({ places }) => places.length === 0)
@@ -52,6 +54,9 @@ export function decidePatterns(
       added.flatMap((stated) => linesOfPattern(current(), stated)),
     ),
   )
+  // The rules of an exception work only once the deny policies leave it out.
+  for (const guarantee of [...enforce, ...withChangedExceptions(given, current())])
+    take(writeDenyPolicies(current(), guarantee))
   const before = current()
   for (const stated of allow) {
     const old = current()

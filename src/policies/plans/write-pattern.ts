@@ -1,6 +1,9 @@
 /** Writes the rules of one allowed pattern at each end that denies it, and proves that they change nothing else. */
 
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { rulesAtPort } from '#network/policy/evaluate/port-match'
+import { selectRules } from '#network/policy/evaluate/select-rules'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -23,6 +26,7 @@ import { isPods, type Pattern, printPattern } from '#policies/patterns/pattern'
 import { joinRanges } from '#policies/patterns/port-sets'
 import type { PolicyCheck } from '#policies/reach/find-cuts'
 import { directions } from '#policies/standing/judge-need'
+import { overridesNamespaces } from '#policies/trial/affected-policies'
 import { rejectTemplates } from './apply-decisions'
 import { checkEdit } from './check-edit'
 import { type Edited, editDecisions, editPolicies, joinPaths, withChosen } from './edit-workspace'
@@ -40,8 +44,10 @@ export type WrittenPattern = Edited & { readonly replaced: readonly string[]; re
  * It also removes Portolan's rules that the pattern covers, unless that would take any access away.
  */
 export function writePattern(before: ClusterAssessment, stated: StatedPattern, assess: Assessor): WrittenPattern {
-  if (cutsOfPattern(before, stated.pattern).length === 0)
-    return { workspace: before.workspace, paths: new Map(), replaced: [] }
+  const cuts = cutsOfPattern(before, stated.pattern)
+  const problem = describeOverridingDenial(before, cuts)
+  if (cuts.length === 0 || problem !== undefined)
+    return { workspace: before.workspace, paths: new Map(), replaced: [], problem }
   const held = namespacesWithRulesOf(before, stated.pattern)
   const covered = new Map(held.map((name) => [name, coveredRules(viewOf(before, name), stated)]))
   const replaced = [...new Set([...covered.values()].flatMap(({ needs }) => needs))].map((need) => idOfNeed(need))
@@ -159,6 +165,28 @@ function prove(before: ClusterAssessment, written: Edited, stated: StatedPattern
   const [cut] = cutsOfPattern(after, stated.pattern)
   const problem = findUnchosen(before, after, written, stated.pattern) ?? (cut && describeRemainingCut(after, cut))
   return { ...withAcceptances(before, after, written, stated), replaced: [], problem }
+}
+
+/** Names a cluster-wide policy that denies one of the cuts, whatever a namespace allows. */
+function describeOverridingDenial(
+  { policyIndex }: ClusterAssessment,
+  cuts: readonly PolicyCheck[],
+): string | undefined {
+  if (!policyIndex.policies.some(overridesNamespaces)) return undefined
+  for (const cut of cuts) {
+    const ends = { subject: cut.subject.of, peer: cut.peer.of, locality: 'apart' } as const
+    const selected = selectRules(policyIndex, cut.direction, ends)
+    const rules = [...cut.ports].flatMap(([protocol, ranges]) =>
+      ranges.flatMap(({ from }) => rulesAtPort(selected, { protocol, port: from })),
+    )
+    const denying = rules.find(
+      ({ policy, rule, isCertain }) => isCertain && rule.action === 'deny' && overridesNamespaces(policy),
+    )
+    if (denying === undefined) continue
+    const { client, server } = describeCut(cut)
+    return `leave ${client} → ${server} denied by ${printRef(denying.policy.source.object)}, which no namespace can override`
+  }
+  return undefined
 }
 
 function describeRemainingCut(after: Pick<ClusterAssessment, 'judged' | 'workspace'>, cut: PolicyCheck): string {

@@ -32,7 +32,21 @@ export type Deployment = {
   readonly isBaselineFirst?: true
 }
 
+/** The steps for the deny policies of the guarantees. */
+export type DenyApply = {
+  /** Whether the cluster lacks some of them. */
+  readonly isDue: boolean
+  /** It is empty if they are deployed with other files. */
+  readonly commands: readonly string[]
+  /** Each with its API group. */
+  readonly kinds: readonly string[]
+  readonly deployers: readonly { readonly mark: string; readonly tool: 'Argo CD' | 'Flux' }[]
+  /** The commands for the applied policies that the files no longer have. */
+  readonly deletions: readonly string[]
+}
+
 export type ApplyPlan = {
+  readonly denyPolicies?: DenyApply | undefined
   /** The deployments that are safe now, and that the cluster lacks. */
   readonly due: readonly Deployment[]
   /** The applied policies that the files lack. */

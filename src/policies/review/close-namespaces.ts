@@ -21,6 +21,7 @@ import { type ClosedDirections, listItems, type Situation } from '#policies/item
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { isDeclared, type Need, ownersOf, subjectOf } from '#policies/needs/need'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
+import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { type Choices, chooseItems, reasonsOf } from '#policies/plans/choose-items'
 import { decideAhead } from '#policies/plans/decide-ahead'
 import { updateGroupLines } from '#policies/plans/decide-groups'
@@ -108,6 +109,7 @@ export function closeNamespaces(
     patternItems(assessment, one, statesOfReview(assessment)),
   )
   const paths = joinPaths(stated?.paths ?? new Map(), edited.paths)
+  if (paths.size > 0) checkDenyPolicies(given, assessment, setting.namespace)
   if (paths.size > 0) rejectNewCounterexamples(given, assessment)
   return {
     ...outcome,

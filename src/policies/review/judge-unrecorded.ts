@@ -26,6 +26,7 @@ import type { Situation } from '#policies/items/list-items'
 import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { type Need, namespacesOf, subjectOf } from '#policies/needs/need'
 import { applyDecisions } from '#policies/plans/apply-decisions'
+import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { podsOfWord } from '#policies/plans/choose-groups'
 import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { decidePatterns } from '#policies/plans/decide-patterns'
@@ -54,6 +55,7 @@ export function judgeUnrecorded(given: ClusterAssessment, options: UnrecordedSet
   const after = hasIds ? listUnrecorded(assess(workspace, judged), namespace) : before
   const { assessment } = after
   rejectBrokenGuarantees(before.assessment, assessment)
+  checkDenyPolicies(given, assessment, namespace)
   const ofPatterns = patternsInScope(assessment, namespace).flatMap((pattern) =>
     patternItems(assessment, pattern, statesOfReview(assessment)),
   )

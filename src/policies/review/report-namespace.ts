@@ -64,6 +64,8 @@ export type NamespaceReport = {
   readonly openedBy: readonly string[]
   /** Set if `--fail-on unapplied` has changed the status, or would have. */
   readonly failsAsUnapplied: boolean
+  /** With `--fail-on unapplied`: the cluster-wide policies of the files that the cluster lacks. */
+  readonly lacksClusterWide: readonly string[]
   readonly leftOut: readonly LeftOutPolicy[]
   /** Set if the files are ready. */
   readonly rollout?: RolloutOrder
@@ -135,7 +137,13 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
   const isApplicable =
     ofFiles === 'ready' ||
     (!isUnread && items.some(awaitsFiles) && statusFor(items.filter((item) => !awaitsFiles(item))) === 'ready')
-  const unapplied = unappliedOf(namespace, files, setting)
+  const lacking = unappliedOf(namespace, files, setting)
+  const clusterWide =
+    lacking === null || files.isApplied
+      ? []
+      : unappliedPolicies(setting.applied.cluster, parseInput(namespace, files), '')
+  // A namespace that stays open does not wait for the policies of the whole cluster.
+  const unapplied = lacking && (setting.isStarted ? lacking : lacking.filter((name) => !clusterWide.includes(name)))
   const enforced = enforcedToday(view)
   const enforcement = enforcementOfNamespace(view)
   const isIgnored = setting.isStarted && enforcement.answer === 'no'
@@ -169,6 +177,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
       ...new Set([...unapplied, ...unappliedCopyOf(setting.applied.cluster, parseInput(namespace, files), namespace)]),
     ],
     failsAsUnapplied,
+    lacksClusterWide: setting.failOn?.includes('unapplied') ? clusterWide : [],
     leftOut: view.leftOut.flatMap(({ namespace: own, ...policy }) =>
       own === namespace || !judged.has(own) ? policy : [],
     ),

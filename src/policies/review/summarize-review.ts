@@ -5,6 +5,7 @@ import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
 import type { Decision } from '#policies/decisions/decisions'
+import { type Isolation, listIsolations } from '#policies/deny/list-isolations'
 import { selectsPods } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
@@ -19,6 +20,7 @@ import type { Question } from './questions/question'
 import type { NamespaceReport, ReviewStatus } from './report-namespace'
 import { type ClusterReview, shownReportsOf } from './review-cluster'
 import { findStoppingTraffic, type StoppingTraffic } from './stopping-traffic'
+import { type DenyPolicySummary, summarizeDenyPolicies } from './summarize-deny-policies'
 import { describeTeam, type TeamSheet } from './team-sheet'
 import { describeTunnelAccess } from './tunnel-access'
 import { describeWideAccess, titleOfBaseline, type WideAccess } from './wide-access'
@@ -49,6 +51,10 @@ export type Summary = {
   readonly wide: readonly WideAccess[]
   readonly baselines: readonly string[]
   readonly patterns: PatternSummary
+  /** The cluster-wide policies that enforce guarantees. */
+  readonly denyPolicies: readonly DenyPolicySummary[]
+  /** The workloads that `policy isolate` has cut off. */
+  readonly isolations: readonly Isolation[]
   readonly accepted: readonly AcceptedRisk[]
 }
 
@@ -94,6 +100,8 @@ export function summarizeReview({ reports, outcome, isCluster }: ClusterReview):
       ]),
       baselines: takenBaselines(assessment).map(titleOfBaseline),
       patterns: summarizePatterns(outcome, isCluster ? undefined : reports[0]?.namespace),
+      denyPolicies: summarizeDenyPolicies(outcome),
+      isolations: listIsolations(today.policyIndex.cluster),
       accepted: describeAcceptances(
         assessment,
         decisions.flatMap((file) => parseDecisionsOf(file).decisions),
@@ -119,6 +127,7 @@ const worstFirst = ['not-ready', 'unknown', 'ready'] as const
 function statusOfCluster(reports: readonly NamespaceReport[], isCluster: boolean): Review['status'] {
   // Without any namespace, the input is probably wrong.
   if (reports.length === 0) return 'unknown'
+  if (reports.some(({ lacksClusterWide }) => lacksClusterWide.length > 0)) return 'not-ready'
   const counted = reports.filter(({ affectsStatus }) => affectsStatus || !isCluster)
   return worstFirst.find((status) => counted.some((report) => report.status === status)) ?? 'not-started'
 }

@@ -1,8 +1,10 @@
 /** A need is blocked if the applied policies deny it, and its latest attempts have failed. */
 
+import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { type Instant, microsPerSecond } from '#flows/instant'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
+import { type DenyPurpose, purposesOf } from '#policies/marks/deny-marks'
 import { countUse } from '#policies/needs/count-use'
 import { periodOf } from '#policies/needs/keeps-changing'
 import { hasOnlyFailed, isDeclared, type Need, namespacesOf } from '#policies/needs/need'
@@ -21,17 +23,25 @@ export type Blocked = {
   /** It worked regularly, or a setting declares it. Any other blocked connection can be an intruder's. */
   readonly isExpected: boolean
   readonly denials: readonly Pick<Obstacle, 'direction' | 'policies'>[]
+  /** Set if the deny policy of a guarantee or of an isolation blocks it. */
+  readonly purpose: DenyPurpose | undefined
 }
 
 /** A connection that was open before the policy keeps working beside the new ones that fail. */
 const overlapMicros = 600 * microsPerSecond
 const minRegularDays = 3
 
+/** Like `describeFailures`, but an isolation counts as no block, because no rule could repair it. */
+export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
+  const blocked = describeFailures(applied, need)
+  return blocked?.purpose?.kind === 'isolation' ? undefined : blocked
+}
+
 /**
  * Describes the failures of a need that the cluster blocks now.
  * `applied` is the ledger under the applied policies. A client on the internet that never got through is only a scanner.
  */
-export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
+export function describeFailures(applied: Ledger, need: Need): Blocked | undefined {
   if (need.obsolete !== undefined || need.facts.every(({ isAllowed }) => isAllowed)) return undefined
   if (need.source.kind === 'public' && hasOnlyFailed(need)) return undefined
   const { kind, obstacles } = applied.verdictOf(need)
@@ -55,7 +65,11 @@ export function blockedOf(applied: Ledger, need: Need): Blocked | undefined {
   const isExpectedBySetting =
     isDeclared(need) &&
     (workedDays > 0 || namespacesOf(need).length < 2 || recorded.every(({ direction }) => direction === 'egress'))
+  const purposes = recorded
+    .flatMap(({ policies, isByRule }) => (isByRule ? policies : []))
+    .flatMap((policy) => purposesOf(applied.policyIndex.cluster).get(printRef(policy)) ?? [])
   return {
+    purpose: purposes.find((one) => one.kind === 'isolation') ?? purposes[0],
     since:
       isStillOpen && failures.days.size === 1
         ? failures.firstSeen

@@ -1,4 +1,5 @@
 /** Sorts the policies that restrict a trial's subject into those that the trial overrides, and those that can still deny. */
+
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
@@ -9,12 +10,18 @@ import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rul
 import { refOf } from '#objects/model/meta'
 import type { Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
+import { type DenyPurpose, purposesOf } from '#policies/marks/deny-marks'
 import { directions } from './closed-selectors'
 import { namespaceIndex } from './namespace-index'
 import type { Opening } from './render-trial'
 
 /** Each is `KIND NAMESPACE/NAME`. A policy is in both lists if the trial overrides only a part of it. */
-export type AffectedPolicies = { readonly overridden: readonly string[]; readonly stillDenying: readonly string[] }
+export type AffectedPolicies = {
+  readonly overridden: readonly string[]
+  readonly stillDenying: readonly string[]
+  /** The guarantees and the isolations behind those that still deny. */
+  readonly keptDenials: readonly DenyPurpose[]
+}
 
 type PodsByEnd = Readonly<Record<Opening['end'], readonly Pod[]>>
 
@@ -52,7 +59,14 @@ export function affectedPolicies(whole: PolicyIndex, ends: PodsByEnd, openings: 
 
   for (const end of ['subject', 'peer'] as const)
     for (const pod of ends[end]) for (const direction of directions) sortPoliciesOf(pod, end, direction)
-  return { overridden: [...overridden].sort(), stillDenying: [...stillDenying].sort() }
+  const denying = [...stillDenying].sort()
+  const keptDenials = denying.flatMap((name) => purposesOf(whole.cluster).get(name) ?? [])
+  return { overridden: [...overridden].sort(), stillDenying: denying, keptDenials }
+}
+
+/** True for a cluster-wide policy whose deny rules no NetworkPolicy can override. */
+export function overridesNamespaces(policy: CompiledPolicy): boolean {
+  return !policy.source.object.namespace && (policy.tier === 'admin' || deniesFirst(policy))
 }
 
 /**

@@ -3,6 +3,7 @@
 import { joinWithLimit } from '#base/text'
 import type { LeftOutPolicy } from '#policies/files/deployed-state'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
+import { layOutDenyApply } from './deny-words'
 import { type Block, field } from './layout'
 
 export function layOutApplyPlan(plan: ApplyPlan): readonly Block[] {
@@ -10,7 +11,7 @@ export function layOutApplyPlan(plan: ApplyPlan): readonly Block[] {
   const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
   const drafts = due.flatMap(layOutDeployer)
   const steps = endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial)
-  return [...state, ...drafts, ...steps, ...field('Delete', wordDeletions(plan))]
+  return [...state, ...layOutDenyApply(plan.denyPolicies), ...drafts, ...steps, ...field('Delete', wordDeletions(plan))]
 }
 
 /** This comes last, because a connection can need such a policy until the cluster has the files. */

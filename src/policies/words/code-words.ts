@@ -10,6 +10,7 @@ import { maxTrialDays } from '#policies/trial/trial-marks'
 import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './access-words'
 import { wordNotUnderstood } from './account-words'
 import { wordContradiction } from './breach-words'
+import { wordRemovedDenyPolicies } from './deny-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordLack } from './lack-words'
@@ -256,6 +257,7 @@ const wordings: Wordings = {
         ? 'Go on. Anything can then call those pods.'
         : 'Go on. Those pods can then call anything.',
   }),
+  'deny-policy-removed': wordRemovedDenyPolicies,
   'denial-lost': ({ denials }) => ({
     facts: [
       why(`the review no longer reads that file, in which you blocked ${joinWithLimit(denials, 3)}`),

@@ -62,11 +62,21 @@ function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit
       : [...outage, wordReadyCluster(review), ...wordOpenDirections(review)]
   if (status === 'not-started') return [...outage, wordProgress(reports)]
   const shared = only?.sharedItems.length ? [`Another namespace lists ${joinWithLimit(only.sharedItems, 5)}.`] : []
-  const causes = [...wordUnrendered(review), ...countItems(review, items, unit), ...shared]
+  const causes = [
+    ...wordUnrendered(review),
+    ...wordLackedClusterWide(review),
+    ...countItems(review, items, unit),
+    ...shared,
+  ]
   const [first = '', ...others] = causes.length > 0 ? causes : [reasonOfStatus(review, items)]
   return only === undefined
     ? [...outage, first, ...others, wordProgress(reports)]
     : [...outage, `${scopeOf(only)}: ${first.charAt(0).toLowerCase()}${first.slice(1)}`, ...others]
+}
+
+export function wordLackedClusterWide({ reports }: Pick<Review, 'reports'>): readonly string[] {
+  const policies = [...new Set(reports.flatMap(({ lacksClusterWide }) => lacksClusterWide))]
+  return policies.length === 0 ? [] : [`The cluster lacks ${joinWithLimit(policies, 2)}.`]
 }
 
 function wordUnrendered({ status, reports }: Review): readonly string[] {

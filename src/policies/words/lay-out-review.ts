@@ -16,6 +16,7 @@ import type { Review } from '#policies/review/summarize-review'
 import { isBlocking, sectionHeadings } from '#wire/review-sections'
 import { layOutApplyPlan } from './apply-words'
 import { denialResults, layOutDenials } from './denial-words'
+import { layOutDenyPolicies, layOutIsolations } from './deny-words'
 import { isOnTrial, maxListedItems, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
 import { layOutQuestions } from './lay-out-questions'
@@ -104,7 +105,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
       ? field('Next', ['To close a namespace, review a directory with --start NAMESPACE or --start all.'])
       : []),
     ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
-    ...layOutTrialWarning(review.summary.patterns, layout.apply?.watch ?? []),
+    ...layOutTrialWarning(review.summary, layout.apply?.watch ?? []),
     ...layOutTrials([...trials.values()]),
     ...(layout.audit ? layOutAudit(review, layout.audit) : []),
   ]
@@ -203,8 +204,8 @@ function wordUnreadOfOpenNamespaces(review: Review): readonly string[] {
   ]
 }
 
-function comparesFiles({ hasFiles, status }: Review): boolean {
-  return hasFiles && status !== 'not-started'
+function comparesFiles({ hasFiles, status, summary }: Review): boolean {
+  return hasFiles && (status !== 'not-started' || summary.denyPolicies.length > 0)
 }
 
 export function layOutExposure(review: Review): Block {
@@ -245,6 +246,8 @@ export function layOutSummaryFields(
     ]),
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
     ...layOutPatternSummary(summary.patterns, maxLines, lacksDefaultDeny(review)),
+    ...layOutDenyPolicies(summary.denyPolicies, isWide),
+    ...layOutIsolations(summary.isolations),
   ]
 }
 

@@ -6,8 +6,9 @@ import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { Review } from '#policies/review/summarize-review'
 import { isUnmatchedNote } from '#policies/review/unmatched-notes'
 import { layOutDenials } from './denial-words'
+import { layOutDenyApply, layOutDenyPolicies, layOutIsolations } from './deny-words'
 import { layOutDownload } from './download-words'
-import { wordUnenforced } from './headline'
+import { wordLackedClusterWide, wordUnenforced } from './headline'
 import type { AnyItem } from './item-words'
 import { layOutItems } from './lay-out-items'
 import { layOutExposure, layOutFindings, listedItems, type ReviewLayout } from './lay-out-review'
@@ -40,6 +41,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
       'No traffic was checked.',
       ...(status === 'unknown' && problems.length > 0 ? ['Some policies were not read. Without them:'] : []),
       ...problems,
+      ...wordLackedClusterWide(review),
       ...wordUnviolated(summary.patterns.guarantees),
       wordClosed(reports),
       ...(layout.hasUnreadPolicies ? ['That leaves out the policies in unread templates.'] : []),
@@ -56,10 +58,13 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...field('No match', firstLines([...new Set(unmatched)], maxLines)),
     ...field('Accepted', firstLines(wordAccepted(summary.accepted, 2), maxLines)),
     ...layOutPatternSummary(summary.patterns, maxLines, false),
+    ...layOutDenyPolicies(summary.denyPolicies, layout.isWide),
+    ...layOutIsolations(summary.isolations),
     ...layOutFindings({ ...review, reports: withWarnings }, layout.isWide),
     gap,
     ...layOutDownload(layout.command, layout.unreadHosts ?? []),
     ...field('Next', layout.recordingAdvice ? [layout.recordingAdvice] : []),
+    ...layOutDenyApply(layout.apply?.denyPolicies),
     ...layOutTrials([...trials.values()]),
   ]
 }

@@ -263,7 +263,11 @@ export function layOutPatternSummary(
 }
 
 /** Warns that the trial of a namespace, which `commands` start, can break a guarantee. It takes no `--except`. */
-export function layOutTrialWarning({ guarantees }: PatternSummary, commands: readonly string[]): readonly Block[] {
+export function layOutTrialWarning(
+  { patterns, denyPolicies }: Review['summary'],
+  commands: readonly string[],
+): readonly Block[] {
+  const guarantees = patterns.guarantees.filter(({ pattern }) => !denyPolicies.some((one) => one.pattern === pattern))
   const lines = ['the trial of a namespace can break a guarantee, and the review then fails until the trial ends']
   return field('Warning', guarantees.length > 0 && commands.length > 0 ? lines : [])
 }

@@ -2,6 +2,7 @@
  * Chooses the Events that tell owners about blocked or failing connections and forgotten trials. Their names follow from
  * their subjects, so every broker and every controller renews the same ones.
  */
+
 import { groupBy } from '#base/group-by'
 import { sha256Hex } from '#base/hash'
 import { memoize } from '#base/memoize'
@@ -15,6 +16,7 @@ import { workloadIdOfPod } from '#flows/pod-workload'
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { workloadKey } from '#objects/model/workload'
+import type { DenyPurpose } from '#policies/marks/deny-marks'
 import { type Need, ownersOf, portTitle } from '#policies/needs/need'
 import type { Trial } from '#policies/trial/list-trials'
 import type { BlockedConnection, WantedEvent } from '#wire/applied-record'
@@ -29,6 +31,7 @@ type BlockedNeed = {
   readonly connection: BlockedConnection
   readonly pods: readonly Meta[]
   readonly isIntended: boolean
+  readonly purpose?: DenyPurpose | undefined
 }
 type Problems = {
   readonly blocked: readonly BlockedNeed[]
@@ -53,12 +56,8 @@ export function planEvents(cluster: Cluster, { blocked, interrupted, trials }: P
     const workload = workloadObjectsOf(cluster, owner)
     const objects = [...workload, ...own.flatMap(({ pods }) => pods)]
     if (objects.some((meta) => isIgnoredByAnnotation(cluster, meta, 'flow.failing'))) continue
-    const eventsOf = ({ connection, pods, isIntended }: BlockedNeed, key = connection.id): WantedEvent[] =>
-      eventsOn(
-        [...workload, ...pods.slice(0, maxOfWorkload.pods)],
-        key,
-        noticeOfBlocked(connection, owner.namespace, isIntended),
-      )
+    const eventsOf = (one: BlockedNeed, key = one.connection.id): WantedEvent[] =>
+      eventsOn([...workload, ...one.pods.slice(0, maxOfWorkload.pods)], key, noticeOfBlocked(one, owner.namespace))
     expected.push(
       own
         .filter(({ connection, isIntended }) => connection.isExpected && !isIntended)
@@ -138,7 +137,7 @@ export function eventsOn(objects: readonly Meta[], key: string, notice: Notice):
 }
 
 /** Everyone in the namespace can read an Event, so it names only that namespace's policies. */
-function noticeOfBlocked(connection: BlockedConnection, namespace: string, isIntended: boolean): Notice {
+function noticeOfBlocked({ connection, isIntended, purpose }: BlockedNeed, namespace: string): Notice {
   const { id, title, isExpected } = connection
   // The cluster can lack the latest decisions, so the user may have denied even a connection that used to work.
   const advice = isExpected
@@ -153,7 +152,7 @@ function noticeOfBlocked(connection: BlockedConnection, namespace: string, isInt
     printPast(connection),
     printLastAttempt(connection.lastAttempt),
     isIntended
-      ? 'It is blocked on purpose, by a denial or a guarantee.'
+      ? `It is blocked on purpose, by ${printPurpose(purpose)}.`
       : `Its id is ${id}. ${advice}, run: ${reviewCommand(namespace)}`,
   ]
   return {
@@ -163,6 +162,11 @@ function noticeOfBlocked(connection: BlockedConnection, namespace: string, isInt
     firstTime: connection.since,
     lastTime: connection.lastAttempt,
   }
+}
+
+function printPurpose(purpose: DenyPurpose | undefined): string {
+  if (purpose === undefined) return 'a denial or a guarantee'
+  return purpose.kind === 'guarantee' ? `the guarantee never ${purpose.subject}` : `the isolation of ${purpose.subject}`
 }
 
 /** The interruptions are those of one workload. Its replicas that still get through have no Event. */

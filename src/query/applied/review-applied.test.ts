@@ -21,3 +21,22 @@ test('the failing pod gets the Event, and neither its replica nor the pod of the
   const { events } = reviewApplied(context, [attempt], at('2026-12-20T06:01:00'))
   expect(events.flatMap(({ object }) => (object.kind === 'Pod' ? object.name : []))).toEqual(['new'])
 })
+
+test.each([
+  ['annotations: {portolan.dev/guarantee: pay/web -> pay/db}', 'the guarantee never pay/web -> pay/db'],
+  [
+    'labels: {portolan.dev/isolate: db}, annotations: {portolan.dev/isolate: pay/Deployment/db}',
+    'the isolation of pay/Deployment/db',
+  ],
+])('a deny policy with %s blocks on purpose, and its Event offers no repair', (marks, purpose) => {
+  const spec =
+    '{tier: Admin, priority: 10, subject: {namespaces: {}}, ingress: [{action: Deny, from: [{namespaces: {}}]}]}'
+  const denial = `{apiVersion: policy.networking.k8s.io/v1alpha2, kind: ClusterNetworkPolicy, metadata: {name: fence, ${marks}}, spec: ${spec}}`
+  const objects = `${payObjects}${podText('new', 'bbb', '05:01')}---\n${denial}\n`
+  const pod = { ...podOf('web'), name: 'new', uid: 'new' }
+  const [attempt] = call('web', 'db', 5432, { decision: 'DROP', hits: 5, pod })
+  const context = createContext({ cluster: parseCluster(objects).value })
+  const { events, blocked, blockedOnPurpose } = reviewApplied(context, [attempt], at('2026-12-20T06:01:00'))
+  expect({ blocked, blockedOnPurpose }).toMatchObject({ blocked: [], blockedOnPurpose: [{ port: 5432 }] })
+  expect(events[0]?.message.split(' UTC. ')[1]).toBe(`It is blocked on purpose, by ${purpose}.`)
+})

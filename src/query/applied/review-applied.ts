@@ -34,7 +34,7 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { isClusterClosed, openNamespaceItems } from '#policies/items/codes/namespace-open'
 import { type End, isRecorded, type Need, needTitle } from '#policies/needs/need'
 import { namespacesToStart } from '#policies/review/namespaces-to-start'
-import { type Blocked, blockedOf } from '#policies/standing/blocked'
+import { type Blocked, describeFailures } from '#policies/standing/blocked'
 import type {
   AppliedConnection,
   AppliedReview,
@@ -90,10 +90,17 @@ export function reviewApplied(
   const blockedPodsOf = blockedPodFinder(context.cluster, flows)
   const blocked = recorded
     .flatMap((need) => {
-      const found = blockedOf(today, need)
+      const found = describeFailures(today, need)
       if (found === undefined || !isCurrent(need, found, now)) return []
-      const isIntended = copiedProhibitionOf(assessment, need) !== undefined
-      return { need, isIntended, connection: describeBlocked(need, found), pods: blockedPodsOf(need, found.since) }
+      const { purpose } = found
+      const isIntended = (purpose ?? copiedProhibitionOf(assessment, need)) !== undefined
+      return {
+        need,
+        isIntended,
+        purpose,
+        connection: describeBlocked(need, found),
+        pods: blockedPodsOf(need, found.since),
+      }
     })
     .sort((a, b) => compareUrgency(a.connection, b.connection))
   const interrupted = findInterrupted(evaluatorOf(context), runs, now)

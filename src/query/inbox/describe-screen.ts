@@ -87,7 +87,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     warnings: [...findings.flatMap((one) => field('Input', wordFinding(one))), ...layOutFindings(review, false)],
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan)),
-      ...layOutTrialWarning(summary.patterns, plan?.watch ?? []),
+      ...layOutTrialWarning(summary, plan?.watch ?? []),
       ...layOutTrials([...trials.values()]),
     ],
     guarantees: wordGuarantees(review).map(

@@ -14,10 +14,13 @@ export type GivenDecision = {
   readonly reason?: string | undefined
   /** For a guarantee: the patterns of its `--except`. */
   readonly except?: readonly string[] | undefined
+  /** Set for a guarantee of `--enforce`. */
+  readonly isEnforced?: boolean | undefined
 }
 
 type GivenChoices = Readonly<Record<AnswerVerb, readonly string[] | undefined>> & {
   readonly except: Readonly<Record<string, readonly string[]>>
+  readonly enforce: readonly string[] | undefined
   readonly reasons: ReadonlyMap<string, string>
 }
 
@@ -32,7 +35,17 @@ export function choicesOf(decisions: readonly GivenDecision[]): GivenChoices {
     ({ id }) => id,
   )
   const except = Object.fromEntries([...excepting].map(([id, same]) => [id, same.flatMap((one) => one.except ?? [])]))
-  return { allow: idsOf('allow'), deny: idsOf('deny'), remove: idsOf('remove'), ask: idsOf('ask'), except, reasons }
+  const enforced = decisions.flatMap(({ id, isEnforced }) => (isEnforced ? id : []))
+  const enforce = enforced.length === 0 ? undefined : enforced
+  return {
+    allow: idsOf('allow'),
+    deny: idsOf('deny'),
+    remove: idsOf('remove'),
+    ask: idsOf('ask'),
+    except,
+    enforce,
+    reasons,
+  }
 }
 
 /**
@@ -40,9 +53,9 @@ export function choicesOf(decisions: readonly GivenDecision[]): GivenChoices {
  * The decisions without a reason come last, so that no reason reaches them.
  */
 export function printDecisionFlags(decisions: readonly GivenDecision[]): string {
-  const flagOf = ({ verb, id, except = [] }: GivenDecision): string =>
+  const flagOf = ({ verb, id, except = [], isEnforced }: GivenDecision): string =>
     [
-      ` --${verb === 'allow' && podsOfWord(verb, id) !== undefined ? 'group' : verb} ${shellCommand`${podsOfWord(verb, id) ?? id}`}`,
+      ` --${verb === 'allow' && podsOfWord(verb, id) !== undefined ? 'group' : isEnforced ? 'enforce' : verb} ${shellCommand`${podsOfWord(verb, id) ?? id}`}`,
       ...except.map((one) => shellCommand` --except ${one}`),
     ].join('')
   const reasoned = decisions.flatMap((one) =>

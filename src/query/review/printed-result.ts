@@ -6,7 +6,7 @@ import type { ChangeResult, ClusterResult, ReviewResult } from './review-result'
 
 type ApplyField = {
   /** Absent if the review judges the applied policies. */
-  readonly apply?: Pick<ApplyPlan, 'watch' | 'enforce' | 'endTrial'> & {
+  readonly apply?: Pick<ApplyPlan, 'watch' | 'enforce' | 'endTrial' | 'denyPolicies'> & {
     readonly omittedNamespaces?: ApplyPlan['others']
   }
 }

@@ -5,7 +5,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { isReviewFile } from '#policies/decisions/decisions'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { namespaceOf } from '#policies/files/policy-manifest'
+import { enforcesGuarantee, namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
 import { posix } from '#system/paths'
 import { isUnplaced } from '../policies/group-pieces'
@@ -72,14 +72,15 @@ function isPlainList({ namespace, view }: Applying): boolean {
   return view.directory !== undefined && parseInput(namespace, view).homes.namespace.kustomization === undefined
 }
 
-/** The one directory that has all policies of the namespace and nothing else, if a label selects those for every pod. */
-function wholeDirectoryOf({ view, policies: { own, closing } }: Applying): string | undefined {
+/** The one directory that has all policies of the namespace and nothing else but deny policies, if a label selects those for every pod. */
+function wholeDirectoryOf({ namespace, view, policies: { own, closing } }: Applying): string | undefined {
+  const ofGuarantees = [...parseInput(namespace, view).manifests.values()].filter(enforcesGuarantee)
   const [directory = '.', ...others] = new Set(own.map(({ origin }) => posix.dirname(origin.file)))
   const isForeign = (path: string): boolean =>
     (directory === '.' || path.startsWith(directory)) &&
     posix.dirname(path) === directory &&
     !isReviewFile(path) &&
-    !own.some(({ origin }) => origin.file === path)
+    ![...own, ...ofGuarantees].some(({ origin }) => origin.file === path)
   const isLabeled = closing.every(({ value }) => JSON.stringify(value.metadata).includes(defaultDenyLabel))
   return !view.hasExcluded && others.length === 0 && ![...view.files.keys()].some(isForeign) && isLabeled
     ? directory

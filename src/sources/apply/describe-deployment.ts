@@ -6,7 +6,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { parseInput } from '#policies/assessment/workspace'
 import { policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
-import { keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { Deployment } from '#policies/review/apply-plan'
 import type { NamespaceReport } from '#policies/review/report-namespace'
 import { resolve } from '#system/paths'
@@ -74,7 +74,9 @@ export function describeDeployment(
 
 function policiesOf(namespace: string, view: OpenedNamespace): OwnPolicies {
   const { manifests } = parseInput(namespace, view)
-  const own = [...manifests.values()].filter((one) => (namespaceOf(one) ?? namespace) === namespace)
+  const own = [...manifests.values()].filter(
+    (one) => (namespaceOf(one) ?? namespace) === namespace && !enforcesGuarantee(one),
+  )
   return { own, closing: own.filter(selectsEveryPod) }
 }
 

@@ -9,7 +9,8 @@ import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { isReviewFile } from '#policies/decisions/decisions'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { deletedFile, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { deletedFile, enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { purposesOf } from '#policies/marks/deny-marks'
 import { subjectOf } from '#policies/needs/need'
 import { defaultDenyLabel } from '#policies/plans/write-rules'
 import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
@@ -21,6 +22,7 @@ import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
 import { filenameOption } from './apply-commands'
 import { appliedOwnersOf, type DescribedDeployment, describeDeployment, selectsEveryPod } from './describe-deployment'
+import { planDenyApply } from './plan-deny-apply'
 import {
   type ApplyFlags,
   clusterOptions,
@@ -77,12 +79,21 @@ export function planApply(setting: ApplySetting): PlannedApply {
   const offered = isReady || setting.isWide ? due : due.filter(({ report }) => report.rollout?.isClosing !== true)
   const commands = commandsOfDirectory(setting, offered) ?? commandsOfEach(setting, offered)
   const waiting = steps.flatMap(({ report, described }) => (described === undefined ? report.namespace : []))
+  const denyPolicies = planDenyApply(setting)
   return {
     deployments: new Map(all.map(({ report, described }) => [report.namespace, described.deployment])),
     plan: {
       due: offered.map(({ described }) => described.deployment),
-      leftOut: shown.flatMap(({ report }) => report.leftOut),
-      isApplied: !review.isCluster && steps.length > 0 && steps.every(({ described }) => described) && due.length === 0,
+      denyPolicies,
+      leftOut: shown
+        .flatMap(({ report }) => report.leftOut)
+        .filter(({ policy, isPruned }) => !review.isCluster || isPruned || !purposesOf(cluster).has(policy)),
+      isApplied:
+        !review.isCluster &&
+        !denyPolicies &&
+        steps.length > 0 &&
+        steps.every(({ described }) => described) &&
+        due.length === 0,
       waiting,
       unreviewed: waiting.filter((name) => !isJudged(review, name)),
       opens: offered.flatMap(({ report }) => report.rollout?.protectedWorkloads ?? []),
@@ -258,7 +269,7 @@ function wholeDirectoryOf({ review, store, cluster }: ApplySetting, namespace: s
     ({ value }) => recordOf(recordOf(value.metadata).labels)['app.kubernetes.io/managed-by'] !== 'portolan',
   )
   const canBeApplied =
-    policies.every((policy) => ready.has(namespaceOf(policy) ?? '')) &&
+    policies.every((policy) => ready.has(namespaceOf(policy) ?? '') || enforcesGuarantee(policy)) &&
     appliedOwnersOf(cluster, handwritten).length === 0
   const manifests = [...files].filter(([path, text]) => !isReviewFile(path) && text !== deletedFile)
   const hasOnlyPolicies = new Set(policies.map(({ origin }) => origin.file)).size >= manifests.length

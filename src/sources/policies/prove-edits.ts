@@ -6,7 +6,7 @@ import { joinWithLimit } from '#base/text'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { parsePolicyFiles } from '#policies/files/policy-files'
-import { contentOf, namespaceOf } from '#policies/files/policy-manifest'
+import { contentOf, enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { basename, join, relative, resolve } from '#system/paths'
 import { writeFiles } from '../policy-directory'
@@ -54,8 +54,13 @@ export function proveEdits(
     for (const { scope, files, rendering } of expected) {
       const found = renderNamespace(after, scope)
       // Another edited namespace is compared with its own review.
-      const counts = (one: RawObject): boolean => namespaceOf(one) === scope.namespace || !edited.has(namespaceOf(one))
-      const judged = [...parsePolicyFiles(files, scope.namespace, '', rendering).manifests.values()].filter(counts)
+      const { manifests } = parsePolicyFiles(files, scope.namespace, '', rendering)
+      // A new deny policy is among the files of only one namespace.
+      const counts = (one: RawObject): boolean =>
+        enforcesGuarantee(one)
+          ? manifests.has(keyOfObject(one))
+          : namespaceOf(one) === scope.namespace || !edited.has(namespaceOf(one))
+      const judged = [...manifests.values()].filter(counts)
       const actual = 'rendering' in found ? found.rendering : { ...found, policies: [] }
       const contents = actual.policies.flatMap(({ object }) => (counts(object) ? contentOf(object) : []))
       const known = new Set(contents)

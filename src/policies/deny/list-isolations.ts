@@ -1,0 +1,38 @@
+/** Finds the isolations among a cluster's policies. */
+
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { shellCommand } from '#base/shell-command'
+import { compareText } from '#base/text'
+import type { Cluster } from '#objects/model/cluster'
+import { type Meta, refOf } from '#objects/model/meta'
+import { isolationMark, isolationPoliciesOf } from '#policies/marks/deny-marks'
+import { denyKinds, resourceOfKind } from './deny-kinds'
+
+export type Isolation = {
+  /** `NAMESPACE/KIND/NAME`, or the value of the label if the policies do not name it. */
+  readonly workload: string
+  readonly policies: readonly string[]
+  readonly endCommand: string
+}
+
+export function listIsolations(cluster: Cluster): readonly Isolation[] {
+  const byId = groupBy(isolationPoliciesOf(cluster), ({ labels }) => labels[isolationMark] ?? '')
+  return [...byId]
+    .map(([id, policies]) => ({
+      workload: policies[0].annotations[isolationMark] ?? id,
+      policies: policies.map((meta) => printRef(refOf(meta))),
+      endCommand: printEndOfIsolation(id, [...new Set(policies.map((meta) => resourceOfPolicy(cluster, meta)))]),
+    }))
+    .sort((a, b) => compareText(a.workload, b.workload))
+}
+
+export function printEndOfIsolation(id: string, resources: readonly string[]): string {
+  return shellCommand`kubectl delete ${resources.join()} -l ${`${isolationMark}=${id}`}`
+}
+
+export function resourceOfPolicy({ calicoPolicies }: Cluster, meta: Meta): string {
+  const kind = denyKinds.find(({ name }) => name === meta.kind)
+  const group = [...calicoPolicies.values()].find((policy) => policy.meta === meta)?.group
+  return kind ? resourceOfKind(kind) : [meta.kind.toLowerCase(), group ?? []].flat().join('.')
+}

@@ -1,0 +1,91 @@
+/** Renders the policies that deny all traffic of some pods, whatever a namespace allows. */
+
+import { sha256Hex } from '#base/hash'
+import { calicoLabels } from '#objects/model/calico'
+import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
+import { everyAddressExcept, podsIn, selectAll } from '#policies/access/access'
+import { requirementsOf } from '#policies/access/subtract-pods'
+import { isolationMark } from '#policies/marks/deny-marks'
+import { everyPort } from '#policies/patterns/port-sets'
+import { printSubject, type TrialSubject, trialIdOf } from '#policies/trial/trial-marks'
+import type { DenyKind } from './deny-kinds'
+import type { DenyRule } from './deny-rule'
+import { type DenyManifest, renderCiliumSelector, renderDenySpecs } from './render-deny-policies'
+
+/** All isolations share this tier of Calico. Without a policy, it has no effect. */
+export const isolationTier = 'portolan-isolate'
+
+/** The first priority of the standard kinds, and the order of Calico's tier and policy. */
+export const isolationPriority = 0
+
+export function renderIsolation(
+  denyKind: DenyKind,
+  subject: TrialSubject,
+  selector: LabelSelector,
+): readonly DenyManifest[] {
+  const { apiVersion, kind, form, hasTier } = denyKind
+  const id = trialIdOf(subject)
+  const name = `isolate-${id.replaceAll('.', '-').slice(0, 45).replace(/-+$/, '')}-${sha256Hex(id, 6).toLowerCase()}`
+  const marks = { labels: { [isolationMark]: id }, annotations: { [isolationMark]: printSubject(subject) } }
+  if (form === 'calico') {
+    const tier = hasTier ? isolationTier : 'default'
+    const spec = { ...(hasTier && { tier }), ...renderCalicoSpec(subject.namespace, selector) }
+    const ownTier = { order: isolationPriority, defaultAction: 'Pass' }
+    return [
+      ...(hasTier ? [{ apiVersion, kind: 'Tier', metadata: { name: tier }, spec: ownTier }] : []),
+      // Before Calico 3.32, the name of a policy must start with that of its tier.
+      { apiVersion, kind, metadata: { name: `${tier}.${name}`, ...marks }, spec },
+    ]
+  }
+  const specs =
+    form === 'cilium'
+      ? [renderCiliumSpec(subject.namespace, selector)]
+      : renderDenySpecs(denyKind, standardRules(subject.namespace, selector), isolationPriority)
+  return specs.map((spec) => ({ apiVersion, kind, metadata: { name, ...marks }, spec }))
+}
+
+function standardRules(namespace: string, selector: LabelSelector): readonly DenyRule[] {
+  const common = { subject: podsIn(namespace, selector), ports: everyPort }
+  const prefixes = everyAddressExcept([]).map(({ cidr }) => cidr)
+  return [
+    { ...common, direction: 'ingress', peer: podsIn('*') },
+    { ...common, direction: 'egress', peer: podsIn('*') },
+    { ...common, direction: 'egress', peer: { kind: 'addresses', prefixes } },
+  ]
+}
+
+/**
+ * The ingress rules name every client but the pod's own node. A denial of `host` or `all` would stop the probes,
+ * and the kubelet would then restart the containers and destroy the evidence in them.
+ */
+function renderCiliumSpec(namespace: string, selector: LabelSelector): object {
+  const inAnyCluster: SelectorExpression = { key: 'k8s:io.cilium.k8s.policy.cluster', operator: 'Exists', values: [] }
+  const everyPod = renderCiliumSelector(podsIn('*', { ...selectAll, matchExpressions: [inAnyCluster] }))
+  return {
+    endpointSelector: renderCiliumSelector(podsIn(namespace, selector)),
+    ingressDeny: [
+      { fromEndpoints: [everyPod] },
+      { fromEntities: ['world', 'remote-node', 'ingress', 'health', 'init', 'unmanaged'] },
+    ],
+    egressDeny: [{ toEntities: ['all'] }],
+  }
+}
+
+function renderCalicoSpec(namespace: string, selector: LabelSelector): object {
+  const terms = [`${calicoLabels.namespace} == '${namespace}'`, ...requirementsOf(selector).map(printCalicoTerm)]
+  return {
+    order: isolationPriority,
+    selector: terms.join(' && '),
+    types: ['Ingress', 'Egress'],
+    ingress: [{ action: 'Deny' }],
+    egress: [{ action: 'Deny' }],
+  }
+}
+
+function printCalicoTerm({ key, operator, values }: SelectorExpression): string {
+  const quoted = values.map((value) => `'${value}'`)
+  if (operator === 'Exists') return `has(${key})`
+  if (operator === 'DoesNotExist') return `!has(${key})`
+  if (operator === 'In' && quoted.length === 1) return `${key} == ${quoted[0]}`
+  return `${key} ${operator === 'In' ? 'in' : 'not in'} {${quoted.join(', ')}}`
+}

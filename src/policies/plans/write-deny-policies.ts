@@ -1,0 +1,170 @@
+/** Writes, rewrites and deletes the files of the deny policies that enforce a guarantee. */
+
+import { dump } from 'js-yaml'
+import { printRef } from '#base/finding'
+import { badRequest } from '#diagnosis/context/query-error'
+import { refOf } from '#objects/model/meta'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { denyPoliciesInFiles, draftOfGuarantee } from '#policies/assessment/enforced-guarantees'
+import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { chooseDenyKind, type DenyKind, denyKinds } from '#policies/deny/deny-kinds'
+import type { DenyRule } from '#policies/deny/deny-rule'
+import { renderDenySpecs } from '#policies/deny/render-deny-policies'
+import { findPlatformRisk } from '#policies/deny/spare-platform'
+import { splitDocuments } from '#policies/files/parse-policies'
+import { directoryOf } from '#policies/files/plain-home'
+import { deletedFile } from '#policies/files/policy-manifest'
+import { denyPoliciesOf, guaranteeMark } from '#policies/marks/deny-marks'
+import { isPods, printEnd } from '#policies/patterns/pattern'
+import type { Edits } from './edit-policy'
+import { type Edited, editPolicies } from './edit-workspace'
+import { unlist } from './list-in-kustomization'
+
+/** It leaves room for earlier policies, and is below the limit of OVN-Kubernetes, which is 99. */
+const priority = 10
+
+export function cannotEnforce(pattern: string, reason: string): Error {
+  return badRequest(`no file was changed, because the guarantee '${pattern}' cannot be enforced: ${reason}`)
+}
+
+/** Returns the enforced guarantees whose exceptions differ from those in `given`. */
+export function withChangedExceptions(given: ClusterAssessment, now: ClusterAssessment): readonly StatedPattern[] {
+  const idsIn = (assessment: ClusterAssessment, guarantee: StatedPattern): string =>
+    exceptionsTo(assessment, guarantee)
+      .map(({ id }) => id)
+      .join()
+  return patternsWith(now, 'deny').filter(
+    (guarantee) =>
+      denyPoliciesInFiles(now.workspace).has(guarantee.text) && idsIn(given, guarantee) !== idsIn(now, guarantee),
+  )
+}
+
+export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: StatedPattern): Edited {
+  const { text, pattern } = guarantee
+  const draft = draftOfGuarantee(assessment, guarantee)
+  if (draft.kind === 'unenforceable') throw cannotEnforce(text, draft.reason)
+  const kind = kindFor(assessment, text)
+  const risk = findPlatformRisk({ cluster: assessment.context.cluster, kind, pattern, rules: draft.rules })
+  if (risk !== undefined) throw cannotEnforce(text, risk)
+
+  return editPolicies(assessment, [chooseHome(assessment, guarantee)], (view, edits) => {
+    const old = filesOfGuarantee(view, text)
+    const directory = directoryFor(view, old)
+    const printed = printDenyFiles(guarantee, kind, draft.rules).map(([name, own]) => [directory + name, own] as const)
+    for (const [path, own] of printed) {
+      if (view.files.has(path) && !old.includes(path))
+        throw cannotEnforce(text, `${view.root}${path} has something else; delete or rename that file`)
+      if (view.files.get(path) !== own) edits.set(path, [own])
+    }
+    for (const path of old) if (!printed.some(([kept]) => kept === path)) deleteFile(view, path, edits)
+  })
+}
+
+export function deleteDenyPolicies(assessment: ClusterAssessment, pattern: string): Edited {
+  return editPolicies(assessment, namespacesWithFiles(assessment, pattern).slice(0, 1), (view, edits) => {
+    for (const path of filesOfGuarantee(view, pattern)) deleteFile(view, path, edits)
+  })
+}
+
+/** The kind of the present policies serves if the input does not show the plugin, as in a pull request. */
+function kindFor({ today, workspace }: ClusterAssessment, pattern: string): DenyKind {
+  const choice = chooseDenyKind(today.policyIndex.cluster, 'guarantee')
+  if (choice.answer === 'yes') return choice.kind
+  const present = denyPoliciesInFiles(workspace).get(pattern)?.[0]?.meta.kind
+  const kind = choice.answer === 'unknown' ? denyKinds.find(({ name }) => name === present) : undefined
+  if (kind === undefined) throw cannotEnforce(pattern, choice.reason)
+  return kind
+}
+
+/** The namespaces whose files have the policies of a guarantee. One that gets its new files beside them comes first. */
+function namespacesWithFiles(assessment: ClusterAssessment, pattern: string): readonly string[] {
+  const views = [...assessment.workspace.keys()]
+    .map((namespace) => viewOf(assessment, namespace))
+    .filter(({ parsed }) => denyPoliciesOf(parsed.cluster).has(pattern))
+  const pathsIn = (view: Assessed): readonly string[] => originsOf(view, pattern).map(({ file }) => file)
+  const rankOf = (view: Assessed): number => {
+    if (!mayEdit(assessment, view.namespace) || !pathsIn(view).every((path) => view.files.has(path))) return 2
+    return pathsIn(view).every((path) => directoryOf(path) === view.parsed.homes.workloads.directory) ? 0 : 1
+  }
+  return views.sort((a, b) => rankOf(a) - rankOf(b)).map(({ namespace }) => namespace)
+}
+
+/** A cluster-wide policy has no namespace, so it is deployed with the policies of one that it selects. */
+function chooseHome(assessment: ClusterAssessment, { text, pattern }: StatedPattern): string {
+  const subject = isPods(pattern.server) ? pattern.server : pattern.client
+  const selected = namespacesOfPattern(assessment, { ...pattern, client: subject, server: subject })
+  const candidates = [...selected, ...assessment.workspace.keys()].filter((name) => mayEdit(assessment, name))
+  const home =
+    namespacesWithFiles(assessment, text)[0] ?? candidates.find((name) => assessment.judged.has(name)) ?? candidates[0]
+  if (home === undefined) throw cannotEnforce(text, 'the directory deploys no namespace that could take its policies')
+  return home
+}
+
+function mayEdit({ judged, workspace }: ClusterAssessment, namespace: string): boolean {
+  return judged.has(namespace) || !workspace.get(namespace)?.isOutside
+}
+
+/** A directory that kubectl applies as it is has the policies at its root. */
+function directoryFor({ parsed: { homes, rendering } }: Assessed, [present]: readonly string[]): string {
+  if (rendering !== undefined || homes.workloads.kustomization !== undefined) return homes.workloads.directory
+  return directoryOf(present ?? '')
+}
+
+function originsOf({ parsed }: Assessed, pattern: string): readonly { readonly name: string; readonly file: string }[] {
+  return (denyPoliciesOf(parsed.cluster).get(pattern) ?? []).map(({ meta }) => {
+    const name = printRef(refOf(meta))
+    return { name, file: parsed.manifests.get(name)?.origin.file ?? '' }
+  })
+}
+
+/** Throws unless each policy has a file of its own that may be edited. */
+function filesOfGuarantee(view: Assessed, pattern: string): readonly string[] {
+  return originsOf(view, pattern).map(({ name, file }) => {
+    const text = view.files.get(file)
+    const isAlone = text !== undefined && splitDocuments(text).filter((one) => /^[^#\s-]/m.test(one)).length === 1
+    const lock = view.parsed.locks.get(name) ?? (isAlone ? undefined : 'it does not have a file of its own')
+    if (lock !== undefined)
+      throw badRequest(`no file was changed, because ${name} in ${view.root}${file} cannot be edited: ${lock}`)
+    return file
+  })
+}
+
+function deleteFile(view: Assessed, path: string, edits: Edits): void {
+  if (!unlist(view, path, edits))
+    throw badRequest(`no file was changed, because ${view.root}${path} cannot be taken out of its kustomization`)
+  edits.set(path, [deletedFile])
+}
+
+/** Returns the name and the text of each file. */
+export function printDenyFiles(
+  guarantee: StatedPattern,
+  denyKind: DenyKind,
+  rules: readonly DenyRule[],
+): readonly (readonly [string, string])[] {
+  const { id, text } = guarantee
+  const { apiVersion, kind } = denyKind
+  const header = [
+    `# Enforces the guarantee: never ${text}\n`,
+    '# portolan policy review rewrites this file when the exceptions change, so do not edit it.\n',
+  ].join('')
+  return renderDenySpecs(denyKind, rules, priority).map((spec, at) => {
+    const name = `${nameOf(guarantee)}-${at + 1}`
+    const labels = { 'app.kubernetes.io/managed-by': 'portolan', [guaranteeMark]: id }
+    const metadata = { name, labels, annotations: { [guaranteeMark]: text } }
+    const yaml = dump({ apiVersion, kind, metadata, spec }, { lineWidth: -1, noRefs: true })
+    return [`${name}.${kind.toLowerCase()}.yaml`, header + yaml]
+  })
+}
+
+/** The name stays within 63 characters, because some plugins put it into a label. */
+function nameOf({ id, pattern: { client, server } }: StatedPattern): string {
+  const wordOf = (end: string): string =>
+    end
+      .toLowerCase()
+      .replaceAll(/[^a-z\d]+/g, '-')
+      .slice(0, 18)
+      .replaceAll(/^-|-$/g, '') || 'any'
+  return `never-${wordOf(printEnd(client))}-to-${wordOf(printEnd(server))}-${id}`
+}

@@ -1,0 +1,101 @@
+/** The words for the deny policies of guarantees, and for isolations. */
+
+import { shellCommand } from '#base/shell-command'
+import { joinWithLimit } from '#base/text'
+import type { DenyPolicyRemoved } from '#policies/change/codes/deny-policy-removed'
+import type { Isolation } from '#policies/deny/list-isolations'
+import type { DenyApply } from '#policies/review/apply-plan'
+import type { DenyLimit, DenyPolicySummary } from '#policies/review/summarize-deny-policies'
+import { type Block, type FactLine, field } from './layout'
+import { counted } from './phrases'
+
+/** The limits are listed when the policies are written, and with `isWide`. */
+export function layOutDenyPolicies(all: readonly DenyPolicySummary[], isWide: boolean): readonly Block[] {
+  return field(
+    'Deny rules',
+    all.flatMap((one) => [wordDenyPolicies(one), ...(isWide || one.isWritten ? one.limits.map(wordLimit) : [])]),
+  )
+}
+
+function wordDenyPolicies({ pattern, policies, match, isApplied }: DenyPolicySummary): string {
+  const start = `never ${pattern} has ${counted(policies.length, 'cluster-wide policy', 'cluster-wide policies')}`
+  if (match === 'orphaned')
+    return `${start}, but is no longer a guarantee. To lift the denial, add ${shellCommand`--remove ${pattern}`}`
+  if (match === 'outdated')
+    return `${start}, out of date. To update the rules, add ${shellCommand`--enforce ${pattern}`}`
+  return isApplied === false ? `${start}, not applied yet` : start
+}
+
+function wordLimit(limit: DenyLimit): string {
+  switch (limit.kind) {
+    case 'relabeling': {
+      const names = limit.namespaces.includes('*') ? 'any namespace' : joinWithLimit(limit.namespaces, 5)
+      return `a team that can relabel the pods of ${names} can escape the denial`
+    }
+    case 'glob':
+      return `${joinWithLimit(limit.globs, 3)} covers only today's namespaces, so repeat --enforce for a new one`
+    case 'metadata':
+      return `Workload Identity and CSI drivers can need this address, and some clouds also answer on ${joinWithLimit(limit.others)}`
+    default:
+      return limit satisfies never
+  }
+}
+
+export function layOutIsolations(isolations: readonly Isolation[]): readonly Block[] {
+  return isolations.map(({ workload, endCommand }) => ({
+    kind: 'commands',
+    label: 'Isolated',
+    intro: `${workload} is cut off. The review proposes no rule because of that. To end the isolation:`,
+    commands: [endCommand],
+  }))
+}
+
+export function layOutDenyApply(apply: DenyApply | undefined): readonly Block[] {
+  if (apply === undefined) return []
+  const { commands, deployers, kinds, deletions, isDue } = apply
+  const isAtOnce = 'They take effect at once, and a trial does not lift them'
+  const names = joinWithLimit(kinds)
+  const needs = deployers.map(({ mark, tool }) =>
+    tool === 'Argo CD'
+      ? `The project of ${mark} must list ${names} in its clusterResourceWhitelist.`
+      : `If ${mark} has a service account, that needs a ClusterRole for ${names}.`,
+  )
+  const blocks: Block[] = []
+  if (commands.length > 0)
+    blocks.push({ kind: 'commands', label: 'Enforce', intro: `Apply the deny policies. ${isAtOnce}:`, commands })
+  else if (isDue)
+    blocks.push(...field('Enforce', [`Deploy the deny policies with the files beside them. ${isAtOnce}.`, ...needs]))
+  if (deletions.length > 0)
+    blocks.push({
+      kind: 'commands',
+      label: isDue ? '' : 'Enforce',
+      intro: 'The files no longer have these deny policies. Unless another directory has them, delete them:',
+      commands: deletions,
+    })
+  return blocks
+}
+
+export function wordRemovedDenyPolicies({ policies, guarantee }: DenyPolicyRemoved): {
+  readonly facts: readonly FactLine[]
+  readonly accepting: string
+} {
+  const names = joinWithLimit(policies, 3)
+  if (guarantee === null)
+    return {
+      facts: [{ label: 'Why', text: `no other cluster-wide policy denies what ${names} did` }],
+      accepting: 'Go on. The policies of each namespace then decide about those connections.',
+    }
+  return {
+    facts: [
+      {
+        label: 'Why',
+        text: `the change deletes or weakens ${names}, so any namespace can then open those connections`,
+      },
+      {
+        label: 'Fix',
+        text: `to restore the rules, review without --base, and add ${shellCommand`--enforce ${guarantee}`}`,
+      },
+    ],
+    accepting: 'Go on. Nothing then keeps a NetworkPolicy from allowing those connections.',
+  }
+}
