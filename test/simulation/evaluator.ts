@@ -2,6 +2,7 @@
  * Evaluates NetworkPolicy, and the forms of Cilium's, GKE's and EKS's policies that the review writes.
  * It imports nothing from the product, and throws on a field that it does not know.
  */
+import { denyingRulesOf, isDenyKind } from '../policy/deny-evaluator'
 import { isInside, selects } from '../support/plain-network-policy'
 import { type Connection, type End, type Labels, type Platform, serviceAddressOf } from './world'
 
@@ -24,7 +25,15 @@ type Filter = {
   readonly rules: readonly Rule[]
 }
 
-export function evaluatorOf(platform: Platform, policies: readonly Policy[]): Allows {
+export function evaluatorOf(platform: Platform, all: readonly Policy[]): Allows {
+  const policies = all.filter((policy) => !isDenyKind(policy))
+  const denials = all.filter(isDenyKind).flatMap(denyingRulesOf)
+  const asSeen = (end: End) => (platform === 'cilium' && end.kind === 'node' ? {} : end)
+  const isDenied = (connection: Connection): boolean =>
+    denials.some(
+      ({ hasClient, hasServer, hasPort }) =>
+        hasPort(connection) && hasClient(asSeen(connection.client)) && hasServer(asSeen(connection.server)),
+    )
   // Azure's Network Policy Manager skips a policy with an IPv6 block.
   const enforced = policies.filter(({ spec }) => platform !== 'aks' || !/"cidr":"[^"]*:/.test(JSON.stringify(spec)))
   const [leaves, enters] = (['egress', 'ingress'] as const).map((direction) =>
@@ -39,7 +48,7 @@ export function evaluatorOf(platform: Platform, policies: readonly Policy[]): Al
   return (connection) => {
     const { client, server, isThroughService } = connection
     const seen = isThroughService && platform.startsWith('eks') ? beforeDnat(server) : server
-    return leaves(client, seen, connection) && enters(server, client, connection)
+    return leaves(client, seen, connection) && enters(server, client, connection) && !isDenied(connection)
   }
 }
 

@@ -53,6 +53,7 @@ export type Review = {
   readonly questions: readonly Question[]
   readonly waiting: readonly { readonly id: string; readonly title: string }[]
   readonly summary: {
+    readonly denyPolicies: readonly { readonly pattern: string }[]
     readonly stopping: Record<
       'decided' | 'undecided' | 'ended',
       readonly { client: string; server: string; isUncertain?: true }[]

@@ -22,6 +22,7 @@ export type Step = { readonly pick: number } & (
   | { readonly kind: 'wait' | 'choose-late'; readonly days: number }
   | { readonly kind: 'state'; readonly pattern: string }
   | { readonly kind: 'guarantee'; readonly pattern: string; readonly exception?: string; readonly isTyped: boolean }
+  | { readonly kind: 'enforce'; readonly pattern: string; readonly exception?: string }
   | { readonly kind: 'pull-request'; readonly change: Change }
 )
 
@@ -88,6 +89,7 @@ export function scenarioOf(seed: number, possible = variations): Scenario {
       finish,
       { kind: 'forget', pick: seed },
       { kind: 'rename', pick: seed },
+      randomEnforcement(randomOf(seed + 1_000_000), world),
     ],
   }
 }
@@ -252,6 +254,17 @@ function namesOf(world: World, id: string, isGuarantee: boolean): string[] {
   const range = addresses[0].replace(/\d+$/, '0/24')
   if (kind !== 'outside') return isGuarantee ? [id, range] : [id]
   return [addresses[0], range, 'internet', ...(name ? [name, name, name.replace(/^\w+/, '*')] : [])]
+}
+
+/** Its ends are seldom those of one call, because the review refuses to stop a connection that is in use. */
+function randomEnforcement(random: Random, world: World): Step {
+  const workloadId = (): string => idOf(random.pickFrom(world.workloads.filter((one) => one !== clusterDns)))
+  const ids = [workloadId(), random.chance(0.7) ? workloadId() : random.pickFrom(world.calls).server]
+  const [client, server] = ids.map((id) => random.pickFrom(namesOf(world, id, true)))
+  const [port] = random.pickFrom(world.calls.filter(({ ports }) => ports[0] !== 53)).ports
+  const pattern = `${client} -> ${server}:${random.pick(['*', '*', port, '1024-65535'])}`
+  const exception = client.includes('*') && random.chance(0.5) ? `${ids[0]} -> ${server}:${port}` : undefined
+  return { kind: 'enforce', pick: random.below(1_000_000), pattern, exception }
 }
 
 function randomStep(random: Random, world: World): Step {

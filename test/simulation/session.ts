@@ -46,6 +46,8 @@ export class Session {
   readonly givenUp: ((connection: Connection) => boolean)[] = []
   /** The value of `--since`, once the user has followed a hint to pass it. */
   since: string | undefined
+  /** Set once the user has upgraded the network plugin in order to enforce a guarantee. */
+  hasDenyRules = false
 
   private readonly parsed = new Map<string, Policy[]>()
 
@@ -130,7 +132,7 @@ export class Session {
     for (let passed = 0; passed < days; passed++) this.attempts.push(...attemptsOn(this.world, ++this.day, allows))
     this.probes = probesOf(this.world, this.day, this.attempts)
     this.write('flows.jsonl', printFlows(this.attempts))
-    this.write('objects.json', printObjects([...objectsOf(this.world, this.day), ...this.applied]))
+    this.write('objects.json', printObjects([...objectsOf(this.world, this.day, this.hasDenyRules), ...this.applied]))
     this.log.push(`# The record ends on day ${this.day}, and ${this.applied.length} policies are applied.`)
   }
 

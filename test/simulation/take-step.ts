@@ -6,6 +6,7 @@ import { type Decision, decisionsOf, differenceOf, makeDecisions, statedMatcherO
 import { checkReport, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
 import { forgetFlows, renameWorkloads } from './check-lasting'
+import { enforceGuarantee } from './enforce-guarantee'
 import { finishReview } from './finish-review'
 import { forEachMember, groupsOf, hasMember } from './groups'
 import { isLookup, matcherOf, packetMatcherOf } from './patterns'
@@ -42,6 +43,8 @@ export async function takeStep(session: Session, step: Step): Promise<void> {
       return removeGroup(session, random)
     case 'guarantee':
       return stateGuarantee(session, step)
+    case 'enforce':
+      return enforceGuarantee(session, step)
     case 'remove':
       return removePattern(session, random)
     case 'retype':

@@ -20,12 +20,13 @@ import {
 const nodeAddresses = ['192.168.10.11', ...nodes.addresses]
 const running = { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] }
 
-export function objectsOf(world: World, day: number): object[] {
+/** With `hasDenyRules`, the network plugin has a release that enforces a cluster-wide kind, if there is one. */
+export function objectsOf(world: World, day: number, hasDenyRules = false): object[] {
   const present = world.workloads.filter((workload) => existsOn(workload, day))
   return [
     ...Object.keys(world.namespaces).map((name) => namespaceOf(world, name)),
     ...nodesOf(world.platform),
-    ...pluginObjects[world.platform].flat(),
+    ...((hasDenyRules && upgradedPlugins[world.platform]) || pluginObjects[world.platform]).flat(),
     ...apiServerObjects,
     ...present.flatMap((workload) => [...manifestsOf(world, workload, day), ...podsOf(world, workload, day)]),
   ]
@@ -170,23 +171,32 @@ function configMap(name: string, data: object): object {
 
 const ciliumAgent = { name: 'cilium-agent', image: 'cilium/cilium:v1.18.3' }
 const kubeProxy = agent('kube-proxy', { name: 'kube-proxy', image: 'registry.k8s.io/kube-proxy:v1.33.5' })
+const awsNode = (version: string) =>
+  agent(
+    'aws-node',
+    { name: 'aws-node', image: 'amazon-k8s-cni:v1.20.0' },
+    {
+      name: 'aws-eks-nodeagent',
+      image: `aws-network-policy-agent:v${version}`,
+      args: ['--enable-network-policy=true'],
+    },
+  )
 const pluginObjects: Record<Platform, readonly object[]> = {
   aks: [kubeProxy, agent('azure-npm', { name: 'azure-npm', image: 'azure-npm:v1.6.33' })],
   calico: [kubeProxy, agent('calico-node', { name: 'calico-node', image: 'calico/node:v3.30.0' })],
   cilium: [kubeProxy, agent('cilium', ciliumAgent)],
-  eks: [
-    kubeProxy,
-    agent(
-      'aws-node',
-      { name: 'aws-node', image: 'amazon-k8s-cni:v1.20.0' },
-      { name: 'aws-eks-nodeagent', image: 'aws-network-policy-agent:v1.2.0', args: ['--enable-network-policy=true'] },
-    ),
-  ],
+  eks: [kubeProxy, awsNode('1.2.0')],
   'eks-auto': [configMap('amazon-vpc-cni', { 'enable-network-policy-controller': 'true' })],
   gke: [
     agent('anetd', ciliumAgent),
     configMap('cilium-config', { 'enable-fqdn-network-policy': 'true', 'kube-proxy-replacement': 'true' }),
   ],
+}
+
+const upgradedPlugins: Partial<typeof pluginObjects> = {
+  calico: [kubeProxy, agent('calico-node', { name: 'calico-node', image: 'calico/node:v3.32.1' })],
+  cilium: [...pluginObjects.cilium, configMap('cilium-config', {})],
+  eks: [kubeProxy, awsNode('1.3.1')],
 }
 
 const apiServerObjects = [
