@@ -1,8 +1,10 @@
 /** The lab's own NetworkPolicy enforcer, with real packets. The expected results come from the API reference. */
-import { readdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { runWords } from '../../support/run-words'
 import { describeLab } from '../describe-lab'
+import { eventually } from '../eventually'
 import { type Lab, startLab } from '../lab'
 import type { LabPod } from '../pods'
 import { connects, serve } from '../traffic'
@@ -14,6 +16,29 @@ const ofOther = { matchLabels: { 'kubernetes.io/metadata.name': 'other' } }
 const ingress = (...rules: readonly object[]) => ({ podSelector: app('server'), ingress: rules })
 const egress = (...rules: readonly object[]) => ({ podSelector: app('near'), policyTypes: ['Egress'], egress: rules })
 const notFar = { matchExpressions: [{ key: 'app', operator: 'NotIn', values: ['far'] }] }
+
+/** It has no schema, so the enforcer gets the fields exactly as Portolan writes them. */
+const clusterPolicyDefinition = {
+  apiVersion: 'apiextensions.k8s.io/v1',
+  kind: 'CustomResourceDefinition',
+  metadata: {
+    name: 'clusternetworkpolicies.policy.networking.k8s.io',
+    annotations: { 'api-approved.kubernetes.io': 'unapproved, a test' },
+  },
+  spec: {
+    group: 'policy.networking.k8s.io',
+    scope: 'Cluster',
+    names: { kind: 'ClusterNetworkPolicy', plural: 'clusternetworkpolicies' },
+    versions: [
+      {
+        name: 'v1alpha2',
+        served: true,
+        storage: true,
+        schema: { openAPIV3Schema: { type: 'object', 'x-kubernetes-preserve-unknown-fields': true } },
+      },
+    ],
+  },
+}
 
 describeLab('the enforcer of the lab', () => {
   let lab: Lab
@@ -30,6 +55,8 @@ describeLab('the enforcer of the lab', () => {
     server = await add('shop', 'server', 'a', { containers: [{ name: 'main', image: 'none', ports }] })
     clients = [await add('shop', 'near', 'a'), await add('shop', 'far', 'b'), await add('other', 'guest', 'b')]
     await serve(server, 80, 81)
+    await lab.apply([clusterPolicyDefinition])
+    await eventually('the kind', () => lab.kubectl(['get', 'clusternetworkpolicies']).then(() => true))
     enforcer = await startEnforcer(lab, { a: 'reject', b: 'reject' })
   })
   afterAll(async () => {
@@ -94,6 +121,62 @@ describeLab('the enforcer of the lab', () => {
       async () => void states.push(await openConnections(server.ip)),
     )
     expect(states).toEqual(['', 'far:80 far:81'])
+  })
+
+  describe("Portolan's deny policies, beside an allow-all policy in each namespace", () => {
+    const everything = 'near:80 near:81 far:80 far:81 guest:80 guest:81'
+    const portolan = (...words: string[]) => runWords(['policy', ...words, '--kubeconfig', lab.kubeconfig])
+
+    async function runPrinted(text: string): Promise<void> {
+      const [command] = /kubectl (?:--|delete ).*/.exec(text) ?? []
+      expect(command, text).toBeDefined()
+      // Inside the lab, the API server has another address.
+      await lab.hub.run(['bash', '-c', command.replace(/ --(?:kubeconfig|context) \S+/g, '')])
+      await enforcer.settle()
+    }
+
+    beforeAll(async () => {
+      // Portolan writes the kind only for a plugin that has it. This pod shows one, and our enforcer does its work.
+      const image = 'registry.k8s.io/networking/kube-network-policies:v1.1.1-npa-v1alpha2'
+      const spec = { containers: [{ name: 'kube-network-policies', image }] }
+      await lab.addPod({ namespace: 'kube-system', name: 'agent', node: 'a', labels: { app: 'agent' }, spec })
+      const allowAll = { podSelector: {}, policyTypes: ['Ingress', 'Egress'], ingress: [{}], egress: [{}] }
+      await enforce(allowAll)
+      await lab.api('POST', path.replace('shop', 'other'), { metadata: { name: 'all' }, spec: allowAll })
+      await serve(clients[2], 80)
+      await enforcer.settle()
+    })
+
+    test('a guarantee loses exactly its connections, a later exception gets through, and --remove ends it', async () => {
+      const directory = join(lab.directory, 'policies')
+      mkdirSync(directory)
+      const decide = async (...flags: string[]) => {
+        const { out, err } = await portolan('review', directory, '--context', 'lab', ...flags)
+        expect(err).toBe('')
+        await runPrinted(out)
+        return openInBothFamilies()
+      }
+      const guarantee = '* -> shop/server'
+      const kept = 'near:80 near:81 far:80'
+      const first = ['--except', 'shop/near -> shop/server', '--except', 'shop/far -> shop/server:80']
+      expect(await decide('--enforce', guarantee, ...first)).toEqual([kept, kept])
+      expect(await connects(server, clients[2].ip, 80, 30)).toBe(true)
+      const widened = `${kept} guest:81`
+      expect(await decide('--deny', guarantee, '--except', 'other/* -> shop/server:81')).toEqual([widened, widened])
+      expect(await decide('--remove', guarantee)).toEqual([everything, everything])
+    })
+
+    test('an isolation cuts both directions of only its workload, until the printed command ends it', async () => {
+      const { code, out, err } = await portolan('isolate', 'other/guest')
+      expect(code, err).toBe(0)
+      await lab.apply(out)
+      await enforcer.settle()
+      const others = 'near:80 near:81 far:80 far:81'
+      expect(await openInBothFamilies()).toEqual([others, others])
+      expect(await connects(server, clients[2].ip, 80, 30)).toBe(false)
+      await runPrinted(err)
+      expect(await openInBothFamilies()).toEqual([everything, everything])
+    })
   })
 
   test('it imports nothing from src', () => {

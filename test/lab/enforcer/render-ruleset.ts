@@ -1,8 +1,11 @@
-/** Renders NetworkPolicies as one node's nftables table. It follows the API reference, and shares no code with Portolan. */
+/**
+ * Renders NetworkPolicies, and the Deny rules of ClusterNetworkPolicy's Admin tier, as one node's nftables table.
+ * It follows the API references, and shares no code with Portolan.
+ */
 import type { Json } from '../control-plane'
 
 /** As the API server returns them, with its defaults. */
-export type EnforcedObjects = Readonly<Record<'namespaces' | 'pods' | 'policies', readonly Json[]>>
+export type EnforcedObjects = Readonly<Record<'namespaces' | 'pods' | 'policies' | 'clusterPolicies', readonly Json[]>>
 
 /** `reject` answers with an ICMP error. */
 export type Denial = 'drop' | 'reject'
@@ -35,7 +38,10 @@ export function renderRuleset(all: EnforcedObjects, node: string, denial: Denial
     ...directions.map((direction) =>
       chain(
         `check_${direction.rules}`,
-        localPods.flatMap((pod) => rulesOfPod(objects, pod, direction, denial)),
+        localPods.flatMap((pod) => [
+          ...denialsOfPod(objects, pod, direction, denial),
+          ...rulesOfPod(objects, pod, direction, denial),
+        ]),
       ),
     ),
     hook('forward', 'check_egress', 'check_ingress'),
@@ -46,6 +52,32 @@ export function renderRuleset(all: EnforcedObjects, node: string, denial: Denial
 
 function hasOwnNetwork({ spec, status }: Json): boolean {
   return status.podIPs !== undefined && !spec.hostNetwork && !['Succeeded', 'Failed'].includes(status.phase)
+}
+
+function denialsOfPod(objects: EnforcedObjects, pod: Json, direction: Direction, denial: Denial): string[] {
+  const asPeer = ({ namespaces, pods, networks }: Json): Json[] =>
+    networks?.map((cidr: string) => ({ ipBlock: { cidr } })) ?? [pods ?? { namespaceSelector: namespaces }]
+  return pod.status.podIPs.flatMap(({ ip }: Json) => {
+    const family = familyOf(ip)
+    const match = (peers: readonly Json[], field: string): string[] =>
+      peers.flatMap(asPeer).flatMap((peer) => matchPeer(objects, peer, '', family, field))
+    const own = `${family} ${direction.own} ${ip}`
+    return objects.clusterPolicies
+      .filter(({ spec }) => match([spec.subject], direction.own).includes(own))
+      .flatMap(({ spec }) => (spec[direction.rules] ?? []).map((rule: Json) => ({ ...rule, tier: spec.tier })))
+      .flatMap((rule) => {
+        if (rule.tier !== 'Admin' || rule.action !== 'Deny') throw new Error(`unsupported: ${JSON.stringify(rule)}`)
+        const ports = anyIfEmpty(rule.protocols, (entry) =>
+          Object.entries<Json>(entry).map(([header, { destinationPort }]) => {
+            const { number, range } = destinationPort
+            return `${header} dport ${number ?? `${range.start}-${range.end}`}`
+          }),
+        )
+        return match(rule[direction.peers], direction.other).flatMap((peer) =>
+          ports.map((port) => `${own} ${peer} ${port} ${denial}`),
+        )
+      })
+  })
 }
 
 function rulesOfPod(objects: EnforcedObjects, pod: Json, direction: Direction, denial: Denial): string[] {

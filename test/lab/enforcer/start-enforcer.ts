@@ -21,13 +21,24 @@ const paths: Readonly<Record<Kind, string>> = {
   namespaces: '/api/v1/namespaces',
   pods: '/api/v1/pods',
   policies: '/apis/networking.k8s.io/v1/networkpolicies',
+  clusterPolicies: '/apis/policy.networking.k8s.io/v1alpha2/clusternetworkpolicies',
 }
-const kinds = Object.keys(paths) as Kind[]
 
-/** A node drops what is denied, unless `denials` says otherwise. `stepThrough` resolves to the number of states. */
+/**
+ * A node drops what is denied, unless `denials` says otherwise. `stepThrough` resolves to the number of states.
+ * It enforces ClusterNetworkPolicy if the API server has that kind by now.
+ */
 export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, Denial>> = {}): Promise<Enforcer> {
+  const { groups } = await lab.api('GET', '/apis')
+  const hasClusterKind = groups.some(({ name }: Json) => name === 'policy.networking.k8s.io')
+  const kinds = (Object.keys(paths) as Kind[]).filter((kind) => hasClusterKind || kind !== 'clusterPolicies')
   const stopping = new AbortController()
-  const objects: Record<Kind, Map<string, Json>> = { namespaces: new Map(), pods: new Map(), policies: new Map() }
+  const objects: Record<Kind, Map<string, Json>> = {
+    namespaces: new Map(),
+    pods: new Map(),
+    policies: new Map(),
+    clusterPolicies: new Map(),
+  }
   const installed = new Map<string, string>()
   let queue = Promise.resolve()
   let failure: unknown
@@ -36,13 +47,14 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
 
   /** Resolves to whether any node's rules have changed. */
   async function install(): Promise<boolean> {
-    const { namespaces, pods, policies } = objects
-    const all = { namespaces: [...namespaces.values()], pods: [...pods.values()], policies: [...policies.values()] }
+    const all = Object.fromEntries(
+      Object.entries(objects).map(([kind, known]) => [kind, [...known.values()]]),
+    ) as EnforcedObjects
     const changed = lab.nodes
       .map((node) => ({
         node,
         input: renderRuleset(
-          node.name === openNode ? { ...all, policies: [] } : all,
+          node.name === openNode ? { ...all, policies: [], clusterPolicies: [] } : all,
           node.name,
           denials[node.name] ?? 'drop',
         ),
