@@ -5,7 +5,7 @@ import { isDirectory } from '#sources/optional-files'
 import { pairTrees, pathsInBase } from '#sources/policies/pair-trees'
 import { readFrom } from '#sources/read-from'
 import type { ReadOptions } from '#sources/read-text'
-import { basename } from '#system/paths'
+import { basename, resolve } from '#system/paths'
 import type { LoadedObjects } from '../input/read-inputs-objects'
 
 type Flags = Pick<ReadOptions, 'charts' | 'download' | 'values'> & { readonly base?: string }
@@ -27,7 +27,8 @@ export async function readOwnObjects(
     download,
     values: trees === undefined ? values : pathsInBase(values, trees.base, trees.head),
     isRepository: true,
-    rootName: trees && basename(trees.head.root),
+    // A chart that is the directory itself gets its release name from the head on both sides.
+    rootName: trees && basename(resolve(trees.head.directory)),
   })
   const doubts = findings
     .filter(({ code }) => code === 'source.unit-skipped' || code === 'source.unresolved-variable')
