@@ -178,7 +178,7 @@ test.each([
 test('a policy between replicas cuts nothing if no setting names them', async () => {
   const { edit, judge } = changeOf('replicas')
   for (const side of ['base', 'change']) edit(`${side}/all.yaml`, (text) => text.replace(/ +env:\n.*PEERS.*\n/, ''))
-  expect(await judge()).toMatchObject({ code: 0 })
+  expect((await judge()).items.map(({ code }) => code)).toEqual(['service-port-closed'])
 })
 
 test('a cut comes first, with its policy, its place and the fix for the port of a Service', async () => {

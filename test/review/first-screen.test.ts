@@ -96,6 +96,23 @@ test.each([
   expect((await repository(client + file + policies).review()).text.includes('plugins.example.net')).toBe(isListed)
 })
 
+test.each([
+  ['its own route is no call', 'docs', 3],
+  ["another workload's route is a call", 'other', 1],
+])("in a workload's settings, the host of %s", async (_, service, code) => {
+  const client = deployment('shop/docs').replace(
+    'image: x',
+    'image: x, env: [{name: URL, value: "https://docs.example.org"}]',
+  )
+  const objects = `---
+{apiVersion: v1, kind: Service, metadata: {namespace: shop, name: docs}, spec: {selector: {app: docs}, ports: [{port: 8080}]}}
+---
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {namespace: shop, name: docs}, spec: {rules: [{host: docs.example.org, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: ${service}, port: {number: 8080}}}}]}}]}}
+`
+  const { review } = repository(client + objects + policy('out', 'podSelector: {}, policyTypes: [Egress]'))
+  expect((await review()).code).toBe(code)
+})
+
 test("a new workload's own node is no gained access", async () => {
   const agent = `---
 {apiVersion: v1, kind: Pod, metadata: {namespace: kube-system, name: agent}, spec: {hostNetwork: true, containers: [{name: a, image: x}]}}

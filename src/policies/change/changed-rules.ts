@@ -45,17 +45,28 @@ function rulesBeyond(
   const covering = others.filter((other) => other.direction === policy.direction && selectsAllOf(other, policy))
   const known = covering.filter(({ tier }) => tier === policy.tier).flatMap(partsOf)
   const parts = partsOf(policy).filter((part) => !known.some((other) => coversPart(other, part)))
-  const rules = [...groupBy(parts, ({ rule, peer }) => `${rule.path} ${titleOfPeer(peer)}`).values()].map((same) => {
+  const grants = [...groupBy(parts, ({ rule, peer }) => `${rule.path} ${titleOfPeer(peer)}`).values()].map((same) => {
     const [{ rule, peer }] = same
     const ports = new Set(same.flatMap((part) => (part.rule.ports === 'any' ? [] : part.rule.ports)))
-    const title = ruleTitle(policy, subject, titleOfPeer(peer), rule.ports === 'any' ? 'any' : [...ports])
-    return { effect: rule.action === 'deny' ? opposite : effect, title, policy: name } as const
+    return {
+      isDenial: rule.action === 'deny',
+      peer: titleOfPeer(peer),
+      ports: rule.ports === 'any' ? rule.ports : [...ports],
+    }
   })
+  const rules = grants.map(
+    ({ isDenial, peer, ports }): ChangedRule => ({
+      effect: isDenial ? opposite : effect,
+      title: ruleTitle(policy, subject, peer, ports),
+      policy: name,
+    }),
+  )
   if (!policy.isolates || covering.some(({ isolates }) => isolates)) return rules
   // Without the policy, these pods can have all access, so its allow rules are exceptions and not a change of their own.
-  const allowed = rules.filter((rule) => rule.effect === effect).map(({ title }) => title)
-  const exceptions =
-    allowed.length === 0 ? '' : `. The policy's own rules are: ${joinWithLimit(allowed, allowed.length)}`
+  const allowed = grants.flatMap(({ isDenial, peer, ports }) =>
+    isDenial ? [] : `${peer} on ${ports === 'any' ? 'every port' : portsTitle(ports)}`,
+  )
+  const exceptions = allowed.length === 0 ? '' : `. Its rules allow ${joinWithLimit(allowed, allowed.length)}`
   const title = `the ${policy.direction} of ${subject}, unless another policy limits it${exceptions}`
   return [{ effect: opposite, title, policy: name }, ...rules.filter((rule) => rule.effect === opposite)]
 }

@@ -16,7 +16,7 @@ import { printDecision } from '#policies/decisions/decisions-text'
 import { itemKinds } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
-import type { ListedItem } from '#policies/items/item'
+import type { Item, ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { needTitle } from '#policies/needs/need'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
@@ -47,9 +47,11 @@ import { type DenyPolicyRemoved, removedDenyPolicyItems } from './codes/deny-pol
 import { changedMeshItems, type MeshChanged, meshEditsOf } from './codes/mesh-changed'
 import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-removed'
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
+import { closedPortItems, type ServicePortClosed } from './codes/service-port-closed'
 import { lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
 import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
+import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
 import { newWorkloadItems } from './new-workloads'
@@ -76,6 +78,8 @@ export type ChangeSituation =
   | ServicePortLost
   | SourceUnread
   | TargetPortMoved
+  | ServicePortClosed
+  | WorkloadLimited
 
 /** The review of a change as one serializable value. */
 export type ChangeReview = {
@@ -290,16 +294,19 @@ function itemsWithoutRecord(
   items: readonly ListedItem<ChangeSituation>[],
 ): readonly ListedItem<ChangeSituation>[] {
   const counted = items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval)
-  // A cut connection says more about a moved port.
-  const hasCut = (name: string): boolean =>
-    counted.some(({ kind, namespace }) => kind === 'denied' && namespace === name)
+  const ofNamespace = (namespace: string): readonly Item<ChangeSituation>[] => {
+    const own = counted.filter((item) => item.namespace === namespace)
+    const unjudged = unjudgedPolicyItems(change, namespace)
+    const hasCut = own.some(({ kind }) => kind === 'denied')
+    const moved = hasCut ? [] : movedPortItems(change, namespace)
+    // The item of a new default deny covers every loss, and a cut or a moved port says more about a closed one.
+    if (own.some(({ situation }) => situation.kind === 'access-lost-unrecorded')) return [...unjudged, ...moved]
+    const closed = hasCut || moved.length > 0 ? [] : closedPortItems(change, namespace)
+    return [...unjudged, ...moved, ...closed, ...limitedWorkloadItems(change, namespace)]
+  }
   return [
     ...counted,
-    ...change.touched.flatMap((namespace) =>
-      [...unjudgedPolicyItems(change, namespace), ...(hasCut(namespace) ? [] : movedPortItems(change, namespace))].map(
-        (item) => ({ ...item, namespace }),
-      ),
-    ),
+    ...change.touched.flatMap((namespace) => ofNamespace(namespace).map((item) => ({ ...item, namespace }))),
   ]
 }
 

@@ -13,7 +13,7 @@ import type { Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
-import { isDeclaredCall } from '#policies/review/judge-unrecorded'
+import { isDeclaredCall, isOwnPublicUrl } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed } from './allowed-parts'
 import type { Change } from './assess-change'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
@@ -39,6 +39,8 @@ export function countsWithoutRecord(change: Change, item: ListedItem): boolean {
       return liftsDefaultDeny(viewOf(after.lasting, namespace), item)
     case 'connection-denied':
       return isWrittenFromRecord(base) || connections.some((need) => isDeclaredCall(after.enforced, need))
+    case 'connection-unknown':
+      return connections.length === 0 || !connections.every(isOwnPublicUrl)
     case 'access-lost-unrecorded': {
       // Only a record can show that a new default deny is safe.
       const closed = closedDirections(viewOf(before.enforced, namespace))
@@ -65,7 +67,11 @@ function liftsDefaultDeny(view: Assessed, item: Item): boolean {
 export function openedAccessNotes(change: Change, items: readonly ListedItem[]): readonly Finding[] {
   return items
     .filter((item) => item.kind === 'open' && !countsWithoutRecord(change, item))
-    .map(({ title }) => reviewFinding('review.opens-widely', { message: `the change opens wide access: ${title}` }))
+    .map(({ title, parts }) =>
+      reviewFinding('review.opens-widely', {
+        message: `${parts.length === 0 ? 'the change opens wide access' : 'a new rule is wide'}: ${title}`,
+      }),
+    )
 }
 
 /** Returns an item for the edits of policies whose effect the workloads of the input may not show. */

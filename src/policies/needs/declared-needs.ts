@@ -127,13 +127,7 @@ export function addDeclaredNeeds(
         const other = source.end.owner === undefined ? traffic.source : withKnownEndpoints(sources, server)
         const pair = { source: source.endpoint, target: target.endpoint, protocol, port: target.port }
         const peer = { kind: 'declared', end: other, at } as const
-        need.uses.push({
-          pair,
-          lastSeen: 0,
-          peer,
-          declaration: comment,
-          ...(traffic.isToReplica && { isToReplica: true }),
-        })
+        need.uses.push({ pair, lastSeen: 0, peer, declaration: comment, namesOwn: traffic.namesOwn })
         const service = 'service' in server ? server.service?.replace('/', '/svc/') : undefined
         const key = `${source.end.key} ${service} ${target.port}`
         if (service !== undefined) behind.set(key, [...(behind.get(key) ?? []), need])

@@ -11,7 +11,7 @@ import {
   printDeclaration,
 } from '#diagnosis/dependencies/declared-connections'
 import { queriedName } from '#diagnosis/dependencies/look-up'
-import { isCallToReplica } from '#diagnosis/dependencies/own-service'
+import { isCallToReplica, namesOwnRoute } from '#diagnosis/dependencies/own-service'
 import { calledServiceOfDeclared, seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
 import { isLookedUp } from '#diagnosis/dependencies/stages/dns-query'
 import { workloadOwningPod } from '#flows/pod-workload'
@@ -96,6 +96,11 @@ export function trafficOfDeclared(
   const server = callee.kind === 'pod' ? callee.pod : undefined
   const isByName = caller.kind === 'workload' && callee.kind !== 'external' && resolution.name && isLookedUp(dependency)
   const lookup = isByName ? queriedName(context, resolution) : undefined
+  const namesOwn = isCallToReplica(context.cluster, resolution)
+    ? 'replicas'
+    : namesOwnRoute(context.cluster, resolution)
+      ? 'route'
+      : undefined
   const add = (target: DeclaredEnd, warning?: Warning, note = '', hasRule = true): readonly DeclaredTraffic[] =>
     sourcesOf(caller).map((source) => ({
       source,
@@ -108,7 +113,7 @@ export function trafficOfDeclared(
       isFromCiliumProxy: caller.kind === 'route' && caller.isCilium,
       ...(caller.kind === 'external' &&
         caller.service.externalTrafficPolicy === 'Local' && { sourceRanges: caller.service.loadBalancerSourceRanges }),
-      ...(isCallToReplica(context.cluster, resolution) && { isToReplica: true }),
+      namesOwn,
       lookup,
       host: typeof dependency.target === 'string' ? dependency.target : undefined,
       ...(warning && { warning }),

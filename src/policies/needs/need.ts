@@ -56,8 +56,8 @@ export type Use = {
   readonly peer?: UsePeer | undefined
   /** The field that declares it. */
   readonly declaration?: string
-  /** Set if that setting makes the replicas of one workload call each other. */
-  readonly isToReplica?: true
+  /** Set if that setting names the client's own replicas, or its own route. */
+  readonly namesOwn?: 'replicas' | 'route' | undefined
   /** Set if it stands for every port of this range. */
   readonly ports?: PortRange
   /** Set if it stands for every address of this range at one side. */

@@ -191,9 +191,17 @@ export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'cluste
   )
 }
 
-function isStated({ reasons, group, source, target, uses }: Need): boolean {
+function isStated(need: Need): boolean {
+  const { reasons, group, source, target, uses } = need
   const isToItself = source.owner === target.owner && source.owner?.running.size === 1
-  return reasons.size > 0 && !group?.isStandard && (!isToItself || uses.some(({ isToReplica }) => isToReplica))
+  if (reasons.size === 0 || group?.isStandard) return false
+  return isToItself ? uses.some(({ namesOwn }) => namesOwn === 'replicas') : !isOwnPublicUrl(need)
+}
+
+/** True if every setting that declares a connection has only the client's own public URL. */
+export function isOwnPublicUrl({ uses }: Need): boolean {
+  const declared = uses.filter(({ declaration }) => declaration !== undefined)
+  return declared.length > 0 && declared.every(({ namesOwn }) => namesOwn === 'route')
 }
 
 /** The first reviewed namespace whose policies stand in the way, or else that of either end. */

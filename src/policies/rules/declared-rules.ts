@@ -53,8 +53,8 @@ export type DeclaredTraffic = {
   /** The name of the Service that the client looks up. */
   readonly lookup?: string | undefined
   readonly host?: string | undefined
-  /** Set if a setting makes the replicas of one workload call each other. */
-  readonly isToReplica?: boolean
+  /** Set if a setting names the client's own replicas, which it calls, or its own route, which it may only publish. */
+  readonly namesOwn?: 'replicas' | 'route' | undefined
   /** The rule at one end would be wider than that of the current policy, whose peers it gets instead. */
   readonly kept?: { readonly at: 'source' | 'target'; readonly peers: readonly RulePeer[]; readonly comment: string }
   /** What the policies at one end must warn about. */

@@ -16,6 +16,7 @@ import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-wo
 import { wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
+import { wordClosedPort, wordLimitedWorkload, wordMovedPort } from './loss-words'
 import {
   wordDeniedPattern,
   wordExample,
@@ -291,13 +292,9 @@ const wordings: Wordings = {
   }),
   'change-not-understood': wordNotUnderstood,
   'client-replaced': wordReplacedClient,
-  'target-port-moved': ({ from, to, policies }) => ({
-    facts: [
-      why('a policy sees the targetPort, and not the port of the Service'),
-      fix(`add port ${to} beside ${from} in ${joinWithLimit(policies, 3)}`),
-    ],
-    accepting: 'Go on. The clients of those rules can no longer call that port of the Service.',
-  }),
+  'target-port-moved': wordMovedPort,
+  'service-port-closed': wordClosedPort,
+  'workload-limited': wordLimitedWorkload,
   'workload-replaced': wordReplacedWorkload,
   'rule-exceeds': wordExceedingRule,
   'access-elsewhere': wordAccessElsewhere,

@@ -1,9 +1,9 @@
 /** Shortens a layout until it fits on one screen. `-o wide`, Markdown and JSON have what is left out. */
 
 import type { Block, ItemBlock } from './layout'
-import { counted, firstLines, printCount } from './phrases'
+import { firstLines, printCount } from './phrases'
 
-export const screenLines = 40
+const screenLines = 40
 
 /** `items` are shown in full, and the next ones by their titles. `entries` are the lines of each list. */
 type Limits = { readonly items: number; readonly entries: number }
@@ -18,27 +18,32 @@ const steps: readonly Limits[] = [
   { items: 1, entries: 4 },
   { items: 1, entries: 2 },
   { items: 1, entries: 1 },
-  { items: 0, entries: 1 },
 ]
 
 /** `measure` counts the lines that some blocks take, after wrapping. The verdicts and the commands always stay. */
 export function fitScreen(blocks: readonly Block[], measure: (blocks: readonly Block[]) => number): readonly Block[] {
-  const fits = (some: readonly Block[]): boolean => measure(some) <= screenLines
-  if (fits(blocks)) return blocks
-  let shortened = blocks
-  for (const limits of steps) {
-    shortened = shorten(blocks, limits)
-    if (fits([...shortened, footer([])])) return [...shortened, footer([])]
+  if (measure(blocks) <= screenLines) return blocks
+  let shortest = blocks
+  for (shortest of shorterLayouts(blocks)) if (measure(shortest) <= screenLines) break
+  return shortest
+}
+
+/** Yields layouts that leave out more and more. The items decide the status, so they outlast the summary. */
+function* shorterLayouts(blocks: readonly Block[]): Generator<readonly Block[]> {
+  for (const limits of steps) yield [...shorten(blocks, limits), footer([])]
+  for (const items of [1, 0]) {
+    let kept = shorten(blocks, { items, entries: 1 })
+    const omitted: string[] = []
+    for (const kind of ['table', 'field'])
+      for (let at = kept.length - 1; at > 0; at--) {
+        const [previous, block] = [kept[at - 1], kept[at]]
+        if (block?.kind !== kind) continue
+        const heading = kind === 'table' && previous?.kind === 'heading' ? previous : undefined
+        omitted.unshift(...nameOf(heading ?? block))
+        kept = kept.filter((one) => one !== block && one !== heading)
+        yield [...kept, footer(omitted)]
+      }
   }
-  // The layout has the most urgent part first.
-  let kept = shortened.length
-  const withoutEnd = (): readonly Block[] => {
-    const end = shortened.slice(kept)
-    const staying = end.filter(({ kind }) => kind === 'verdict' || kind === 'commands')
-    return [...shortened.slice(0, kept), ...staying, footer(end.flatMap(nameOf))]
-  }
-  while (kept > 1 && (!fits(withoutEnd()) || shortened[kept - 1]?.kind === 'heading')) kept--
-  return withoutEnd()
 }
 
 function nameOf(block: Block): readonly string[] {
@@ -59,28 +64,26 @@ function shorten(blocks: readonly Block[], { items, entries }: Limits): readonly
       case 'field':
         return [{ ...block, lines: firstLines(block.lines, entries).map(clip) }]
       case 'rows':
-        return [{ ...block, rows: [...block.rows.slice(0, entries), ...rowOfRest(block.rows.length - entries)] }]
+        return [{ ...block, rows: firstRows(block.rows, entries, (text) => ({ text })) }]
       case 'table':
-        return block.rows.length <= Math.max(entries, minTableRows)
-          ? [block]
-          : [
-              { ...block, rows: block.rows.slice(0, entries) },
-              { kind: 'rows', rows: [{ text: `and ${counted(block.rows.length - entries, 'more row')}` }] },
-            ]
+        return [{ ...block, rows: firstRows(block.rows, entries, (text) => [text]) }]
       default:
         return [block]
     }
   })
 }
 
-const minTableRows = 3
+const minRows = 3
+
+function firstRows<Row>(rows: readonly Row[], entries: number, rowOf: (text: string) => Row): readonly Row[] {
+  const limit = Math.max(entries, minRows)
+  return rows.length <= limit + 1
+    ? rows
+    : [...rows.slice(0, limit), rowOf(`and ${printCount(rows.length - limit)} more`)]
+}
 
 function rowOfItem({ title }: ItemBlock): Block {
   return { kind: 'rows', rows: [{ text: title }] }
-}
-
-function rowOfRest(count: number): readonly { readonly text: string }[] {
-  return count > 0 ? [{ text: `and ${printCount(count)} more` }] : []
 }
 
 /** Joins neighboring rows, and neighboring fields with one label, so that they share a limit. */

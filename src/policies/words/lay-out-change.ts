@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
-import { isLeftOver } from '#policies/change/account'
+import { isLeftOver, needsRecord } from '#policies/change/account'
 import type { ChangedRule } from '#policies/change/changed-rules'
 import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
@@ -123,6 +123,7 @@ function wordHeadline(
     ]
   if (summary.answered.length > 0)
     return [`The change ends the wait of ${counted(summary.answered.length, 'connection')}, and removes no rule.`]
+  if (account.some(needsRecord)) return ['A changed file was not judged, and the rest of the change affects no access.']
   const isComplete = findings.length === 0 && !account.some(isLeftOver)
   return [isComplete ? 'The change affects no access.' : 'What was read of the change affects no access.']
 }

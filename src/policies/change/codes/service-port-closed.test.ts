@@ -1,0 +1,36 @@
+import { expect, test } from 'vitest'
+import { changedQueue, queuePolicy } from '../../../../test/support/changed-queue'
+
+const admitting = (ports: string, client = ''): string =>
+  queuePolicy(`ingress: [{${client && `from: [{podSelector: {matchLabels: {app: ${client}}}}], `}ports: [${ports}]}]`)
+const [one, both] = ['{port: 8080}', '{port: 8080}, {port: 9090}']
+
+test.each([
+  ['a first policy lacks it', '', admitting(one), 'shop/queue:90 now admits no client'],
+  ['it leaves the rule', admitting(both, 'web'), admitting(one, 'web'), 'shop/queue:90 now admits no client'],
+  [
+    'it was open to everyone',
+    admitting(one),
+    admitting(one, 'web'),
+    'shop/queue:80 now admits only the clients that its rules list',
+  ],
+])('without a record, a port of a Service that closes is an item: %s', async (_, base, head, title) => {
+  expect(await changedQueue(base, head)).toMatchObject({
+    code: 3,
+    items: [{ code: 'service-port-closed', title: `Service ${title}`, isAcceptable: true }],
+  })
+})
+
+test('so is one whose name in the rule moves to another port of the container', async () => {
+  const named = admitting('{port: 8080}, {port: metrics}')
+  const moved = (text: string) => text.replace('metrics, containerPort: 9090', 'metrics, containerPort: 4040')
+  expect((await changedQueue(named, named, moved)).items).toMatchObject([{ code: 'service-port-closed' }])
+})
+
+test.each([
+  ['it was closed before', admitting('{port: 8080}, {port: 1}'), admitting(one)],
+  ['a first policy admits every client to it', '', admitting(both)],
+  ['a client that the input lacks keeps it', admitting(both, 'web'), admitting(both, 'absent')],
+])('a port is no item if %s', async (_, base, head) => {
+  expect(await changedQueue(base, head)).toMatchObject({ code: 0, items: [] })
+})

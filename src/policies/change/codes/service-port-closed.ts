@@ -1,0 +1,91 @@
+/** `service-port-closed`: a port of a Service was open to every client or to some, and a change ends that. Only a record could show who called it. */
+
+import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
+import { hasPort } from '#base/port-range'
+import { joinWithLimit } from '#base/text'
+import { onePerWorkload } from '#diagnosis/dependencies/declared-connections'
+import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
+import { matchesPort } from '#network/policy/evaluate/port-match'
+import { classOf } from '#network/policy/evaluate/prepare-policies'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { selectedPods } from '#objects/model/cluster-index'
+import { keyOf } from '#objects/model/meta'
+import { type Pod, resolvePort } from '#objects/model/pod'
+import type { Service, ServicePort } from '#objects/model/service'
+import { viewOf } from '#policies/assessment/namespace-view'
+import type { Item } from '#policies/items/item'
+import type { Change } from '../assess-change'
+import { rolledOut } from '../changed-access'
+import { isolatingPolicies, portsOfOutside } from '../isolation'
+import { riskItem } from '../risk-item'
+
+/** Whom the ingress rules admit, from the fewest to the most. */
+const audiences = ['nobody', 'listed', 'everyone'] as const
+type Audience = (typeof audiences)[number]
+
+/** `admitted` is who can still call it. `targetPorts` are those of the pods, which `policies` limit. */
+export type ServicePortClosed = {
+  readonly kind: 'service-port-closed'
+  readonly admitted: Audience
+  readonly targetPorts: readonly number[]
+  readonly policies: readonly string[]
+}
+
+type Backend = { readonly pod: Pod; readonly targetPort: number; readonly audience: Audience }
+
+export function closedPortItems(change: Change, namespace: string): readonly Item<ServicePortClosed>[] {
+  const [before, after] = [rolledOut(change.before.lasting), rolledOut(change.after.lasting)]
+  const services = [...after.cluster.services.values()].filter(({ meta }) => meta.namespace === namespace)
+  const closed = services.flatMap((service) =>
+    service.ports.flatMap((port) => {
+      const former = before.cluster.services.get(keyOf(service.meta))
+      const same = former?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
+      const [old, next] = [former && same && widestBackend(before, former, same), widestBackend(after, service, port)]
+      return old && next && rankOf(next) < rankOf(old) ? { ...next, name: `${keyOf(service.meta)}:${port.port}` } : []
+    }),
+  )
+  return [...groupBy(closed, ({ audience }) => audience)].flatMap(([admitted, same]) => {
+    const names = [...new Set(same.map(({ name }) => name))].sort()
+    const policies = same.flatMap(({ pod }) => isolatingPolicies(after, { kind: 'pod', pod }, 'ingress'))
+    const clients = admitted === 'nobody' ? 'no client' : 'only the clients that its rules list'
+    return riskItem<ServicePortClosed>(viewOf(change.after.lasting, namespace), {
+      kind: 'unseen',
+      meaning: `ports of Services for ${admitted}`,
+      extent: names,
+      title: `Service ${joinWithLimit(names, 6)} now admits ${clients}`,
+      situation: {
+        kind: 'service-port-closed',
+        admitted,
+        targetPorts: [...new Set(same.map(({ targetPort }) => targetPort))],
+        policies: [...new Set(policies.map(({ source }) => printRef(source.object)))],
+      },
+    })
+  })
+}
+
+const rankOf = ({ audience }: Backend): number => audiences.indexOf(audience)
+
+function widestBackend(index: PolicyIndex, service: Service, port: ServicePort): Backend | undefined {
+  const backends = onePerWorkload(index.cluster, selectedPods(index.cluster, service)).flatMap((pod) => {
+    const targetPort = resolvePort(pod, port.targetPort)
+    if (targetPort === undefined) return []
+    return { pod, targetPort, audience: audienceOf(index, pod, { protocol: port.protocol, port: targetPort }) }
+  })
+  return backends.sort((a, b) => rankOf(b) - rankOf(a))[0]
+}
+
+/** Any rule for the port lists a client, because the input can lack its pods. */
+function audienceOf(index: PolicyIndex, pod: Pod, at: Pick<ServicePort, 'protocol' | 'port'>): Audience {
+  const endpoint = { kind: 'pod', pod } as const
+  if (isolatingPolicies(index, endpoint, 'ingress').length === 0) return 'everyone'
+  const ranges = portsOfOutside(index, endpoint, 'ingress').get(at.protocol) ?? []
+  if (ranges.some((range) => hasPort(range, at.port))) return 'everyone'
+  const subject = classOf(index, endpoint)
+  const names = index.semantics.portNames?.('ingress', subject) ?? subject.ports
+  const hasRule = policiesSelecting(index, 'ingress', subject).rules.some(
+    ({ rule: { action, ports } }) =>
+      action !== 'deny' && (ports === 'any' || ports.some((match) => matchesPort(match, at, names))),
+  )
+  return hasRule ? 'listed' : 'nobody'
+}
