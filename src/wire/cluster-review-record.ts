@@ -202,6 +202,7 @@ const Screen = Type.Object({
   summary: blocks,
   warnings: blocks,
   apply: blocks,
+  isolations: blocks,
   guarantees: Type.Array(
     Type.Object({
       pattern: Type.String(),

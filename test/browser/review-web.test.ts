@@ -363,6 +363,17 @@ test('a guarantee takes an exception, which is kept after a reload', async () =>
   await textOf(summary(page)).toContain('with 1 exception')
 })
 
+test('the overview lists an isolation, with the command that ends it', async () => {
+  const input = ['--from', 'samples/review/cluster.yaml', '--from', 'samples/review-deny']
+  const isolation = join(root, 'isolation.yaml')
+  writeFileSync(isolation, (await runWords(['policy', 'isolate', 'shop/web', ...input])).out)
+  const { url } = await serve(newDirectory(), ...input, '--from', isolation, '--flows', 'samples/review/flows.jsonl')
+  const { page } = await open(url.href)
+  await textOf(page.getByRole('region', { name: 'Isolated workloads' })).toMatch(
+    /shop\/Deployment\/web is cut off.*kubectl delete globalnetworkpolicy/s,
+  )
+})
+
 test('a file that has changed on disk is not overwritten, and the decisions are kept', async () => {
   const directory = newDirectory()
   mkdirSync(directory)

@@ -8,6 +8,7 @@ import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { GuaranteeSummary } from '#policies/review/pattern-summary'
 import type { Review } from '#policies/review/summarize-review'
 import { layOutApplyPlan } from '#policies/words/apply-words'
+import { layOutIsolations } from '#policies/words/deny-words'
 import { wordHeadline } from '#policies/words/headline'
 import { layOutFindings, layOutSummaryFields, listedItems } from '#policies/words/lay-out-review'
 import { type Block, field } from '#policies/words/layout'
@@ -38,6 +39,7 @@ export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'hasFiles' | 'is
   readonly summary: readonly Block[]
   readonly warnings: readonly Block[]
   readonly apply: readonly Block[]
+  readonly isolations: readonly Block[]
   readonly guarantees: readonly Guarantee[]
   readonly replay: Replay
   /** Each is `NAMESPACE/KIND/NAME`. */
@@ -90,6 +92,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
       ...layOutTrialWarning(summary, plan?.watch ?? []),
       ...layOutTrials([...trials.values()]),
     ],
+    isolations: layOutIsolations(summary.isolations),
     guarantees: wordGuarantees(review).map(
       ({ guarantee: { pattern, status, state, reason, isTestedInCluster }, text }) => ({
         pattern,

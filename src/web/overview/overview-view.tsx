@@ -7,6 +7,7 @@ import { joinWithLimit } from '#base/text'
 import type { InboxCard } from '#query/inbox/list-cards'
 import { useServer } from '../api/use-server'
 import { IconButton } from '../parts/controls'
+import { BlockList } from '../review/block-list'
 import { Amount, ExposureFigures } from '../review/exposure-figures'
 import { GuaranteeList } from '../review/guarantee-list'
 import { PendingNotice, RefreshButton, RefusalNotices, ReviewFrame } from '../review/review-frame'
@@ -22,7 +23,7 @@ export function OverviewView(): ReactNode {
 }
 
 function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isCurrent: boolean }): ReactNode {
-  const { namespaces, exposure, hasFiles, isExposureOpen, guarantees, cards } = screen
+  const { namespaces, exposure, hasFiles, isExposureOpen, guarantees, isolations, cards } = screen
   const [session] = useSession()
   const chosen = chosenOf(session)
   const open = cards.filter((card) => !card.isOptional && !isAnswered(chosen, card))
@@ -45,6 +46,11 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
       )}
       <PendingNotice />
       <RefusalNotices />
+      {isolations.length > 0 && (
+        <section className="box padded stack tight" aria-label="Isolated workloads">
+          <BlockList blocks={isolations} />
+        </section>
+      )}
       <div className="figures">
         <section className="box figure" aria-label="Namespaces with default deny">
           <h3>Namespaces with default deny</h3>
