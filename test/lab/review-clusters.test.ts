@@ -34,6 +34,31 @@ describeLab('a repository with two clusters', () => {
     else expect(played).toBe(text)
   })
 
+  test.each([
+    ['Argo CD', 'Argo CD', ''],
+    ['Flux with suffixes and a kustomization', 'Flux', '-production'],
+  ])(
+    '%s: the deny policies of a guarantee go to one cluster, and follow its exceptions',
+    async (layout, tool, suffix) => {
+      const { read, write, daily, review, commit } = await closedProduction(layout)
+      write('production.yaml', read('production.yaml').replaceAll('calico/node:v3.29.1', 'calico/node:v3.32.1'))
+      const guarantee = `mail${suffix}/* -> tickets${suffix}/db`
+      const enforced = await daily('production', '--enforce', guarantee)
+      expect(enforced, enforced.err).toMatchObject({ apply: { denyPolicies: { commands: [], deployers: [{ tool }] } } })
+      expect((await daily('staging')).summary.denyPolicies).toEqual([])
+      commit()
+
+      const exception = `mail${suffix}/sender -> tickets${suffix}/db:80`
+      const excepted = await daily('production', '--deny', guarantee, '--except', exception)
+      expect(excepted, excepted.err).toMatchObject({
+        summary: { denyPolicies: [{ match: 'current', isWritten: true }] },
+      })
+      expect((await daily('production', '--remove', guarantee)).summary.denyPolicies).toEqual([])
+      const { code, items } = await review('./repo/clusters/production --base ./base/clusters/production')
+      expect([code, items.map((item) => item.code)]).toEqual([1, ['deny-policy-removed']])
+    },
+  )
+
   test.each(Object.keys(layouts))('%s: both clusters close, and neither changes the other', async (layout) => {
     const { close, daily, review, run } = twoClusters(layout)
     expect(await close('staging')).toMatchObject({

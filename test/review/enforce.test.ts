@@ -36,6 +36,15 @@ describe.each(pluginsByKind)('under $plugin', ({ objects, type }) => {
     expect(await status('shop/deploy/web', 'payments/deploy/db:5432')).toBe(0)
   })
 
+  test('policy eval names the guarantee, and does not advise overriding its policy', async () => {
+    const { review, run, write, denyText } = denyCluster(objects)
+    await review('--enforce', devToPayments)
+    write('applied.yaml', denyText())
+    const input = ['--from', './cluster.yaml', '--from', './applied.yaml']
+    const { out } = await run('policy', 'eval', 'dev/deploy/tool', 'payments/deploy/db:5432', ...input)
+    expect(oneLine(out)).toContain(`Fix nothing, if the guarantee never ${devToPayments} is meant to block this`)
+  })
+
   test('the internet that it denies is the one that the review tests', async () => {
     const { review } = denyCluster(objects)
     const result = await review('--enforce', 'payments/* -> internet', '--except', 'payments/api -> 8.8.8.0/24:443')
@@ -266,6 +275,16 @@ describe('later decisions', () => {
       expect.stringMatching(/^kubectl delete clusternetworkpolicy\.policy\.networking\.k8s\.io never-dev-\S+-2$/),
     ])
     expect(await evaluate('dev/deploy/tests', 'payments/deploy/api:8080')).toBe(1)
+  })
+
+  test('an exception is refused if only the cluster has the deny policies', async () => {
+    const { review, write, denyText } = denyCluster()
+    await review('--enforce', devToPayments)
+    write('applied.yaml', denyText())
+    await review('--remove', devToPayments)
+    const flags = ['--deny', devToPayments, '--except', 'dev/tests -> payments/api:8080', '--from', './applied.yaml']
+    expect(await review(...flags)).toMatchObject({ code: 2, err: expect.stringContaining('that these files lack') })
+    expect((await review(...flags.with(0, '--enforce'))).code).toBe(0)
   })
 
   test('--remove deletes the policies, and keeps the guarantee', async () => {

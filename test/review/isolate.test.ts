@@ -97,7 +97,7 @@ describe('without deny rules', () => {
 })
 
 test('the review lists an isolation, and has no item and no repair because of it', async () => {
-  const { close, isolate, review, print, write, run } = isolating(calico())
+  const { close, isolate, review, print, write, run, copyPolicies } = isolating(calico())
   await close()
   await isolate('payments/api')
   const failing = flowsOf({ ...denySketch, calls: denySketch.calls.map(([from, to, port]) => [from, to, port, [9]]) })
@@ -111,6 +111,9 @@ test('the review lists an isolation, and has no item and no repair because of it
   expect(oneLine((await print(...input)).out)).toContain(
     'Isolated payments/Deployment/api is cut off. The review proposes no rule because of that. To end the isolation: kubectl delete globalnetworkpolicy.crd.projectcalico.org -l',
   )
+  copyPolicies('base')
+  write('policies/open.yaml', allowAll('dev').replace(/, ingress: .*\}\n/, '}\n'))
+  expect(await review('--base', './base', ...input)).toMatchObject({ code: 0, codes: [] })
   const applied = await run('policy', 'review', '-A', '--from', './cluster.yaml', '--flows', './flows.jsonl', ...input)
   expect(applied.out).toContain('Isolated')
   expect(applied.out).not.toContain('is blocked')

@@ -1,13 +1,13 @@
 /** The guarantees for which the files have deny policies, and whether those still match them. */
 
 import { memoize } from '#base/memoize'
+import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { accessOfDenyRule } from '#policies/deny/deny-rule'
 import { type DenyDraft, draftDenyRules, type Unenforceable } from '#policies/deny/draft-deny-rules'
 import { onlyDenies } from '#policies/deny/gate-deny-policies'
-import { type ClusterWidePolicy, denyPoliciesOf } from '#policies/marks/deny-marks'
 import { populationOf } from '#policies/reach/population'
 import type { ClusterAssessment } from './assess-cluster'
 import { parseInput, type Workspace } from './workspace'

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import { clusterWidePoliciesOf } from '#objects/model/deny-marks'
 import { type Access, accessPort, allPorts, podsIn, selectAll } from '#policies/access/access'
-import { clusterWidePoliciesOf } from '#policies/marks/deny-marks'
 import { gateDenyPolicies } from './gate-deny-policies'
 
 const chosen: Access = { client: podsIn('dev'), server: podsIn('payments'), ports: [allPorts] }

@@ -3,11 +3,11 @@
 import { prefixesOverlap } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { coversSelector } from '#network/policy/lint/covers'
+import type { ClusterWidePolicy } from '#objects/model/deny-marks'
 import { type Access, type AccessEnd, type AccessPort, blocksOf, selectAll } from '#policies/access/access'
 import { deniedAccessOf, type RuleAccess } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import { negate, requirementsOf } from '#policies/access/subtract-pods'
-import type { ClusterWidePolicy } from '#policies/marks/deny-marks'
 
 export type GatedDenial = {
   readonly policies: readonly ClusterWidePolicy[]

@@ -2,11 +2,13 @@
 
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
+import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
 import { compareText } from '#base/text'
+import { omitPolicies } from '#diagnosis/context/platform/enforcement'
 import type { Cluster } from '#objects/model/cluster'
+import { isolationMark, isolationPoliciesOf } from '#objects/model/deny-marks'
 import { type Meta, refOf } from '#objects/model/meta'
-import { isolationMark, isolationPoliciesOf } from '#policies/marks/deny-marks'
 import { denyKinds, resourceOfKind } from './deny-kinds'
 
 export type Isolation = {
@@ -26,6 +28,17 @@ export function listIsolations(cluster: Cluster): readonly Isolation[] {
     }))
     .sort((a, b) => compareText(a.workload, b.workload))
 }
+
+/** Returns the same object if the cluster has no isolation, which keeps what was computed for it. */
+export const withoutIsolations = memoize((cluster: Cluster): Cluster => {
+  const policies = isolationPoliciesOf(cluster)
+  return policies.length === 0
+    ? cluster
+    : omitPolicies(
+        cluster,
+        policies.map((meta) => ({ meta })),
+      )
+})
 
 export function printEndOfIsolation(id: string, resources: readonly string[]): string {
   return shellCommand`kubectl delete ${resources.join()} -l ${`${isolationMark}=${id}`}`

@@ -2,10 +2,10 @@
 
 import { sha256Hex } from '#base/hash'
 import { calicoLabels } from '#objects/model/calico'
+import { isolationMark } from '#objects/model/deny-marks'
 import type { LabelSelector, SelectorExpression } from '#objects/model/selector'
 import { everyAddressExcept, podsIn, selectAll } from '#policies/access/access'
 import { requirementsOf } from '#policies/access/subtract-pods'
-import { isolationMark } from '#policies/marks/deny-marks'
 import { everyPort } from '#policies/patterns/port-sets'
 import { printSubject, type TrialSubject, trialIdOf } from '#policies/trial/trial-marks'
 import type { DenyKind } from './deny-kinds'

@@ -1,8 +1,8 @@
 /** What a deployment does with an applied policy that its files lack. */
 
 import type { CiliumSpec } from '#objects/model/cilium-policy'
+import { isOfIsolation } from '#objects/model/deny-marks'
 import type { Meta } from '#objects/model/meta'
-import { isOfIsolation } from '#policies/marks/deny-marks'
 import { trialLabel } from '#policies/trial/trial-marks'
 import type { PlainDirectory } from './rendering'
 

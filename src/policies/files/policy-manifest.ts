@@ -6,7 +6,7 @@ import { memoize } from '#base/memoize'
 import { intendedKindOf, intendedKindsIn } from '#objects/manifests/mistyped-kind'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { referenceKind } from '#objects/model/calico'
-import { guaranteeMark } from '#policies/marks/deny-marks'
+import { guaranteeMark } from '#objects/model/deny-marks'
 
 /** The text of an edited file that is to be deleted. */
 export const deletedFile = ''

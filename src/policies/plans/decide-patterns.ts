@@ -55,8 +55,8 @@ export function decidePatterns(
     ),
   )
   // The rules of an exception work only once the deny policies leave it out.
-  for (const guarantee of [...enforce, ...withChangedExceptions(given, current())])
-    take(writeDenyPolicies(current(), guarantee))
+  for (const guarantee of enforce) take(writeDenyPolicies(current(), guarantee))
+  for (const guarantee of withChangedExceptions(given, current())) take(writeDenyPolicies(current(), guarantee))
   const before = current()
   for (const stated of allow) {
     const old = current()

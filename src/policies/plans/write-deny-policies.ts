@@ -3,6 +3,7 @@
 import { dump } from 'js-yaml'
 import { printRef } from '#base/finding'
 import { badRequest } from '#diagnosis/context/query-error'
+import { denyPoliciesOf, guaranteeMark } from '#objects/model/deny-marks'
 import { refOf } from '#objects/model/meta'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles, draftOfGuarantee } from '#policies/assessment/enforced-guarantees'
@@ -16,7 +17,6 @@ import { findPlatformRisk } from '#policies/deny/spare-platform'
 import { splitDocuments } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { deletedFile } from '#policies/files/policy-manifest'
-import { denyPoliciesOf, guaranteeMark } from '#policies/marks/deny-marks'
 import { isPods, printEnd } from '#policies/patterns/pattern'
 import type { Edits } from './edit-policy'
 import { type Edited, editPolicies } from './edit-workspace'
@@ -29,16 +29,26 @@ export function cannotEnforce(pattern: string, reason: string): Error {
   return badRequest(`no file was changed, because the guarantee '${pattern}' cannot be enforced: ${reason}`)
 }
 
-/** Returns the enforced guarantees whose exceptions differ from those in `given`. */
+/**
+ * Returns the enforced guarantees whose exceptions differ from those in `given`.
+ * It throws for one that only the cluster enforces, because its applied policies would not follow.
+ */
 export function withChangedExceptions(given: ClusterAssessment, now: ClusterAssessment): readonly StatedPattern[] {
   const idsIn = (assessment: ClusterAssessment, guarantee: StatedPattern): string =>
     exceptionsTo(assessment, guarantee)
       .map(({ id }) => id)
       .join()
-  return patternsWith(now, 'deny').filter(
-    (guarantee) =>
-      denyPoliciesInFiles(now.workspace).has(guarantee.text) && idsIn(given, guarantee) !== idsIn(now, guarantee),
+  const inFiles = denyPoliciesInFiles(now.workspace)
+  const applied = denyPoliciesOf(now.today.policyIndex.cluster)
+  const changed = patternsWith(now, 'deny').filter(
+    (one) => (inFiles.has(one.text) || applied.has(one.text)) && idsIn(given, one) !== idsIn(now, one),
   )
+  const elsewhere = changed.find(({ text }) => !inFiles.has(text) && !denyPoliciesInFiles(given.workspace).has(text))
+  if (elsewhere !== undefined)
+    throw badRequest(
+      `no file was changed, because the cluster enforces the guarantee '${elsewhere.text}' with deny policies that these files lack; review the directory that has them, or delete them from the cluster`,
+    )
+  return changed.filter(({ text }) => inFiles.has(text))
 }
 
 export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: StatedPattern): Edited {

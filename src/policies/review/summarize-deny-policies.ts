@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { isGlob } from '#base/glob'
+import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { refOf } from '#objects/model/meta'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import {
@@ -15,7 +16,6 @@ import { exceptionsTo, type StatedPattern } from '#policies/decisions/stated-pat
 import type { DenyDraft } from '#policies/deny/draft-deny-rules'
 import { hasAddress, metadataAddresses } from '#policies/deny/spare-platform'
 import { haveSameMeaning, policiesByName } from '#policies/files/deployed-state'
-import { type ClusterWidePolicy, denyPoliciesOf } from '#policies/marks/deny-marks'
 import { podEndsOf } from '#policies/patterns/pattern'
 import type { Outcome } from './close-namespaces'
 

@@ -1,6 +1,8 @@
 /** Evaluates one direction of a connection, without explaining the policies that do not match. */
 
+import { printRef } from '#base/finding'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { purposesOf } from '#objects/model/deny-marks'
 import type { Hop } from './hops'
 import type { PolicyIndex } from './policy-index'
 import { rulesAtPort } from './port-match'
@@ -31,5 +33,25 @@ export function evaluateDirection(
 ): EvaluatedDirection {
   const directionRules = selectRules(policyIndex, direction, ends)
   const rules = rulesAtPort(directionRules, at)
-  return { directionRules, rules, explained: policyIndex.semantics.evaluator(directionRules, rules, at) }
+  const explained = policyIndex.semantics.evaluator(directionRules, rules, at)
+  return { directionRules, rules, explained: withIntendedDenial(policyIndex, rules, explained) }
+}
+
+/** Replaces the advice to override a deny policy that Portolan wrote, which would defeat a guarantee or an isolation. */
+function withIntendedDenial(
+  { cluster }: PolicyIndex,
+  rules: readonly RuleAtPort[],
+  explained: ExplainedDecision,
+): ExplainedDecision {
+  const purposes = purposesOf(cluster)
+  if (purposes.size === 0 || explained.decision !== 'denied') return explained
+  const [purpose] = rules
+    .filter(({ rule }) => rule.action === 'deny' && explained.deciding.has(rule))
+    .flatMap(({ policy }) => purposes.get(printRef(policy.source.object)) ?? [])
+  if (purpose === undefined) return explained
+  const advice =
+    purpose.kind === 'guarantee'
+      ? `nothing, if the guarantee never ${purpose.subject} is meant to block this; otherwise add an exception with portolan policy review`
+      : `nothing, while ${purpose.subject} must stay isolated; portolan policy review prints the command that ends the isolation`
+  return { ...explained, changes: [advice] }
 }

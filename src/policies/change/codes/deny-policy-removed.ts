@@ -2,12 +2,12 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
+import { clusterWidePoliciesOf, denyPoliciesOf, enforcedPatternOf, isOfIsolation } from '#objects/model/deny-marks'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import { draftOfGuarantee, findGuarantee, matchDraft } from '#policies/assessment/enforced-guarantees'
 import { meaningOf, nameOfPolicy, policiesByName } from '#policies/files/deployed-state'
 import type { ListedItem } from '#policies/items/item'
-import { clusterWidePoliciesOf, denyPoliciesOf, enforcedPatternOf, isOfIsolation } from '#policies/marks/deny-marks'
 import type { Change } from '../assess-change'
 import { riskItem } from '../risk-item'
 

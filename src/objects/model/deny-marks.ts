@@ -3,12 +3,11 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { omitPolicies } from '#diagnosis/context/platform/enforcement'
-import type { CiliumPolicy } from '#objects/model/cilium-policy'
-import type { Cluster } from '#objects/model/cluster'
-import { type Meta, refOf } from '#objects/model/meta'
-import { policyMapsOf } from '#objects/model/policy-kinds'
-import type { TierPolicy } from '#objects/model/tier-policy'
+import type { CiliumPolicy } from './cilium-policy'
+import type { Cluster } from './cluster'
+import { type Meta, refOf } from './meta'
+import { policyMapsOf } from './policy-kinds'
+import type { TierPolicy } from './tier-policy'
 
 /** The label has the id of the guarantee, and the annotation its pattern. */
 export const guaranteeMark = 'portolan.dev/guarantee'
@@ -43,17 +42,6 @@ export const denyPoliciesOf = memoize(
 export const isolationPoliciesOf = memoize((cluster: Cluster): readonly Meta[] =>
   policyMapsOf(cluster).flatMap((policies) => [...policies.values()].map(({ meta }) => meta).filter(isOfIsolation)),
 )
-
-/** Returns the same object if the cluster has no isolation, which keeps what was computed for it. */
-export const withoutIsolations = memoize((cluster: Cluster): Cluster => {
-  const policies = isolationPoliciesOf(cluster)
-  return policies.length === 0
-    ? cluster
-    : omitPolicies(
-        cluster,
-        policies.map((meta) => ({ meta })),
-      )
-})
 
 /** Why Portolan has written a deny policy. `subject` is the pattern of the guarantee, or the isolated workload. */
 export type DenyPurpose = { readonly kind: 'guarantee' | 'isolation'; readonly subject: string }
