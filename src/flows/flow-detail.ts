@@ -52,6 +52,8 @@ export type FlowDetail = {
   readonly dnsName?: string
   /** The peer, if it is in another cluster. No object of this cluster has its address. */
   readonly remotePod?: RemotePod
+  /** Set if Cilium knew the peer's address as that of the API server. The objects list only its present addresses. */
+  readonly isApiServer?: true
   /** A name that the pod failed to resolve. Such a flow goes to the DNS server, and counts no connection. */
   readonly lookup?: string
   readonly failure?: FlowFailure

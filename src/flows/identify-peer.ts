@@ -159,6 +159,9 @@ function identifyApiServer(index: DirectoryIndex, flow: QueryInput, address: str
   // Policies see the address after DNAT, so prefer the recorded backend to the Service's address.
   if (isService) return { kind: 'api-server', address: flow.detail?.backend?.address || address, isService }
   if (peer?.entity === 'kube-apiserver') return { kind: 'api-server', address, isService: false }
+  // Cilium gives that label to the whole node of an API server, whose other ports are the node's.
+  if (flow.detail?.isApiServer && peer === null && !index.nodesByAddress.has(address))
+    return { kind: 'api-server', address, isService: false }
   const ports = index.apiServers.get(address)
   if (ports === undefined || peer?.kind === 'pod' || peer?.kind === 'service') return undefined
   const isNodeItself = peer?.namespace === '' && peer.name !== '' && direction === 'EGRESS'

@@ -141,6 +141,7 @@ function noteNamespace(
 
 function peerKey({ index }: EndpointPool, { peer, outcome, peerAddress, lastSeen, detail }: ObservedFlow): string {
   if (peer === null) {
+    if (detail?.isApiServer) return `${peerAddress} api-server`
     const owners = index.holdersByAddress.get(canonicalAddress(peerAddress?.trim() ?? ''))
     if (owners === undefined) return `${peerAddress} ${outcome?.kind} ${detail?.dnsName}`
     const owner = chooseIpOwner(owners, lastSeen)

@@ -41,6 +41,10 @@ export const RemotePodRecord = Type.Object(
   { description: 'The peer, if it is a pod of another cluster in a Cilium cluster mesh' },
 )
 
+export const IsApiServer = Type.Boolean({
+  description: 'Cilium knew the address of the peer as that of the API server',
+})
+
 const ReportedFlow = Type.Object({
   pod: Type.Object({
     namespace: name('Namespace'),
@@ -61,6 +65,7 @@ const ReportedFlow = Type.Object({
   backend: Type.Optional(Type.Object({ address, port })),
   dnsName: Type.Optional(name('The name that the pod resolved to the peer')),
   remotePod: Type.Optional(RemotePodRecord),
+  isApiServer: Type.Optional(IsApiServer),
   lookup: Type.Optional(name('A name that the pod failed to resolve')),
   time: time('When the flow was observed'),
   starts: Type.Array(Type.Integer({ minimum: -1e11, maximum: 1e11 }), {

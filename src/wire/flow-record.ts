@@ -3,7 +3,7 @@ import Type, { type Static } from 'typebox'
 import type { PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, flowFailures } from '#flows/flow-detail'
 import { printInstant } from '#flows/instant'
-import { RemotePodRecord } from './agent-report'
+import { IsApiServer, RemotePodRecord } from './agent-report'
 import { SignalsRecord } from './health-record'
 import { enumSchema, nullableEnumSchema, nullableObject, nullableText } from './schema-parts'
 
@@ -113,6 +113,7 @@ export const FlowRecord = Type.Object(
       ),
       dnsName: Type.Optional(nullableText('The name that the pod resolved to this address')),
       remotePod: Type.Optional(RemotePodRecord),
+      isApiServer: Type.Optional(IsApiServer),
     }),
     ...Captured.properties,
     days: Type.Optional(
@@ -174,6 +175,7 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
       ...(late && { inferred: { kind: late.kind, namespace: late.namespace, name: late.name } }),
       dnsName: detail?.dnsName ?? null,
       ...(detail?.remotePod && { remotePod: detail.remotePod }),
+      ...(detail?.isApiServer && { isApiServer: true }),
     },
     node: detail?.node ?? null,
     packets: flow.packets ?? null,

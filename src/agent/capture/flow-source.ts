@@ -44,6 +44,7 @@ export type FlowObservation = Pick<Identity, 'pod' | 'direction' | 'protocol' | 
   readonly bytes: number | undefined
   readonly lookup?: string
   readonly remotePod?: Identity['remotePod'] | undefined
+  readonly isApiServer?: true | undefined
   /** The batch takes ownership of this object. */
   readonly signals?: FlowSignals | undefined
 }
@@ -106,6 +107,7 @@ function newFlow(one: FlowObservation): ReportedFlow {
     backend,
     dnsName,
     remotePod,
+    isApiServer,
     time,
     openedAt,
     packets,
@@ -126,6 +128,7 @@ function newFlow(one: FlowObservation): ReportedFlow {
     backend,
     dnsName,
     remotePod,
+    isApiServer,
     time,
     openedAt,
     packets,
@@ -162,6 +165,7 @@ function canMerge(flow: ReportedFlow, one: FlowObservation): boolean {
     flow.rule === one.rule &&
     flow.dnsName === one.dnsName &&
     flow.remotePod?.name === one.remotePod?.name &&
+    flow.isApiServer === one.isApiServer &&
     flow.lookup === one.lookup &&
     flow.service?.address === one.service?.address &&
     flow.service?.namespace === one.service?.namespace &&

@@ -1,6 +1,8 @@
 /** Parses the broker's flow rows, from `/api/v1/flows` or the kguardian-compatible routes. */
+
+import { apiServerName } from '../directory'
 import type { Direction, PeerResolutionOutcome } from '../flow'
-import { flowFailures, type MergedConnections } from '../flow-detail'
+import { type FlowBackend, flowFailures, type MergedConnections } from '../flow-detail'
 import type { PeerKind, RejectionReason } from '../ip-owner'
 import type { ObservedFlow, ObservedPeer } from '../observed-flow'
 import {
@@ -94,22 +96,30 @@ function remotePeerIn(pod: JsonRow | undefined): Pick<ObservedFlow, 'peer' | 'ou
 /** Reads the optional flow details that policy generation and audits use. */
 function detailIn(row: JsonRow, reading: RowReporter): Pick<ObservedFlow, 'detail'> {
   const merged = mergedIn(objectField(row, 'merged'))
-  const name = dnsDetail(objectField(row, 'peer')?.dnsName)
+  const peer = objectField(row, 'peer')
+  const name: Pick<ObservedFlow, 'detail'> =
+    peer?.isApiServer === true ? { detail: { isApiServer: true } } : dnsDetail(peer?.dnsName)
   const named = merged ? { detail: { ...name.detail, merged } } : name
   const [node, backend] = [stringField(row, 'node'), objectField(row, 'backend')]
-  if (node === null) return named
+  if (node === null) {
+    // Nothing else shows which address the API server had.
+    const isToApiServer = backend !== undefined && `${peer?.namespace}/${peer?.name}` === apiServerName
+    return isToApiServer ? { detail: { ...named.detail, backend: backendOf(backend, reading) } } : named
+  }
   const failure = flowFailures.find((one) => one === row.failure)
   const common = { node, ...named.detail, ...(failure && { failure }) }
-  if (backend === undefined) return { detail: common }
+  return { detail: backend === undefined ? common : { ...common, backend: backendOf(backend, reading) } }
+}
+
+function backendOf(backend: JsonRow, reading: RowReporter): FlowBackend {
   const owner = objectField(backend, 'workload')
-  const endpoint = {
+  return {
     address: stringField(backend, 'address') ?? '',
     port: portField(backend, 'port', reading) ?? 0,
     namespace: stringField(backend, 'namespace'),
     name: stringField(backend, 'name'),
     workload: workloadOf(stringField(owner, 'kind'), stringField(owner, 'name')),
   }
-  return { detail: { ...common, backend: endpoint } }
 }
 
 function dailyBytesIn(row: JsonRow): Pick<ObservedFlow, 'dailyBytes'> | undefined {

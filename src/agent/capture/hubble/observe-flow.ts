@@ -42,6 +42,7 @@ export function observeFlow({ joined, takenAt }: SettledFlow, clock: CaptureCloc
     backend: undefined,
     dnsName: flow.detail?.dnsName,
     remotePod: remotePodOf(flow),
+    isApiServer: flow.peer?.entity === 'kube-apiserver' || undefined,
     // As with packet capture, a long connection counts again in each hour.
     connections: isRepeat && hourOf(takenAt) === hourOf(flow.lastSeen) ? 0 : 1,
     openedAt: isRepeat ? openedAt : undefined,

@@ -96,13 +96,14 @@ async function readOwners(
 }
 
 function detailOf(flow: NodeFlow, serviceOwner: Owner | undefined, backendOwner: Owner | undefined): FlowDetail {
-  const { node, service, backend, dnsName, remotePod, lookup, failure, rule } = flow
+  const { node, service, backend, dnsName, remotePod, isApiServer, lookup, failure, rule } = flow
   return {
     node,
     ...(service && { service: calledService(service, serviceOwner) }),
     ...(backend && { backend: namedBackend(backend, backendOwner) }),
     ...(dnsName !== undefined && isHostName(dnsName) && { dnsName }),
     ...(remotePod && { remotePod }),
+    ...(isApiServer && { isApiServer }),
     ...(lookup !== undefined && isHostName(lookup) && { lookup }),
     ...(failure && { failure }),
     ...(rule && { rule }),
