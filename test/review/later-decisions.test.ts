@@ -51,7 +51,7 @@ test.each([
 })
 
 test('the denial of a workload that still has rules is not said to work', async () => {
-  const shop = shopWith([], job)
+  const shop = shopWith([], job.replace('bank.example.org', 'bank.corp.example.org'))
   const { id } = await itemAbout(shop, 'CronJob shop/month')
   await shop.close()
   const file = 'policies/shop/portolan-decisions.txt'
@@ -59,12 +59,15 @@ test('the denial of a workload that still has rules is not said to work', async 
   expect((await shop.review('--deny', id)).summary.denials).toMatchObject([{ id, result: 'passes' }])
 })
 
-test('the denial of a declared name removes its rule for both IP families', async () => {
+test.each([
+  ['the internet', 0],
+  ['every address', 1],
+])('the denial of a declared name removes its rule for %s in both IP families', async (_, at) => {
   const shop = shopWith([], job)
-  const { connections } = await itemAbout(shop, 'CronJob shop/month')
-  await shop.close()
-  const { id } = connections.find(({ port }) => port === 443)
-  expect(await shop.review('--deny', id)).toMatchObject({ err: '', status: 'ready' })
+  const { connections, choices } = await itemAbout(shop, 'bank.example.org')
+  expect((await shop.close(...choices[at].args)).status).toBe('ready')
+  expect(await shop.review('--deny', connections[0].id)).toMatchObject({ err: '', status: 'ready' })
+  expect(await shop.evaluate('shop/cronjob/month', '21.1.1.1:443')).toBe(1)
 })
 
 test('the denial of a name removes the rule for the internet that only it used', async () => {

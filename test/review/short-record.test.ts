@@ -4,11 +4,11 @@ import { statedCluster } from '../support/stated-cluster'
 
 const oneMinute = { workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080, [1]]] } as const
 
-test('a connection of a short record can wait for its owner, which is not suggested', async () => {
+test('a connection of a short record is proposed to wait for its owner', async () => {
   const { review, read } = statedCluster(oneMinute)
   const { items } = await review('-n', 'shop')
   const asking = items.find(({ code }) => code === 'connection-denied').choices.at(-1)
-  expect(asking).toMatchObject({ verb: 'ask', isSuggested: false })
+  expect(asking).toMatchObject({ verb: 'ask', isSuggested: true })
   await review('-n', 'shop', ...asking.args)
   expect(read(decisions)).toMatch(/^wait \w+ shop\/web → shop\/api:8080/m)
 })

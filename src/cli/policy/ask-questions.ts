@@ -4,7 +4,7 @@ import { printLabeledField } from '#base/terminal'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
 import { onlyItemOf, type Question, type QuestionRow } from '#policies/review/questions/question'
 import { splitQuestion } from '#policies/review/questions/split-question'
-import { headingOf, layOutCard } from '#policies/words/lay-out-questions'
+import { headingOf, isFolded, layOutCard } from '#policies/words/lay-out-questions'
 import { type Card, type CardAnswer, decisionsOf, wordQuestion } from '#policies/words/question-words'
 import { writeTerminal } from '#policies/words/write-terminal'
 import type { GivenDecision } from '#query/review/given-decisions'
@@ -119,8 +119,8 @@ async function readReply(terminal: Terminal, question: Question, card: Card, can
 
 /** Returns the rows that the user wants to decide separately, or none after a mistake. */
 async function readRows({ io, readLine }: Terminal, question: Question, card: Card): Promise<readonly QuestionRow[]> {
-  const { rows, topic } = question
-  if (topic === 'usual')
+  const { rows } = question
+  if (isFolded(question))
     io.out(writeTerminal([layOutCard(question, { ...card, answers: [] }, keysOf, true)], terminalStyle(io)))
   const line = (await readLine('  The rows to decide separately, such as 2 5, or Enter for all: '))?.trim() ?? ''
   if (line === '') return rows

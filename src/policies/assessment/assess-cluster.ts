@@ -11,12 +11,14 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { Cluster } from '#objects/model/cluster'
 import { hasDeclinedRange } from '#policies/decisions/decided-needs'
 import type { Decisions } from '#policies/decisions/decisions'
+import { hasStatedRange } from '#policies/decisions/stated-range'
 import { withoutIsolations } from '#policies/deny/list-isolations'
 import { type DeployedState, deployedState } from '#policies/files/deployed-state'
 import { rejectErrors } from '#policies/files/parse-policies'
 import { buildNeeds } from '#policies/needs/build-needs'
 import { joinDeployed } from '#policies/needs/deployed-objects'
 import type { ClusterNeeds, HasWrittenRule, Need } from '#policies/needs/need'
+import { isPrediction } from '#policies/needs/need'
 import { withCilium } from '#policies/record/flow-engine'
 import { allowed } from '#policies/standing/judge-need'
 import { createLedger, type Ledger } from '#policies/standing/ledger'
@@ -75,19 +77,21 @@ export function createAssessor(ungrouped: Evidence): Assessor {
   }
 }
 
-/** Returns verdicts in which a predicted address does not count if the user has chosen only the recorded ones. */
-function withoutDeclinedRanges({ verdictOf }: Ledger, decisions: Decisions): Ledger['verdictOf'] {
+/** Returns verdicts in which a predicted address does not count if the user has chosen only the recorded ones, or stated their range. */
+function withoutDeclinedRanges(given: Omit<ClusterAssessment, Derived>): Ledger['verdictOf'] {
   return (need) => {
-    const verdict = verdictOf(need)
-    const deniesOnlyPredictions = verdict.kind === 'denied' && verdict.obstacles.every(({ use }) => use.isPredicted)
-    return deniesOnlyPredictions && hasDeclinedRange(decisions, need) ? allowed : verdict
+    const verdict = given.verdictOf(need)
+    if (verdict.kind !== 'denied') return verdict
+    const deniesOnlyPredictions = verdict.obstacles.every(({ use }) => use.isPredicted)
+    if (deniesOnlyPredictions && hasDeclinedRange(given.decisions, need)) return allowed
+    return (deniesOnlyPredictions || isPrediction(need)) && hasStatedRange(given, need) ? allowed : verdict
   }
 }
 
 export function withStandings(given: Omit<ClusterAssessment, Derived>): ClusterAssessment {
   const verdictOf = given.isUnrecorded
     ? memoize((need: Need) => judgeAbsentEnds(given, need, given.verdictOf(need)))
-    : withoutDeclinedRanges(given, given.decisions)
+    : withoutDeclinedRanges(given)
   const sources = { ...given, verdictOf }
   return { ...sources, ...createGroupRules(sources), standingOf: memoize((need: Need) => standingOf(sources, need)) }
 }

@@ -165,7 +165,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         cluster: context.cluster,
         behaviors: behaviorsOf(owners, collector),
       })
-      for (const group of groups) keepMergedName(owners, membersOfSet(owners, group))
+      for (const group of groups.flatMap((one) => one.parts ?? one)) keepMergedName(owners, membersOfSet(owners, group))
       const inventory = { ...owners, groups }
       const names =
         scope.namespace === undefined ? [...inventory.byKey.values()].map((one) => one.namespace) : [scope.namespace]

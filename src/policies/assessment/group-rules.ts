@@ -48,8 +48,10 @@ export type GroupRules = {
 export function withGroups(evidence: Evidence, stated: readonly PodGroup[]): Evidence {
   if (stated.length === 0) return evidence
   const { inventory } = evidence
-  const offered = (inventory.groups ?? []).filter((group) =>
-    membersOfSet(inventory, group).every((member) => !stated.some((one) => isMember(one, member))),
+  const isFree = (group: PodGroup): boolean =>
+    membersOfSet(inventory, group).every((member) => !stated.some((one) => isMember(one, member)))
+  const offered = (inventory.groups ?? []).flatMap((group) =>
+    isFree(group) ? group : (group.parts ?? []).filter(isFree),
   )
   return { ...evidence, inventory: { ...inventory, groups: [...stated, ...offered] } }
 }

@@ -50,8 +50,9 @@ export function findWrittenRules(workspace: Workspace): HasWrittenRule {
     if (lines.length === 0) return false
     const [wanted] = rangeEnds([address ?? ''])
     const hasAddress = ({ server }: Access): boolean => wanted === undefined || containsEnd(wanted, server)
+    const ownDirection = need.source.owner === undefined ? 'ingress' : 'egress'
     return rulesWrittenFor(workspace, namespace, allowedBy(lines).filter(hasAddress)).some(
-      ({ direction }) => direction === 'egress',
+      ({ direction }) => direction === ownDirection,
     )
   }
 }

@@ -1,8 +1,10 @@
 /** Finds the parts of the rules that were written for an item, so that a decision can take them away again. */
 
-import { addressBitsOf, containsPrefix } from '#base/prefix'
+import { addressBitsOf, containsPrefix, type Prefix, printPrefix } from '#base/prefix'
+import { subtractPrefixes } from '#base/subtract-prefixes'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
+import type { AddressBlock } from '#policies/access/access'
 import { type EditScope, editableDirections } from '#policies/assessment/namespace-view'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isGuessed } from '#policies/needs/need'
@@ -35,7 +37,8 @@ export function rulesOfAllowed(
   const takesBothFamilies = connections.some(isGuessed) || (isReplaced && matchesWholeFamily)
   const isOfItem = (peer: PeerMatch): boolean => {
     const prefix = prefixOf(peer)
-    if (prefix === undefined || prefix.length === addressBitsOf(prefix.ip.family)) return false
+    if (prefix === undefined) return false
+    if (prefix.length === addressBitsOf(prefix.ip.family)) return blocks.some((block) => isWrittenFor(block, prefix))
     if (prefix.length === 0 && takesBothFamilies) return true
     return blocks.some(
       ({ cidr, except }) => containsPrefix(cidr, prefix) && !except.some((one) => containsPrefix(one, prefix)),
@@ -44,4 +47,9 @@ export function rulesOfAllowed(
   return matched.map((one) =>
     one.rule.peers === 'any' ? one : { ...one, peers: [...one.peers, ...one.rule.peers.filter(isOfItem)] },
   )
+}
+
+/** True if a rule for the block has this range. Where a plugin shares an `except` between rules, it has the ranges around that. */
+export function isWrittenFor({ cidr, except }: AddressBlock, prefix: Prefix): boolean {
+  return [cidr, ...subtractPrefixes(cidr, except)].some((one) => printPrefix(one) === printPrefix(prefix))
 }

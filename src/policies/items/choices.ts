@@ -21,8 +21,16 @@ export type Effect =
   | { readonly kind: 'allow-addresses'; readonly count: number; readonly addresses: readonly string[] }
   | { readonly kind: 'allow-ports'; readonly ports: readonly number[] }
   | { readonly kind: 'allow-internet'; readonly port: number }
-  /** `admits` names the range of peers or ports that the rule has in place of the recorded ones. */
-  | { readonly kind: 'allow-range'; readonly admits: string; readonly exceptPorts?: readonly number[] }
+  /**
+   * `admits` names the range of peers or ports that the rule has in place of the recorded ones.
+   * With `isNetwork`, it is the network within which a private server can move.
+   */
+  | {
+      readonly kind: 'allow-range'
+      readonly admits: string
+      readonly exceptPorts?: readonly number[]
+      readonly isNetwork?: true
+    }
   | { readonly kind: 'allow-name' }
   /** `widerRule` names what the rule admits meanwhile, if no narrow one keeps the connection working. */
   | { readonly kind: 'ask-owner'; readonly owner: string; readonly days: number; readonly widerRule: string | null }
@@ -85,9 +93,11 @@ export type Risk =
         | 'port-can-change'
         | 'moved-to-internet'
         | 'next-member-fails'
+        | 'other-namespaces-fail'
         | 'may-be-rarely-needed'
         | 'data-can-leave'
         | 'may-be-intruder'
+        | 'may-be-private'
         | 'opens-tunnel'
         | 'opens-waypoint'
     }
@@ -95,7 +105,10 @@ export type Risk =
   | { readonly kind: 'admits-every-client' | 'admits-everyone-for-nodes' }
   | { readonly kind: 'admits-every-address'; readonly server: string }
   | { readonly kind: 'admits-peers'; readonly peers: string; readonly includesPods: boolean }
-  | { readonly kind: 'admits-unusual'; readonly connections: readonly string[] }
+  /** `connections` has the first few. `count` is set if there are more. */
+  | { readonly kind: 'admits-unusual'; readonly connections: readonly string[]; readonly count?: number }
+  /** The range leaves out the addresses of these other servers on its port. */
+  | { readonly kind: 'leaves-out-servers'; readonly others: readonly string[] }
   /** The user has blocked these, and the rule cannot leave them out. */
   | { readonly kind: 'admits-denied'; readonly connections: readonly string[] }
   /** Releases up to 0.10.0 listed a choice that this guarantee could refuse. Their JSON has it. */

@@ -37,6 +37,9 @@ export type Fact =
   | { readonly kind: 'inherited'; readonly from: string }
   /** `servers` has the open ports first. */
   | { readonly kind: 'scan'; readonly openPorts: number; readonly servers: readonly string[] }
+  /** The connection is unexplained, and began at the time of a scan by its client. */
+  | { readonly kind: 'began-with-scan' }
+  | AddressesFact
   /** Why several peers or ports are one decision. */
   | { readonly kind: 'grouped'; readonly reason: string }
   | BlockedFact
@@ -82,6 +85,14 @@ export type Fact =
   /** These wanted connections have the same labels at both ends, so no rule can block the item alone. */
   | { readonly kind: 'needs-own-label'; readonly connections: readonly string[] }
   | { readonly kind: 'command'; readonly purpose: 'start-trial' | 'delete-policy'; readonly command: string }
+
+/** The recorded addresses of a name, from all of its clients. `changedOn` is the last date with a new one, unless that is its first. */
+export type AddressesFact = {
+  readonly kind: 'server-addresses'
+  readonly server: string
+  readonly count: number
+  readonly changedOn: string | null
+}
 
 /** The latest attempts have failed under the applied policies. */
 export type BlockedFact = {

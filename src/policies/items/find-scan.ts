@@ -1,5 +1,6 @@
 /** Finds a scan among the needs of one client: many failed attempts, or one short visit to each of many new servers. */
 
+import { memoize } from '#base/memoize'
 import { microsPerSecond } from '#flows/instant'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { countUse } from '#policies/needs/count-use'
@@ -20,6 +21,22 @@ export function findScan(view: Assessed, needs: readonly Need[]): readonly Need[
   if (start === undefined) return findSweep(view, needs)
   return needs.filter((need) => !isDeclared(need) && (hasOnlyFailed(need) || isWithinBurst(need, start)))
 }
+
+/** An intruder can come back on the next day to use what a scan has found. */
+const aftermathMicros = 36 * 3600 * microsPerSecond
+
+/** True if the needs are the scanner's, and all began shortly before its scan or soon after that. */
+export function beganWithScan(scan: readonly [Need, ...Need[]], needs: readonly Need[]): boolean {
+  if (!needs.every(({ source }) => source.key === scan[0].source.key)) return false
+  const start = startOfScan(scan)
+  const firstSeen = countUse(needs)?.firstSeen
+  return firstSeen !== undefined && firstSeen > start - scanMicros && firstSeen < start + aftermathMicros
+}
+
+/** A scan also has the client's earlier failures, so its first attempt need not be its start. */
+const startOfScan = memoize(
+  (scan: readonly Need[]): number => startOfBurst(scan, sweep.minServers) ?? countUse(scan)?.firstSeen ?? 0,
+)
 
 /**
  * Returns the short visits that reach many servers and namespaces in one burst.

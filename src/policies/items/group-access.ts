@@ -21,12 +21,13 @@ import {
   type Need,
   namespacesOf,
   ownersOf,
+  type Side,
   sides,
   subjectOf,
   type Widening,
   workloadEnd,
 } from '#policies/needs/need'
-import { membersOfSet, type PodGroup, printGroup } from '#policies/record/pod-groups'
+import { isMember, membersOfSet, type PodGroup, printGroup } from '#policies/record/pod-groups'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
 import { isOfLastingRule, lastingRuleOf } from './lasting-offer'
 import { allowingRules } from './rule-parts'
@@ -35,6 +36,23 @@ import { wideRulesAdmitting } from './wide-rules'
 /** Returns the needs whose rules name a group, or would if the user took its offer. */
 export function needsOfGroup(assessment: ClusterAssessment, group: PodGroup): readonly Need[] {
   return allNeedsOfGroup(assessment, group).filter((need) => assessment.whyMemberOnly(need) === undefined)
+}
+
+export type NeedWithGroups = { readonly need: Need; readonly groups: GroupEnds }
+
+/** Returns the needs of a group, each with the groups that its rules would name. `group` can be one of the parts of `whole`. */
+export function namedNeedsOf(assessment: ClusterAssessment, group: PodGroup, whole = group): readonly NeedWithGroups[] {
+  return needsOfGroup(assessment, whole).flatMap((need) => {
+    const named = assessment.namedGroupsOf(need, whole)
+    if (group === whole) return { need, groups: named }
+    const groupAt = (side: Side): PodGroup | undefined => {
+      const { owner } = need[side]
+      if (named[side] !== whole) return named[side]
+      return owner !== undefined && isMember(group, owner) ? group : undefined
+    }
+    const entries = sides.flatMap((side) => (groupAt(side) ? [[side, groupAt(side)] as const] : []))
+    return entries.some(([, one]) => one === group) ? { need, groups: Object.fromEntries(entries) } : []
+  })
 }
 
 /** Returns every need that has a member at either end. */
@@ -79,8 +97,8 @@ export type OpenedPairs = { readonly count: number; readonly examples: readonly 
 const maxExamples = 5
 
 /** Returns the connections that present members get only because another member has them. */
-export function openedPairs(assessment: ClusterAssessment, group: PodGroup): OpenedPairs {
-  const needs = needsOfGroup(assessment, group).filter((need) =>
+export function openedPairs(assessment: ClusterAssessment, group: PodGroup, whole = group): OpenedPairs {
+  const needs = namedNeedsOf(assessment, group, whole).filter(({ need }) =>
     ['allowed', 'denied', 'obsolete'].includes(assessment.standingOf(need)),
   )
   const present = memoize((one: PodGroup) =>
@@ -90,9 +108,8 @@ export function openedPairs(assessment: ClusterAssessment, group: PodGroup): Ope
   )
   const examples: string[] = []
   let count = 0
-  for (const [call, [need]] of groupBy(needs, ({ groupCall }) => groupCall)) {
+  for (const [call, [{ need, groups }]] of groupBy(needs, ({ need }) => need.groupCall)) {
     if (need.group?.isStandard) continue
-    const groups = assessment.namedGroupsOf(need, group)
     const [clients = [], servers = []] = sides.map((side) => (groups[side] ? present(groups[side]) : [need[side]]))
     const recorded = new Set(call?.needs.map(({ source, target }) => `${source.owner?.key} ${target.owner?.key}`))
     for (const client of clients)

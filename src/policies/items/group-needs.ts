@@ -15,13 +15,15 @@ import {
   needTitle,
   portTitle,
 } from '#policies/needs/need'
-import { findScan } from './find-scan'
+import { beganWithScan, findScan } from './find-scan'
 import { minSharing } from './listing'
 
 export type Grouped = Omit<NeedGroup, 'name'> & {
   readonly title: string
   readonly needs: readonly [Need, ...Need[]]
   readonly isScan?: boolean
+  /** Set if its needs began at the time of a scan by their client, and are not part of that scan. */
+  readonly beganWithScan?: boolean
   /** The namespace of its id, if the same needs are a group from every point of view. */
   readonly home?: string
 }
@@ -32,10 +34,9 @@ export function groupNeeds(
   needs: readonly Need[],
   isPlain: (need: Need) => boolean,
 ): readonly Grouped[] {
-  const groups: Grouped[] = [...groupBy(needs, ({ source }) => source.key).values()].flatMap(
-    (own) => scanOf(assessed, own) ?? [],
-  )
-  const scanned = new Set(groups.flatMap((group) => group.needs))
+  const scans = [...groupBy(needs, ({ source }) => source.key).values()].flatMap((own) => scanOf(assessed, own) ?? [])
+  const scanned = new Set(scans.flatMap((scan) => scan.needs))
+  const groups: Grouped[] = []
   const rest = needs.filter((need) => !scanned.has(need))
   const groupOf = (need: Need): NeedGroup | undefined =>
     (homeOf(need) === assessed.namespace ? undefined : need.serverGroup) ?? need.group
@@ -50,7 +51,8 @@ export function groupNeeds(
       groups.push({ ...group, ...home, title: titleOfGroup(group.name, same), needs: same })
     else groups.push(...same.map(alone))
   }
-  return groups
+  const followsScan = (group: Grouped): boolean => scans.some((scan) => beganWithScan(scan.needs, group.needs))
+  return [...scans, ...groups.map((group) => (followsScan(group) ? { ...group, beganWithScan: true } : group))]
 }
 
 /** Returns a group with only this need. A name at an assumed address has no narrower rule than its group. */

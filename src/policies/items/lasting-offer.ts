@@ -1,27 +1,31 @@
 /** The second id of an item about single addresses, which writes a rule that holds when those addresses change. */
 
-import { printPrefix } from '#base/prefix'
 import { canAllowName, policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { PeerMatch } from '#network/policy/rules/policy-rule'
 import { type ItemKind, itemId } from '#policies/decisions/ids'
 import { lastingRangeOf } from '#policies/needs/lasting-range'
-import { type Need, portTitle, type Widening } from '#policies/needs/need'
+import { type Need, portTitle } from '#policies/needs/need'
+import { isWrittenFor } from './allowed-parts'
 import { choice } from './choices'
 import { type ListedItem, withOnlyId } from './item'
 import type { JoinedItems } from './join-items'
+import { type Network, risksOfNetwork, withoutOtherServers } from './network-offer'
 import type { Offering } from './offer'
 import { prefixOf } from './rule-parts'
 
 /** Without `widening`, the rule has the name of the server. Needs with the same `key` share the offer. */
-export type LastingRule = { readonly key: string; readonly widening?: Widening }
+export type LastingRule = { readonly key: string } & Partial<Network>
 
-export function lastingRuleOf({ context, inventory }: Offering, need: Need): LastingRule | undefined {
+export function lastingRuleOf(offering: Offering, need: Need): LastingRule | undefined {
+  const { context, inventory } = offering
   const key = keyOfOutsideEnd(need)
   if (need.target.kind === 'name' && canAllowName(context, need.target.title)) return { key }
   // Under Cilium, no range matches a node, and an entity names the API server.
   if (need.target.kind !== 'name' && policySupportOf(context).hasCiliumPolicies) return undefined
   const widening = lastingRangeOf(inventory, need)
-  return widening && { key: `${key} ${JSON.stringify(widening.peer)}`, widening }
+  return (
+    widening && { key: `${key} ${JSON.stringify(widening.peer)}`, ...withoutOtherServers(offering, need, widening) }
+  )
 }
 
 /** Returns a key for the need's end outside the pods, with its direction and its port. */
@@ -35,12 +39,12 @@ export function idOfLastingRule(kind: ItemKind, { key }: LastingRule): string {
 
 /** Returns the offer of one lasting rule for all `members`. `joined` is the item that lists `members`. */
 export function lastingOffer(joined: ListedItem, members: JoinedItems, rule: LastingRule): ListedItem {
-  const { widening } = rule
+  const { widening, others = [] } = rule
   const id = idOfLastingRule(joined.kind, rule)
   const effect = widening
     ? ({ kind: 'allow-range', admits: widening.text } as const)
     : ({ kind: 'allow-name' } as const)
-  const choices = [choice('allow', effect)]
+  const choices = [choice('allow', effect, risksOfNetwork({ others }))]
   const offerOf = ({ alternative: _, ...member }: ListedItem): ListedItem => ({
     ...member,
     ...withOnlyId(id),
@@ -54,5 +58,5 @@ export function lastingOffer(joined: ListedItem, members: JoinedItems, rule: Las
 export function isOfLastingRule({ widening }: LastingRule, peer: PeerMatch): boolean {
   const prefix = prefixOf(peer)
   if (widening?.peer?.kind !== 'ranges') return prefix === undefined
-  return prefix !== undefined && widening.peer.blocks.some(({ cidr }) => printPrefix(cidr) === printPrefix(prefix))
+  return prefix !== undefined && widening.peer.blocks.some((block) => isWrittenFor(block, prefix))
 }

@@ -10,7 +10,7 @@ import { type GroupEnds, isGuessed, knownAddressesOf, type Need, portTitle, type
 import { printGroup } from '#policies/record/pod-groups'
 import type { Admitted, Item } from './item'
 
-export type Offering = Pick<ClusterAssessment, 'context' | 'inventory' | 'namedGroupsOf'>
+export type Offering = Pick<ClusterAssessment, 'clusterNeeds' | 'context' | 'inventory' | 'namedGroupsOf'>
 
 type Offered = Pick<Item, 'connections' | 'widening' | 'patterns' | 'members' | 'admits'>
 

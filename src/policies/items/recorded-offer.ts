@@ -1,7 +1,8 @@
 /** The further id of an item with a range, which allows only the addresses or ports that were recorded. */
 
 import { idOfDeclinedRange } from '#policies/decisions/decided-needs'
-import { idOfNeed } from '#policies/decisions/ids'
+import { idOfNeed, itemId } from '#policies/decisions/ids'
+import { theInternet } from '#policies/needs/address-ranges'
 import { countUse, isRegular } from '#policies/needs/count-use'
 import { homeOf, isGuessed, isPrediction, knownAddressesOf, type Need, needTitle } from '#policies/needs/need'
 import { type Choice, choice, type Risk } from './choices'
@@ -34,6 +35,18 @@ export function recordedOffers(offering: Offering, item: Item, risks: readonly R
       ],
     },
   ]
+}
+
+/** Returns the offer of every address, for a declared name without a known one whose item offers only the internet. */
+export function everyAddressOffers(item: Item, risks: readonly Risk[]): readonly Item[] {
+  const { id, connections, widening } = item
+  if (widening !== theInternet || !connections.every(isGuessed)) return []
+  const effect = { kind: 'allow-connections', count: connections.length, isBlocked: false } as const
+  const ofRule = connections.map(
+    ({ target, port }): Risk => ({ kind: 'admits-every-address', server: `${target.title}:${port}` }),
+  )
+  const choices = [choice('allow', effect, [...risks, ...distinctValues(ofRule)])]
+  return [{ ...item, ...withOnlyId(itemId('denied', '', `every address ${id}`)), widening: undefined, choices }]
 }
 
 /** Returns the offer of the recorded addresses for an item that joins `members`, if each of them has one. */

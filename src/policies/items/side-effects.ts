@@ -1,6 +1,9 @@
 /** What the rule for a need would admit besides that need. */
 
+import { getOrAdd } from '#base/get-or-add'
+import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
+import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
 import { containsIp } from '#base/prefix'
 import { tunnelPorts } from '#network/istio/membership'
@@ -17,7 +20,9 @@ import {
   isRecorded,
   type Need,
   needTitle,
+  outerSideOf,
   ownersOf,
+  portTitle,
   rulesOfUse,
   type Side,
   sides,
@@ -112,31 +117,62 @@ export function privateClientRisks({ policyIndex }: Pick<Judging, 'policyIndex'>
   return [{ kind: 'admits-peers', peers: 'private addresses outside the cluster too', includesPods: false }]
 }
 
+type UnusualSources = Deciding & EditScope & Pick<Assessed, 'needs' | 'period'>
+
+/** A client can have thousands of unusual calls, and the offer of each would list all others. */
+const maxListed = 10
+
 /** The other unusual needs on the same ports that a rule for a range or the internet would admit. */
 export function unusualAdmitted(
-  assessed: Deciding & EditScope & Pick<Assessed, 'needs' | 'period'>,
+  assessed: UnusualSources,
   needs: readonly [Need, ...Need[]],
   widening: Widening,
 ): readonly Risk[] {
-  const [{ source, port, protocol, group }] = needs
-  const owners = new Set<PodOwner | undefined>(needs.flatMap(ownersOf))
-  const included = new Set(needs)
+  const [first] = needs
+  const { group } = first
+  const admitted = [...new Set(needs.flatMap(ownersOf))].map((owner) =>
+    getOrAdd(knownUnusual(assessed)(widening), `${owner.key} ${outerSideOf(first)}${portTitle(first)}`, () =>
+      findUnusual(assessed, owner, first, widening),
+    ),
+  )
+  const own = new Set([
+    ...needs,
+    ...(group === undefined ? [] : admitted.flatMap(({ byGroup }) => byGroup.get(group) ?? [])),
+  ])
+  const count = admitted.reduce((sum, { all }) => sum + all.size - [...own].filter((need) => all.has(need)).length, 0)
+  const connections: string[] = []
+  for (const { all } of admitted)
+    for (const need of all) {
+      if (connections.length === maxListed) break
+      if (!own.has(need)) connections.push(needTitle(need))
+    }
+  return count === 0 ? [] : [{ kind: 'admits-unusual', connections, ...(count > maxListed && { count }) }]
+}
+
+type UnusualNeeds = { readonly all: ReadonlySet<Need>; readonly byGroup: ReadonlyMap<Need['group'], readonly Need[]> }
+
+const knownUnusual = memoize((_assessed: UnusualSources) =>
+  memoize((_widening: Widening) => new Map<string, UnusualNeeds>()),
+)
+
+/** Returns the unusual needs of a workload that the wide rule admits, in the direction and on the port of `example`. */
+function findUnusual(assessed: UnusualSources, owner: PodOwner, example: Need, widening: Widening): UnusualNeeds {
+  const { port, protocol } = example
+  const far = outerSideOf(example)
   // A range on one port gets an exception for each denied address.
   const isLeftOut = (need: Need): boolean =>
     widening.ports === undefined && parseIp(need.target.key) !== undefined && isDeniedByUser(assessed, need)
-  const others = assessed.needs.filter(
+  const all = assessed.needs.filter(
     (need) =>
       hasPort(widening.ports ?? { from: port, to: port }, need.port) &&
       need.protocol === protocol &&
-      owners.has(source.owner ? need.source.owner : need.target.owner) &&
-      !included.has(need) &&
-      (need.group === undefined || need.group !== group) &&
+      need[far === 'target' ? 'source' : 'target'].owner === owner &&
       isRecorded(need) &&
-      isInWidening(widening, need, source.owner ? 'target' : 'source') &&
+      isInWidening(widening, need, far) &&
       !isLeftOut(need) &&
       irregularityOf(assessed, need) !== undefined,
   )
-  return others.length === 0 ? [] : [{ kind: 'admits-unusual', connections: others.map(needTitle) }]
+  return { all: new Set(all), byGroup: groupBy(all, ({ group }) => group) }
 }
 
 export function isInWidening({ peer }: Widening, need: Need, side: Side): boolean {

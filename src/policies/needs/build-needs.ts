@@ -34,6 +34,7 @@ import {
   pairBetween,
 } from './need'
 import { markObsoleteNeeds } from './obsolete-needs'
+import { findPodStarts } from './pod-starts'
 import { addProxyNeeds } from './proxy-needs'
 import { addRecordedNeeds, type NeedSources } from './recorded-needs'
 import { withoutScrapedPorts } from './scraped-ports'
@@ -81,12 +82,18 @@ export function buildNeeds(
     markInexactSelectors(own.values(), sources.inventory)
     return [...own.values()]
   })
-  markObsoleteNeeds(needs, evidence, hasWrittenRule)
+  const podStartsOf = findPodStarts(sources.inventory, sources.record.collector)
+  markObsoleteNeeds(needs, { ...evidence, podStartsOf }, hasWrittenRule)
   dropClasses(needs)
   needs.sort((a, b) => compareText(a.key, b.key))
   const byNamespace = new Map<string, Need[]>()
   for (const need of needs) for (const namespace of namespacesOf(need)) addToGroup(byNamespace, namespace, need)
-  const built = { all: new Map(needs.map((need) => [need.key, need])), byNamespace, homeless: needs.filter(isHomeless) }
+  const built = {
+    all: new Map(needs.map((need) => [need.key, need])),
+    byNamespace,
+    homeless: needs.filter(isHomeless),
+    podStartsOf,
+  }
   markGroupCalls(built, sources.inventory)
   return built
 }

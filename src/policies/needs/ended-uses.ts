@@ -30,7 +30,7 @@ export function setEndedUsesApart(needs: readonly Need[], lifetimes: Lifetimes):
       if (proof === undefined) need.uses.push(use)
       else ended.push({ use, proof })
     }
-    if (ended.length > 0) need.endedUses = ended
+    if (ended.length > 0) need.endedUses = [...(need.endedUses ?? []), ...ended]
   }
 }
 

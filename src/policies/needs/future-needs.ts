@@ -205,6 +205,7 @@ function addAddressesOfName(
       if (group !== undefined) guesses.push(...need.uses.splice(0, need.uses.length, ...uses))
       need.uses.push(...guesses.map((use) => ({ ...use, isGuess: true })))
       if (group !== undefined) need.group ??= group
+      else if (looksPublic(need)) need.group ??= { key: need.key, name: nameOfNeed(need), widening: theInternet }
       continue
     }
     const own = new Set(need.uses.map(recordedAddressOf))
@@ -216,9 +217,18 @@ function addAddressesOfName(
     // A declaration has only a placeholder for the address.
     need.uses.splice(0, !isRecorded(need) ? need.uses.length : 0, ...uses)
     if (range === undefined) continue
-    const evidence = `the name had ${addresses.size} addresses, and new ones keep appearing`
+    const evidence = 'new addresses of the name keep appearing'
     need.group ??= { key: need.key, name: { ...nameOfNeed(need), server: dnsName }, evidence, widening: range.widening }
   }
+}
+
+/** The labels that private zones commonly have. Clouds also give public names to private databases, which do not use the web ports. */
+const privateLabel =
+  /(?:^|[.-])(?:internal|intranet|private|privatelink|vpce|vpc|corp|local|localdomain|lan|home|svc|consul)(?:[.-]|$)/
+
+/** True for a name that is probably on the internet. That only chooses the first offer, which says what happens otherwise. */
+function looksPublic({ target: { title }, port }: Need): boolean {
+  return [80, 443].includes(port) && title.includes('.') && !privateLabel.test(title)
 }
 
 /**

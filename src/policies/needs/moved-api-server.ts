@@ -2,37 +2,86 @@
 
 import { parseIp, printIp } from '#base/ip'
 import type { DirectoryIndex } from '#flows/directory'
+import type { Instant } from '#flows/instant'
+import { dayMicros } from '#policies/record/traffic'
 import {
   addNeed,
   apiServerEnd,
   type HasWrittenRule,
   keyOfNeed,
   type Need,
+  type NeedEnds,
+  outerSideOf,
+  ownersOf,
   recordedAddressOf,
   theApiServer,
 } from './need'
 import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 
-/** A call to a plain address is one to the API server if the client's rule for that address was written for the API server. */
+/**
+ * Moves the flows with a former address of the API server to its needs, as a client and as a server.
+ * The evidence is another flow that has the address as the API server, or a rule that was written for the API server.
+ */
 export function joinFormerEndpoints(
   needs: Map<string, Need>,
-  { inventory: { index } }: NeedSources,
+  sources: NeedSources,
   hasWrittenRule: HasWrittenRule,
 ): void {
+  const { index } = sources.inventory
+  const endsOfTerms = findFormerEndpoints(index, [...needs.values()])
   for (const need of [...needs.values()]) {
-    const { source, target, uses, facts, lastSeen } = need
-    if (source.owner === undefined || (target.kind !== 'fixed' && target.kind !== 'public')) continue
-    const address = recordedAddressOf(uses[0])
-    const ends = { ...need, target: apiServerEnd }
-    if (address !== target.key || endpointsAt(index, need).length === 0) continue
-    if (!hasWrittenRule({ ...ends, key: keyOfNeed(ends) }, address)) continue
-    needs.delete(need.key)
-    const joined = addNeed(needs, ends)
-    joined.uses.push(...uses)
-    joined.facts.push(...facts)
-    joined.lastSeen = Math.max(joined.lastSeen, lastSeen)
+    const address = plainAddressOf(need)
+    if (address === undefined) continue
+    const side = outerSideOf(need)
+    const present = side === 'source' ? [...index.apiServers.keys()] : endpointsAt(index, need)
+    if (present.length === 0) continue
+    const ends = { ...need, [side]: apiServerEnd }
+    if (side === 'target' && hasWrittenRule({ ...ends, key: keyOfNeed(ends) }, address)) {
+      moveTraffic(needs, need, ends).uses.push(...need.uses)
+      continue
+    }
+    // An address that has a rule of its own was decided as such.
+    if (need.lastSeen > (endsOfTerms.get(address) ?? 0) || hasWrittenRule(need)) continue
+    const joined = moveTraffic(needs, need, ends)
+    const ended = need.uses.map((use) => ({ use, proof: 'address-replaced' }) as const)
+    joined.endedUses = [...(joined.endedUses ?? []), ...ended]
+    joined.uses.push(
+      ...present.flatMap((one) => usesAt(sources, need, { kind: 'api-server', address: one, isService: false })),
+    )
   }
+}
+
+/** Returns the other end of a workload's need, if the flows have only its address. */
+export function plainAddressOf(need: Need): string | undefined {
+  const { key } = need[outerSideOf(need)]
+  return ownersOf(need).length === 1 && recordedAddressOf(need.uses[0]) === key ? key : undefined
+}
+
+function moveTraffic(needs: Map<string, Need>, { key, facts, lastSeen }: Need, ends: NeedEnds): Need {
+  needs.delete(key)
+  const joined = addNeed(needs, ends)
+  joined.facts.push(...facts)
+  joined.lastSeen = Math.max(joined.lastSeen, lastSeen)
+  return joined
+}
+
+/**
+ * Returns the former addresses of the API server, each with the time until which it counts as that.
+ * Another machine can get the address afterwards. A client keeps its connection open, so the last flow that shows an address can
+ * be long before the move.
+ */
+function findFormerEndpoints({ apiServers }: DirectoryIndex, needs: readonly Need[]): ReadonlyMap<string, Instant> {
+  const lastSeen = new Map<string, Instant>()
+  const arrivals: Instant[] = []
+  for (const { fact } of needs.flatMap(({ uses }) => uses)) {
+    if (fact?.peer.identity.kind !== 'api-server' || !fact.isAllowed) continue
+    const { address } = fact.peer.identity
+    if (apiServers.has(address)) arrivals.push(fact.firstSeen)
+    else lastSeen.set(address, Math.max(lastSeen.get(address) ?? 0, fact.lastSeen))
+  }
+  const [movedAt = 0] = arrivals.sort((a, b) => a - b)
+  return new Map([...lastSeen].map(([address, time]) => [address, Math.max(time, movedAt) + dayMicros]))
 }
 
 /** The next call of a client that has called a former endpoint goes to any of the present ones. */

@@ -174,6 +174,8 @@ export type ClusterNeeds = {
   readonly byNamespace: ReadonlyMap<string, readonly Need[]>
   /** The needs of pods whose namespace was not recorded, which can be in any. */
   readonly homeless: readonly Need[]
+  /** The times at which pods of a workload started during the record. */
+  readonly podStartsOf: (owner: PodOwner) => readonly Instant[]
 }
 
 /** The needs of the members of a group with one peer, on one port or range. */
@@ -192,7 +194,10 @@ export const sides = ['source', 'target'] as const
 
 export type NeedEnds = Pick<Need, 'source' | 'target' | 'protocol' | 'port'>
 
-/** Whether the client's files have a rule that a review wrote for a need. With `address`, the rule must name that address. */
+/**
+ * Whether a review has written a rule for a need: at its client, or at its server if the client is not a pod.
+ * With `address`, the rule must name that address as its server.
+ */
 export type HasWrittenRule = (need: Need, address?: string) => boolean
 
 export function keyOfNeed({ source, target, port, protocol }: NeedEnds): string {
@@ -214,6 +219,11 @@ export function workloadEnd(owner: PodOwner): End {
 
 export function namedEnd(title: string, kind: End['kind']): End {
   return { key: kind === 'name' ? `name ${title}` : title, title, kind }
+}
+
+/** The side of a need at which there is no workload, if it has one. */
+export function outerSideOf({ source }: NeedEnds): Side {
+  return source.owner === undefined ? 'source' : 'target'
 }
 
 export function ownersOf({ source, target }: NeedEnds): readonly PodOwner[] {

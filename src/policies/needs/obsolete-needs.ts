@@ -17,17 +17,32 @@ import {
   type OwnerHistory,
   ownerHistoryOf,
 } from './lifetime'
-import { type HasWrittenRule, hasOnlyFailed, isDeclared, isRecorded, type Need, ownersOf, theApiServer } from './need'
+import {
+  type ClusterNeeds,
+  type HasWrittenRule,
+  hasOnlyFailed,
+  isDeclared,
+  isRecorded,
+  type Need,
+  ownersOf,
+  theApiServer,
+} from './need'
+import { mayBeOpenSinceStart } from './pod-starts'
 import { liveServicesOf } from './service-needs'
 
 /** How many times its longest pause a call must be silent. */
 const silence = { idle: 2, obsolete: 4 }
 
-export function markObsoleteNeeds(needs: readonly Need[], lifetimes: Lifetimes, hasWrittenRule: HasWrittenRule): void {
+export function markObsoleteNeeds(
+  needs: readonly Need[],
+  lifetimes: Lifetimes & Pick<ClusterNeeds, 'podStartsOf'>,
+  hasWrittenRule: HasWrittenRule,
+): void {
   const owners = ownerHistoryOf(lifetimes, needs)
   const history: History = {
     ...owners,
     hasWrittenRule,
+    podStartsOf: lifetimes.podStartsOf,
     hasEnded: memoize((owner: PodOwner) => lifetimeOf(owners, owner).kind !== 'current'),
     byClient: groupBy(needs, ({ source }) => source.key),
   }
@@ -47,6 +62,7 @@ export function markObsoleteNeeds(needs: readonly Need[], lifetimes: Lifetimes, 
 
 type History = OwnerHistory & {
   readonly hasWrittenRule: HasWrittenRule
+  readonly podStartsOf: ClusterNeeds['podStartsOf']
   /** Also true if a successor has inherited the owner's needs. */
   readonly hasEnded: (owner: PodOwner) => boolean
   readonly byClient: ReadonlyMap<string, readonly Need[]>
@@ -70,7 +86,7 @@ function whyObsolete(history: History, need: Need): string | undefined {
   const jobs = ownersOf(need).filter((owner) => comesAndGoes(history, owner))
   if (history.isSinceGiven && jobs.length === 0) return 'it is older than --since'
   const use = countUse([need])
-  if (use === undefined || !isRegular(use)) return undefined
+  if (use === undefined || !isRegular(use) || mayBeOpenSinceStart(history, need)) return undefined
   // A job that has not run since, such as a suspended one, has had no occasion to call.
   const end = Math.min(lastOccasionOf(history, need), ...jobs.map((job) => history.activity.get(job)?.until ?? 0))
   const isSilent = end - need.lastSeen > silence.obsolete * longestPause(use.days) * dayMicros
@@ -151,13 +167,14 @@ function hasMovedPort({ byClient }: History, need: Need): boolean {
 
 /**
  * True if the need has been silent for so long that it keeps no rule in use.
- * A rule stays in use between the runs of a job, between replicas, and through the usual pause of its call.
+ * A rule stays in use between the runs of a job, between replicas, from one start of a pod to the next, and through the usual pause of its call.
  */
 function isIdle(history: History, need: Need): boolean {
   if (need.lastSeen >= history.since) return false
   const owners = ownersOf(need)
   if (need.obsolete !== undefined || hasOnlyFailed(need)) return true
   if (owners.some((owner) => comesAndGoes(history, owner)) || owners[0] === owners[1]) return false
+  if (!history.isSinceGiven && mayBeOpenSinceStart(history, need)) return false
   const pause = longestPause(countUse([need])?.days ?? new Set())
   return history.isSinceGiven || lastOccasionOf(history, need) - need.lastSeen > silence.idle * pause * dayMicros
 }

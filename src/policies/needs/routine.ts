@@ -8,6 +8,8 @@ import { dayMicros } from '#policies/record/traffic'
 import { countUse, longestPause, mostlyFails, type UseCounts } from './count-use'
 import { type ClusterNeeds, type End, hasWorked, isDeclared, type Need, ownersOf } from './need'
 import { activityOf } from './owner-activity'
+import { isAtEachStart } from './pod-starts'
+import { isOfSuspectedMove } from './suspected-move'
 
 /** The record against which a need is measured. `period` has the first and the last flow of `namespace`. */
 export type Routine = {
@@ -28,6 +30,8 @@ export type Irregularity =
   | { readonly code: 'one-day' | 'new' | 'rare' | 'stopped'; readonly days: number }
   /** It is new or rare, and the record explains that: it began with one of its ends, or it is between replicas. */
   | { readonly code: 'new-client' | 'new-server' | 'replicas'; readonly days: number }
+  /** It is new or rare, or has stopped: pods make it only when they start, or the API server seems to have moved. */
+  | { readonly code: 'each-start' | 'api-server-moved'; readonly days: number }
 
 /** True for a connection that is new, rare or failing, and that the record does not explain. */
 export function lacksExplanation(irregularity: Irregularity | undefined): boolean {
@@ -76,8 +80,15 @@ export function findIrregularity(
   const code = codeOfHistory(routine, need, use, isRecent)
   const explanation = code && explanationOf(routine, need, use)
   const isTakenOver = !isRecent && explanation !== undefined && continuesEarlierCall(routine, need)
-  if (code !== undefined && !isTakenOver) return { code: explanation ?? code, days }
-  return use.lastSeen < period.until - window / 2 ? { code: 'stopped', days } : undefined
+  if (code !== undefined && !isTakenOver) return { code: explanation ?? occasionOf(routine, need) ?? code, days }
+  return use.lastSeen < period.until - window / 2 ? { code: occasionOf(routine, need) ?? 'stopped', days } : undefined
+}
+
+/** Returns the event that explains when a call began or ended. A start explains no call that leaves the cluster. */
+function occasionOf({ clusterNeeds }: Routine, need: Need): 'each-start' | 'api-server-moved' | undefined {
+  if (isOfSuspectedMove(clusterNeeds, need)) return 'api-server-moved'
+  const staysInCluster = need.target.owner !== undefined || need.target.role === 'api-server'
+  return staysInCluster && isAtEachStart(clusterNeeds, need) ? 'each-start' : undefined
 }
 
 function codeOfHistory(

@@ -40,7 +40,7 @@ export function chooseGroups(
   { assessment, items }: Listing,
   { allow = [], deny = [], remove = [], reasons }: Choices,
 ): ChosenGroups {
-  const { groups = [] } = assessment.inventory
+  const groups = (assessment.inventory.groups ?? []).flatMap((group) => [group, ...(group.parts ?? [])])
   const offers = items.flatMap(offersOf).filter((offer) => offer.groups !== undefined && allow.includes(offer.id))
   const setsOf = (word: string): readonly LabeledPods[] => {
     const pods = podsOfWord('allow', word)

@@ -78,7 +78,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
     distinct.flatMap((one) => (one.verb === verb && verbsOf(one.item).includes(verb) ? rest(one.item, one.id) : []))
   const decided = new Set(distinct.map(({ item }) => item.id))
   const takenInBulk = (item: ListedItem): readonly ChosenItem[] => {
-    if (decided.has(item.id)) return []
+    if (decided.has(item.id) || (item.alternative && decided.has(item.alternative.id))) return []
     // The recorded clients of an entrance are usual, whatever the user decides about all others.
     if (item.situation.kind === 'entrance-declared' || item.situation.kind === 'workload-replaced')
       return (item.members ?? []).flatMap((member) => takenInBulk({ namespace: item.namespace, ...member }))

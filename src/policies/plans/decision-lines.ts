@@ -11,7 +11,8 @@ import { openItems } from '#policies/items/codes/rule-open'
 import type { ListedItem } from '#policies/items/item'
 import { allowingRules, keyOfPart, partsOf } from '#policies/items/rule-parts'
 import { sideEffectsOf } from '#policies/items/side-effects'
-import { addressesOf, isDeclared, type Need, namespacesOf, needTitle } from '#policies/needs/need'
+import { theInternet } from '#policies/needs/address-ranges'
+import { addressesOf, isDeclared, isGuessed, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import { directions } from '#policies/standing/judge-need'
 import type { Chosen, ChosenItem } from './choose-items'
 import type { DecisionLine } from './edit-workspace'
@@ -106,9 +107,11 @@ function acceptancesOf(after: Pick<ClusterAssessment, 'verdictOf'>, item: Listed
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
     // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
-    if (item.alternative && item.kind !== 'unseen')
+    if (item.alternative?.widening === theInternet && item.kind !== 'unseen')
       return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
-    if (item.kind !== 'unseen' || kind !== 'unknown' || item.adds === 'later') return []
+    // The choice for a name without a known address says that a private one would fail.
+    const isDoubtAccepted = item.kind === 'unseen' || (item.widening === theInternet && isGuessed(need))
+    if (!isDoubtAccepted || kind !== 'unknown' || item.adds === 'later') return []
     return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
   })
 }

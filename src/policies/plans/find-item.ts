@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
 import { partsOfAllowed } from '#policies/items/allowed-parts'
@@ -17,8 +18,10 @@ import { hasId, type Item, type ListedItem, offersOf } from '#policies/items/ite
 import { idOfLastingRule, isOfLastingRule, lastingRuleOf } from '#policies/items/lasting-offer'
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
+import { networkChoiceOf, networkFor } from '#policies/items/network-offer'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
+import { storedWideningOf } from '#policies/items/stored-widening'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -193,9 +196,11 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
   })
 }
 
-/** Returns the item of one need. If it is the only user of a rule for the internet, the item is about that whole rule. */
+/** Returns the item of one need. If it has a rule for its network, or is the only user of one for the internet, the item is about that whole rule. */
 function itemOfAllowedNeed(view: Assessed, need: Need): Item {
   const item = deniedItem(view, alone(need))
+  const stored = need.group?.widening ? undefined : storedWideningOf(need, allowedLinesOfNeed(view, need))
+  if (stored !== undefined && stored !== theInternet) return { ...item, widening: stored }
   if (need.target.kind !== 'name') return item
   const rules = wideRulesAdmitting(view, need).filter(({ isInternet }) => isInternet)
   const sharesRule = (other: Need): boolean =>
@@ -215,9 +220,15 @@ const allowedOffersOf = memoize((view: Assessed) =>
   deniedItems(view, allowedNeedsOf(view)).flatMap((item) => [
     item,
     internetChoiceOf(item),
+    ...networkOffersOf(view, item),
     ...recordedOffers(view, item, []),
   ]),
 )
+
+function networkOffersOf(view: Assessed, item: Item): readonly Item[] {
+  const network = networkFor(view, item.connections)
+  return network === undefined ? [] : [networkChoiceOf(item, network)]
+}
 
 /** Returns the item that has joined the members of a group, with those of them that `find` finds. */
 function findJoinedItem(listing: Listing, id: string, find: typeof findOpenItem): ListedItem | undefined {

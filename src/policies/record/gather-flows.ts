@@ -82,6 +82,8 @@ export type FlowCollector = {
   /** Successful pings, one for each pair of ends. Only CiliumNetworkPolicy can allow them. */
   readonly pings: Map<string, ObservedPing>
   pingFlows: number
+  /** The time of the first flow of each pod, by the ID of its endpoint. */
+  readonly firstFlows: number[]
   readonly leftOut: Map<FlowSkipReason, number>
   /** The pods whose flows the broker could not verify, as `NAMESPACE.NAME`. */
   readonly unverifiedPods: Set<string>
@@ -110,6 +112,7 @@ export function createFlowCollector(directory: Directory, holdsRecycledIps = fal
     connections: [],
     pings: new Map(),
     pingFlows: 0,
+    firstFlows: [],
     leftOut: new Map(),
     unverifiedPods: new Set(),
     contradictions: new Map(),
@@ -137,6 +140,7 @@ export function gatherFlow(collector: FlowCollector, flow: ObservedFlow): FlowSk
   }
   // Register the pod first, so that it counts as recorded even if none of its flows is usable.
   const own = localEndpointOf(ends, flow)
+  collector.firstFlows[own.id] = Math.min(collector.firstFlows[own.id] ?? flow.firstSeen, flow.firstSeen)
   const protocol = flow.protocol.toUpperCase()
   if (protocol === 'ICMP' || protocol === 'ICMPV6') return gatherPing(collector, flow, own, protocol)
   if (!hasPortNumbers(protocol)) return 'protocol'

@@ -24,16 +24,24 @@ type CandidateGroup = { readonly members: GroupMembers; readonly labels: Labels 
 
 /** Returns groups that share no member. The clearest sign comes first, and a later one sees only the owners that are left. */
 export function offerGroups(clues: Clues): readonly PodGroup[] {
-  const { inventory } = clues
-  const free = new Set(
-    [...inventory.byKey.values()].filter((owner) => !owner.isHostNetwork && owner.labelSets.size > 0),
-  )
+  const owners = [...clues.inventory.byKey.values()].filter((owner) => !owner.isHostNetwork && owner.labelSets.size > 0)
+  const free = new Set(owners)
+  const ofObjects = takeGroups(clues, [bySharedService, byOwningObject, byVersions], free)
+  const across = takeGroups(clues, [byProgramInAnyNamespace], new Set(free)).filter(({ offer }) => offer?.isAlike)
+  const others = takeGroups(clues, [byProgram, byArrivals, byProgramInAnyNamespace], free)
+  return [...ofObjects, ...across.reduce((groups, whole) => withWhole(clues.inventory, groups, whole), others)]
+}
+
+type GroupFinder = (clues: Clues, owners: readonly PodOwner[]) => readonly CandidateGroup[]
+
+/** Returns the groups that these signs suggest among the `free` owners, and takes their members out of that set. */
+function takeGroups(clues: Clues, finders: readonly GroupFinder[], free: Set<PodOwner>): readonly PodGroup[] {
   const groups: PodGroup[] = []
-  for (const find of [bySharedService, byOwningObject, byVersions, byProgram, byArrivals, byProgramInAnyNamespace])
+  for (const find of finders)
     for (const { members, labels = {}, sign } of find(clues, [...free])) {
       if (Object.keys(labels).length === 0 || !isValidSelector(selectorOfLabels(labels))) continue
       const set = { namespace: countNamespaces(members) > 1 ? anyNamespace : members[0].namespace, labels }
-      const all = membersOfSet(inventory, set)
+      const all = membersOfSet(clues.inventory, set)
       const own = new Set(members)
       const isStranger = (owner: PodOwner): boolean => !free.has(owner) || (!own.has(owner) && owner.running.size > 0)
       if (all.length === 0 || all.some(isStranger)) continue
@@ -41,6 +49,16 @@ export function offerGroups(clues: Clues): readonly PodGroup[] {
       groups.push({ ...set, offer: { sign, isAlike: isOfOneObject(sign) || behaveAlike(clues.behaviors, all) } })
     }
   return groups
+}
+
+/** Replaces the groups of single namespaces by the group across namespaces that has all of their members. */
+function withWhole(inventory: PodInventory, groups: readonly PodGroup[], whole: PodGroup): readonly PodGroup[] {
+  const isInWhole = (owner: PodOwner): boolean => isMember(whole, owner)
+  const parts = groups.filter((group) => membersOfSet(inventory, group).some(isInWhole))
+  const isPart = (group: PodGroup): boolean =>
+    group.namespace !== anyNamespace && membersOfSet(inventory, group).every(isInWhole)
+  if (parts.length === 0 || !parts.every(isPart)) return groups
+  return [...groups.filter((group) => !parts.includes(group)), { ...whole, parts }]
 }
 
 /**

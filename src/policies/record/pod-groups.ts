@@ -14,6 +14,8 @@ export type LabeledPods = { readonly namespace: string; readonly labels: Labels 
 export type PodGroup = LabeledPods & {
   /** Set if the group is only offered. It then changes no rule. */
   readonly offer?: GroupOffer
+  /** For an offer across namespaces: the offers for the single namespaces that have several of its members. */
+  readonly parts?: readonly PodGroup[]
 }
 
 export type GroupOffer = {

@@ -9,11 +9,11 @@ import { findPolicyPlace, lineOfField } from '#policies/files/policy-files'
 import type { AnswerVerb, Choice } from '#policies/items/choices'
 import { type Fact, type RecordedTraffic, recordedTrafficOf } from '#policies/items/facts'
 import { type AnySituation, canWait, type Item, type RulePart } from '#policies/items/item'
+import { isNetworkChoice } from '#policies/items/network-offer'
 import { admittedBy } from '#policies/items/offer'
 import { groupRisks } from '#policies/items/side-effects'
 import { teamsOf } from '#policies/items/teams'
 import type { End, Need } from '#policies/needs/need'
-import { isDeclared } from '#policies/needs/need'
 import type { ReviewSection } from '#wire/review-sections'
 
 export type ReviewItem<Situation extends AnySituation> = {
@@ -34,6 +34,8 @@ export type ReviewItem<Situation extends AnySituation> = {
   /** The word after `--allow` that takes it in bulk. `all` also takes what `usual` does. */
   readonly takenBy: 'usual' | 'all' | null
   readonly connections: readonly ReviewConnection[]
+  /** The number of its connections, if `connections` has only the first of them. */
+  readonly connectionCount?: number
   /** The traffic of all its connections. */
   readonly recorded?: RecordedTraffic
   readonly rules: readonly RulePlace[]
@@ -105,31 +107,17 @@ export function describeItem<Situation extends AnySituation>(
     ],
     takenBy: item.takenBy ?? null,
     connections: item.connections.slice(0, maxConnections).map(describeConnection),
+    ...(item.connections.length > maxConnections && { connectionCount: item.connections.length }),
     ...(recorded && { recorded }),
     rules,
   }
-  return withAskingChoice(described, () => item.connections.some((need) => isOutsider(view, need)))
-}
-
-/** True for a call from another namespace to a port that other clients declare in their settings. */
-function isOutsider({ clusterNeeds }: Assessed, need: Need): boolean {
-  const { source, target, port } = need
-  if (source.owner === undefined || target.owner === undefined) return false
-  return (
-    source.owner.namespace !== target.owner.namespace &&
-    (clusterNeeds.byNamespace.get(target.owner.namespace) ?? []).some(
-      (other) => other.target.key === target.key && other.port === port && isDeclared(other),
-    )
-  )
+  return withAskingChoice(described)
 }
 
 const statesGroup = ({ effect }: ReviewChoice): boolean => effect.kind === 'state-group'
 
 /** Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's. */
-function withAskingChoice<Described extends ReviewItem<AnySituation>>(
-  item: Described,
-  isOfOutsider: () => boolean,
-): Described {
+function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described): Described {
   const [, ...facts] = item.facts
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
   const isDoubtful =
@@ -139,9 +127,7 @@ function withAskingChoice<Described extends ReviewItem<AnySituation>>(
     !facts.some(({ kind }) => kind === 'declared')
   const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
   if (asking === undefined) return item
-  // A short record leaves every connection in doubt, which is no reason to send them all to their owners.
-  const standsOut = item.section === 'suspicious' || why !== 'short-record' || isOfOutsider()
-  const isSuggested = standsOut && !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
+  const isSuggested = !item.choices.some((own) => own.isSuggested) && canBeProposed(asking)
   return { ...item, choices: [...item.choices, { ...asking, isSuggested }] }
 }
 
@@ -157,23 +143,40 @@ export function canBeProposed({ risks }: ReviewChoice): boolean {
   return !risks.some(({ kind }) => risksForPerson.has(kind))
 }
 
-/** Returns the choice that writes the item's own rule, or its addresses if that would undo a denial, and asks its owner. */
+/**
+ * Returns the wider choice of an item whose own rule would soon cut it: the network of a private server, or the internet for a
+ * name with several addresses. Undefined if that would undo a denial.
+ */
+export function outlastingChoiceOf({
+  choices,
+  facts: [, ...facts],
+}: ReviewItem<AnySituation>): ReviewChoice | undefined {
+  const hasSeveralAddresses = facts.some((fact) => fact.kind === 'server-addresses' && fact.count > 1)
+  return choices
+    .filter((choice) => choice.verb === 'allow' && canBeProposed(choice))
+    .find((choice) => isNetworkChoice(choice) || (hasSeveralAddresses && choice.effect.kind === 'allow-internet'))
+}
+
+/** Returns the choice that asks the item's owner. It writes the narrowest rule that lasts, or the addresses if that would undo a denial. */
 export function askingChoiceOf(item: ReviewItem<AnySituation>): ReviewChoice | undefined {
   const narrow = item.choices.filter(
     ({ verb, id, effect }) =>
       verb === 'allow' && (id === (item.offerId ?? item.id) || effect.kind === 'allow-addresses'),
   )
-  const allowing = narrow.find(({ risks }) => !risks.some(({ kind }) => kind === 'admits-denied')) ?? narrow[0]
+  const allowing =
+    outlastingChoiceOf(item) ??
+    narrow.find(({ risks }) => !risks.some(({ kind }) => kind === 'admits-denied')) ??
+    narrow[0]
   if (!item.canWait || allowing === undefined) return undefined
-  const { id, effect, risks } = allowing
-  const range = effect.kind === 'allow-range' ? effect.admits : null
+  const { id, effect } = allowing
+  const admits = effect.kind === 'allow-range' ? effect.admits : null
+  const range = isNetworkChoice(allowing) ? `the server's network (${admits})` : admits
   const widerRule = effect.kind === 'allow-internet' ? `the internet on port ${effect.port}` : range
   return {
     ...allowing,
     verb: 'ask',
     args: ['--ask', id],
     effect: { kind: 'ask-owner', owner: item.owners.join(', '), days: waitDays, widerRule },
-    risks: risks.filter(({ kind }) => kind !== 'may-be-intruder'),
     isSuggested: false,
   }
 }

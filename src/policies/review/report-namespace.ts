@@ -66,6 +66,8 @@ export type NamespaceReport = {
   readonly failsAsUnapplied: boolean
   /** With `--fail-on unapplied`: the cluster-wide policies of the files that the cluster lacks. */
   readonly lacksClusterWide: readonly string[]
+  /** Set if `--fail-on unused` makes its unused rules a cause of the status. */
+  readonly failsAsUnused: boolean
   readonly leftOut: readonly LeftOutPolicy[]
   /** Set if the files are ready. */
   readonly rollout?: RolloutOrder
@@ -178,6 +180,7 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
     ],
     failsAsUnapplied,
     lacksClusterWide: setting.failOn?.includes('unapplied') ? clusterWide : [],
+    failsAsUnused: setting.failOn?.includes('unused') === true && items.some(({ kind }) => kind === 'unused'),
     leftOut: view.leftOut.flatMap(({ namespace: own, ...policy }) =>
       own === namespace || !judged.has(own) ? policy : [],
     ),

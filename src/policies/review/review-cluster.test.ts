@@ -24,7 +24,7 @@ test.each([
   expect(reports.some(({ namespace }) => namespace === 'lab')).toBe(isCounted)
 })
 
-test('on a short record, only a call from another namespace to a port that others declare goes to its owner', () => {
+test('on a short record, each undeclared call goes to its owner', () => {
   const declaring = payObjects.replace('image: settle', 'image: settle, env: [{name: DB_ADDR, value: "db:5432"}]')
   const { items } = reviewAll({
     objects: `${declaring}---\n${workload('lab/tool')}`,
@@ -32,5 +32,9 @@ test('on a short record, only a call from another namespace to a port that other
     start: ['pay'],
   }).find(({ namespace }) => namespace === 'pay')
   const asked = items.filter(({ choices }) => choices.some(({ verb, isSuggested }) => verb === 'ask' && isSuggested))
-  expect(asked.map(({ title }) => title)).toEqual(['lab/tool → pay/db:5432'])
+  expect(asked.map(({ title }) => title)).toEqual([
+    'lab/tool → pay/db:5432',
+    'lab/tool → pay/web:8080',
+    'pay/web → pay/db:5432',
+  ])
 })

@@ -164,7 +164,7 @@ describe('a denied item', () => {
     })
     expect(review.list({ allow: ['all'] })).toEqual(['denied pay/api → cards.example.net:443'])
     expect(review.run({ allow: [review.id('cards')] }).status).toBe('ready')
-    expect(review.run().findings).toMatchObject([{ message: 'an accepted rule admits pay/api → any address:443' }])
+    expect(review.run().findings).toMatchObject([{ message: 'an accepted rule admits pay/api → the internet:443' }])
   })
 
   test('needs its id if its rule would admit a workload with the same labels', () => {

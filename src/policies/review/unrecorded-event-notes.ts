@@ -15,9 +15,11 @@ import { enforcedToday } from '#policies/assessment/denied-today'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { endOfOwner } from '#policies/decisions/pattern-of-need'
 import { reviewFinding } from '#policies/findings/review-findings'
+import { builtInKinds } from '#policies/needs/lifetime'
 import { isCurrent, type Need } from '#policies/needs/need'
 import { liveServicesOf } from '#policies/needs/service-needs'
 import { printEnd } from '#policies/patterns/pattern'
+import { hasWrittenTemplate } from '#policies/record/label-meanings'
 import { controllerOf } from '#policies/record/offer-groups'
 import { membersOfSet, type PodGroup, printGroup, statedGroupOf } from '#policies/record/pod-groups'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -34,7 +36,9 @@ export function unrecordedEventNotes(view: Assessed): readonly Finding[] {
 function operatedWorkloads(view: Assessed): readonly Finding[] {
   const { context, inventory, namespace } = view
   const objects = membersOfSet(inventory, { namespace, labels: {} }).flatMap((owner) => {
-    const controller = owner.running.size > 0 ? controllerOf(context, owner) : undefined
+    if (owner.running.size === 0) return []
+    const isCustom = !builtInKinds.includes(owner.kind) && !hasWrittenTemplate(owner) && !owner.hasRuns
+    const controller = isCustom ? owner : controllerOf(context, owner)
     return controller === undefined ? [] : `${controller.kind} ${namespace}/${controller.name}`
   })
   if (objects.length === 0 || enforcedToday(view).length > 0) return []

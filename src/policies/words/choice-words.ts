@@ -27,6 +27,8 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
     case 'allow-internet':
       return `Allow every server on the internet, on port ${effect.port}.`
     case 'allow-range':
+      if (effect.isNetwork)
+        return `Allow ${effect.admits}, on this port only. That holds when the server moves within it.`
       return `Allow ${effect.admits}, which is more than the record shows.${wordExceptedPorts(effect.exceptPorts)}`
     case 'ask-owner': {
       const rule = effect.widerRule === null ? '' : ` through a rule for ${effect.widerRule}`
@@ -152,10 +154,14 @@ export function wordRisk(risk: Risk): string {
       return `It shares an address with ${joinWithLimit(risk.servers, 3)}. The network plugin cannot filter by name, so it allows both or neither.`
     case 'next-member-fails':
       return 'A later pod with other labels has no rule, so its connections fail.'
+    case 'other-namespaces-fail':
+      return 'A new pod in any other namespace has no rule, so its connections fail.'
     case 'may-be-rarely-needed':
       return 'An alert, a failover or a feature that is turned off can still need it.'
     case 'may-be-intruder':
       return 'If an intruder made this connection, the intruder keeps that access.'
+    case 'may-be-private':
+      return 'No address of the name is known. If it has a private one, the call fails.'
     case 'opens-tunnel':
       return "This is the mesh's tunnel port, so the rule opens every TCP port of the server to this client."
     case 'opens-waypoint':
@@ -171,7 +177,9 @@ export function wordRisk(risk: Risk): string {
     case 'admits-peers':
       return `The rule admits ${risk.peers}${risk.includesPods ? ', which includes the pods of the cluster' : ''}.`
     case 'admits-unusual':
-      return `It also lets the unusual ${joinWithLimit(risk.connections, 5)} through.`
+      return `It also lets the unusual ${wordFirstOf(risk.connections, risk.count)} through.`
+    case 'leaves-out-servers':
+      return `The rule leaves out the addresses of ${joinWithLimit(risk.others, 3)}. The call fails if its server takes over one of those.`
     case 'admits-same-labels':
       return risk.others.length === 1
         ? `${risk.others[0]} has the labels of ${risk.workload}, and gets the same access.`
@@ -203,6 +211,14 @@ export function wordRisk(risk: Risk): string {
     default:
       return risk satisfies never
   }
+}
+
+const maxNamed = 5
+
+/** Names the first of `count` connections. */
+function wordFirstOf(connections: readonly string[], count = connections.length): string {
+  if (count <= maxNamed) return joinWithLimit(connections)
+  return `${connections.slice(0, maxNamed).join(', ')} and ${count - maxNamed} more`
 }
 
 function wordJobSelector(risk: Extract<Risk, { kind: 'admits-unlabeled-jobs' }>): string {

@@ -3,7 +3,7 @@
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, printBytes } from '#base/text'
 import type { AppliedDifference } from '#policies/assessment/denied-today'
-import type { BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
+import type { AddressesFact, BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
 import type { Irregularity } from '#policies/needs/routine'
 import type { FactLine } from './layout'
 import { wordOtherAnswer } from './like-words'
@@ -39,6 +39,10 @@ export function wordFact(fact: Fact): readonly FactLine[] {
         { label: 'Unusual', text: `it looks like a scan, which found ${counted(fact.openPorts, 'open port')}` },
         { label: 'Tried', text: joinWithLimit(fact.servers, 12) },
       ]
+    case 'began-with-scan':
+      return [{ label: 'Unusual', text: 'it began with a scan by the same client' }]
+    case 'server-addresses':
+      return [note(wordAddresses(fact))]
     case 'other-cluster':
       return wordOtherAnswer(fact)
     case 'grouped':
@@ -137,6 +141,12 @@ export function wordFact(fact: Fact): readonly FactLine[] {
   }
 }
 
+function wordAddresses({ server, count, changedOn }: AddressesFact): string {
+  if (count === 1) return `${server} had one address, which did not change`
+  const change = changedOn === null ? 'all from its first day' : `the newest since ${changedOn}`
+  return `${server} had ${counted(count, 'address', 'addresses')}, ${change}`
+}
+
 /** Why a connection is not usual, as a phrase. */
 export function wordIrregularity(code: Irregularity['code']): string {
   if (code === 'only-declared') return 'only declared'
@@ -148,12 +158,17 @@ export function patternLine(text: string, pattern: string): FactLine {
   return { label: 'Pattern', text, command: shellCommand`--allow ${pattern}`, pattern }
 }
 
+export const eachStart = 'every pod that started during the record made this call at its start'
+
 const irregularities = {
   new: 'it is new',
   rare: 'it is rare',
   'new-client': 'its client is new, and has made this call from its start',
   'new-server': 'it began when its server appeared',
   replicas: 'it is between replicas, which often keep one connection open',
+  'each-start': eachStart,
+  'api-server-moved':
+    'the API server seems to have moved: several workloads left one address when they began to use the present one',
   stopped: 'it has stopped',
   failing: 'it mostly fails',
   'short-record': 'the record is too short to show whether it recurs',

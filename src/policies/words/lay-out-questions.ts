@@ -10,8 +10,10 @@ import { type Card, type CardAnswer, wordQuestion } from './question-words'
 import type { RowWords } from './row-words'
 
 export const likeHeading = 'Like the other cluster'
+export const movingHeading = 'Servers that can move'
 
 function topicHeadingOf({ topic, section }: Question): string {
+  if (topic === 'moving-servers') return movingHeading
   return topic === 'like' ? likeHeading : sectionHeadings[section]
 }
 
@@ -28,18 +30,18 @@ export function headingOf(question: Question, { owners }: Card, place: number, t
 
 /**
  * Lays out a question with its rows and answers.
- * `keysOf` gives the flags or the keys of an answer. Without `listsUsual`, many usual rows are summarized.
+ * `keysOf` gives the flags or the keys of an answer. Without `listsAll`, the usual rows are summarized, and a huge table has only its first rows.
  */
 export function layOutCard(
   question: Question,
   card: Card,
   keysOf: (answer: CardAnswer, at: number) => string,
-  listsUsual = false,
+  listsAll = false,
 ): ItemBlock {
   const rows =
-    question.topic === 'usual' && !listsUsual
+    question.topic === 'usual' && !listsAll
       ? wordUsualRows(itemsOf(question)).map((text) => ({ label: 'Usual', text }))
-      : card.rows.flatMap((row, at) => linesOfRow(question, row, at))
+      : linesOfRows(question, card.rows, listsAll)
   const choices = card.answers.map(
     (answer, at): ChoiceLine => ({
       flags: keysOf(answer, at),
@@ -50,6 +52,23 @@ export function layOutCard(
   return { kind: 'item', title: card.title, facts: [...rows, ...card.facts], choices }
 }
 
+/** Nobody reads a longer table in a terminal. */
+const maxRows = 100
+const firstRows = 3
+
+export function isFolded({ topic, rows }: Question): boolean {
+  return topic === 'usual' || rows.length > maxRows
+}
+
+function linesOfRows(question: Question, rows: readonly RowWords[], listsAll: boolean): readonly FactLine[] {
+  const shown = isFolded(question) && !listsAll ? rows.slice(0, firstRows) : rows
+  const more = rows.length - shown.length
+  return [
+    ...shown.flatMap((row, at) => linesOfRow(question, row, at)),
+    ...(more === 0 ? [] : [{ label: 'Rows', text: `and ${counted(more, 'more row')}, which -o wide lists` }]),
+  ]
+}
+
 /** Returns the lines of one row. The days and the amounts matter where a connection can be an intruder's. */
 function linesOfRow({ section, topic }: Question, row: RowWords, at: number): readonly FactLine[] {
   const label = `Row ${at + 1}`
@@ -58,6 +77,7 @@ function linesOfRow({ section, topic }: Question, row: RowWords, at: number): re
     seen !== null &&
     (section === 'suspicious' ||
       topic === 'new-workloads' ||
+      topic === 'each-start' ||
       topic === 'overdue' ||
       topic === 'like' ||
       topic === 'other-connections' ||
@@ -74,14 +94,25 @@ function linesOfRow({ section, topic }: Question, row: RowWords, at: number): re
   ]
 }
 
+const flagsOf = ({ verb, id }: CardAnswer): string => `--${verb} ${id}`
+
+/** Lays out the question about servers that can move, if it has usual items. A list of those shows only their narrow rules. */
+export function layOutMovingServers(questions: readonly Question[]): readonly Block[] {
+  return questions
+    .filter(
+      (question) => question.topic === 'moving-servers' && itemsOf(question).some(({ section }) => section === 'usual'),
+    )
+    .flatMap((question): readonly Block[] => [
+      { kind: 'heading', text: movingHeading, hint: '--allow usual admits only their present addresses' },
+      layOutCard(question, wordQuestion(question), flagsOf),
+    ])
+}
+
 /** The first `limit` questions with their flags, and the titles of the others. */
-export function layOutQuestions(questions: readonly Question[], limit: number): readonly Block[] {
+export function layOutQuestions(questions: readonly Question[], limit: number, listsAll = false): readonly Block[] {
   const cards = questions.slice(0, limit).flatMap((question, at) => {
     const card = wordQuestion(question)
-    return [
-      headingOf(question, card, at + 1, questions.length),
-      layOutCard(question, card, ({ verb, id }) => `--${verb} ${id}`),
-    ]
+    return [headingOf(question, card, at + 1, questions.length), layOutCard(question, card, flagsOf, listsAll)]
   })
   const later = questions.slice(limit)
   if (later.length === 0) return cards

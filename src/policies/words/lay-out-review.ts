@@ -19,7 +19,7 @@ import { denialResults, layOutDenials } from './denial-words'
 import { layOutDenyPolicies, layOutIsolations } from './deny-words'
 import { isOnTrial, maxListedItems, wordHeadline } from './headline'
 import { type ItemOptions, layOutItems, type PlacedItem, sortItems } from './lay-out-items'
-import { layOutQuestions } from './lay-out-questions'
+import { layOutMovingServers, layOutQuestions } from './lay-out-questions'
 import {
   layOutAccess,
   layOutAttempts,
@@ -119,7 +119,7 @@ const firstQuestions = 3
 
 /**
  * Lays out the items, or only the first questions of a long review.
- * After a decision, many optional items are only counted, because the user has seen them.
+ * A failing review only counts its optional items. So does one after a decision, if there are many, because the user has seen them.
  */
 function layOutBriefly(review: Review, placed: readonly PlacedItem[], layout: ReviewLayout): readonly Block[] {
   const questions = review.questions.filter(({ topic }) => topic !== 'optional')
@@ -129,8 +129,13 @@ function layOutBriefly(review: Review, placed: readonly PlacedItem[], layout: Re
     !isBlocking(item) && item.section !== 'baseline' && !(likeAt >= 0 && item.section === 'elsewhere')
   const [optional, required] = [placed.filter(isOptional), placed.filter((one) => !isOptional(one))]
   const unusual = required.filter(({ item }) => item.section !== 'usual').length
+  const failsWithoutOptional =
+    review.status === 'not-ready' &&
+    required.some(({ item }) => isBlocking(item)) &&
+    !review.reports.some(({ failsAsUnused }) => failsAsUnused)
   const listsOptional =
     likeAt < 0 &&
+    !failsWithoutOptional &&
     unusual + optional.length <= maxListedItems &&
     (!layout.hasDecided || optional.length <= firstQuestions)
   // With --fail-on unused, they are the cause of the verdict.
@@ -141,7 +146,7 @@ function layOutBriefly(review: Review, placed: readonly PlacedItem[], layout: Re
   return [
     ...(unusual > maxListedItems || likeAt >= 0
       ? layOutQuestions(questions, likeAt + 1 + firstQuestions)
-      : layOutItems(required, layout)),
+      : [...layOutItems(required, layout), ...layOutMovingServers(questions)]),
     gap,
     ...field(
       'Optional',

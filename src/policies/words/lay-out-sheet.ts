@@ -39,7 +39,7 @@ export function layOutSheet(
     ...field('Deleted', deleted),
     ...(waiting.length === 0 ? [] : [{ kind: 'heading', text: 'Does your workload need this call?' } as const]),
     ...waiting.map(({ item, period }) => wordItem({ ...item, rules: [] }, period)),
-    ...layOutQuestions(questions, questions.length),
+    ...layOutQuestions(questions, questions.length, true),
     gap,
     ...(hasWork ? [{ kind: 'commands', label: 'Next', intro, commands: [command] } as const] : []),
     ...(written.length === 0 ? layOutCalls(sheet) : []),

@@ -2,6 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import { waitDays } from '#policies/decisions/waits'
+import { isNetworkChoice } from '#policies/items/network-offer'
 import type { ReviewChoice } from '#policies/review/describe-item'
 import {
   type Answer,
@@ -102,7 +103,8 @@ function titleOf({ topic, rows }: Question): string {
       return `${counted(asked.length, 'connection')} have waited for their owner for more than ${waitDays} days`
     case 'unexplained':
       if (asked.length === 1) return asked.map(({ title }) => title).join()
-      if (clients.length === 1) return `${clients[0]} made ${counted(connections.length, 'call')} that nothing explains`
+      if (clients.length === 1)
+        return `${clients[0]} made ${counted(countConnections(asked), 'call')} that nothing explains`
       return `${counted(asked.length, 'call')} to one server that nothing explains`
     case 'less-unusual':
       return `${counted(asked.length, 'more call')} that nothing explains, and that look less unusual`
@@ -112,6 +114,10 @@ function titleOf({ topic, rows }: Question): string {
       return `The other cluster has ${counted(rows.length, 'rule')} for which this one shows no need`
     case 'new-workloads':
       return `${joinWithLimit(clients, 3)} appeared during the record, with ${counted(asked.length, 'call')}`
+    case 'each-start':
+      return `${counted(asked.length, 'call')} that pods make each time they start`
+    case 'moving-servers':
+      return `${counted(countConnections(asked), 'connection depends', 'connections depend')} on the address of a private server that can move`
     case 'groups':
       return `${counted(rows.length, 'group')} of pods that more can join`
     case 'outside-servers':
@@ -131,6 +137,10 @@ function titleOf({ topic, rows }: Question): string {
   }
 }
 
+function countConnections(items: readonly QuestionItem[]): number {
+  return items.reduce((sum, { connections, connectionCount = connections.length }) => sum + connectionCount, 0)
+}
+
 function titleOfUsual(items: readonly QuestionItem[]): string {
   const count = items.filter(({ kind }) => kind === 'denied').length
   if (count === 0) return `${counted(items.length, 'namespace has', 'namespaces have')} no default deny yet.`
@@ -141,6 +151,10 @@ function notesOf(question: Question): readonly FactLine[] {
   const items = itemsOf(question)
   if (question.topic === 'usual')
     return [...(items.some(({ recorded }) => recorded) ? [usualCaution] : []), ...wordUsualOnlyHere(items)].map(note)
+  if (question.topic === 'each-start')
+    return [note('a pod can keep such a connection open, and the record then shows nothing more of it')]
+  if (question.topic === 'moving-servers' && items.some(({ choices }) => choices.some(isNetworkChoice)))
+    return [note('a rule for the present addresses would cut these at the next failover or upgrade')]
   const hasNameWithoutRule = items.some(
     ({ choices, connections }) =>
       connections[0]?.destinationKind === 'name' && choices.some(({ effect }) => effect.kind === 'allow-addresses'),
@@ -226,6 +240,8 @@ function wordAllowing({ topic }: Question, { picks }: Answer): string {
   if (topic === 'groups') return 'Take them all. Each rule of a member is then for its whole group.'
   if (topic === 'open-rules') return 'Keep these rules. They go on allowing all of that traffic.'
   if (topic === 'shared-peers') return 'Write each rule for every pod of every namespace that has a default deny.'
+  if (topic === 'moving-servers' && picks.some(({ choice }) => isNetworkChoice(choice)))
+    return "Allow each server's network on its port, so that they keep working when it moves."
   const open = clientsOf(picks.filter(opensInternet).map(({ item }) => item))
   const wide =
     open.length === 0 ? '' : ` ${counted(open.length, 'workload gets', 'workloads get')} the whole internet on a port.`

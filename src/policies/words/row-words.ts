@@ -2,6 +2,7 @@
 
 import { joinWithLimit } from '#base/text'
 import type { Risk } from '#policies/items/choices'
+import type { AddressesFact } from '#policies/items/facts'
 import type { ReviewChoice } from '#policies/review/describe-item'
 import {
   clientsOf,
@@ -12,10 +13,10 @@ import {
 } from '#policies/review/questions/question'
 import { wordRisk } from './choice-words'
 import { wordSituation } from './code-words'
-import { wordFact, wordTraffic } from './fact-words'
+import { eachStart, wordFact, wordTraffic } from './fact-words'
 import { markDays, wordChoice } from './item-words'
 import type { FactLine } from './layout'
-import { counted } from './phrases'
+import { firstLines } from './phrases'
 
 /** `proposal` says what the proposed choice does, and `risks` has those that concern only this row. */
 export type RowWords = {
@@ -55,6 +56,8 @@ export function isGeneralRisk(risk: Risk): boolean {
   return Object.keys(risk).length === 1
 }
 
+const maxServers = 8
+
 function titleOfRow(items: QuestionRow['items']): string {
   const connections = items.flatMap((item) => item.connections)
   const [first] = connections
@@ -62,13 +65,15 @@ function titleOfRow(items: QuestionRow['items']): string {
   const clients = clientsOf(items)
   const servers = [...new Set(connections.map(({ destination }) => destination.replace(/\/[^/]+\//, '/')))]
   const port = `${first.port}${first.protocol === 'TCP' ? '' : `/${first.protocol}`}`
-  const client = clients.length === 0 ? counted(items.length, 'client') : joinWithLimit(clients, 3)
-  return `${client} → ${joinWithLimit(servers, 8)}${servers.length === 1 ? ':' : ', on port '}${port}`
+  const others = [...new Set(connections.map(({ source }) => source))]
+  const client = joinWithLimit(clients.length === 0 ? others : clients, 3)
+  return `${client} → ${joinWithLimit(servers, maxServers)}${servers.length === 1 ? ':' : ', on port '}${port}`
 }
 
 const notedFacts: ReadonlySet<string> = new Set([
   'unusual',
   'scan',
+  'began-with-scan',
   'inherited',
   'blocked',
   'against-guarantee',
@@ -79,14 +84,24 @@ const notedFacts: ReadonlySet<string> = new Set([
   'other-cluster',
 ])
 
-function notesOfRow({ items: [item, second], signs }: QuestionRow): readonly string[] {
+function notesOfRow({ items, signs }: QuestionRow): readonly string[] {
+  const [item, second] = items
   const [situation, ...facts] = item.facts
   const isOnlyDeclared = second === undefined && item.recorded === undefined
   const lines = [
     ...(situation.kind === 'entrance-declared' ? [] : wordSituation(situation).facts.slice(0, 1)),
     ...facts.filter(({ kind }) => notedFacts.has(kind) || (isOnlyDeclared && kind === 'declared')).flatMap(wordFact),
   ]
-  return [...lines.map(({ text }) => text), ...wordSigns(signs)]
+  const addresses = addressesOfRow({ items })
+    .flatMap(wordFact)
+    .map(({ text }) => text)
+  return [...lines.map(({ text }) => text), ...firstLines(addresses, maxServers), ...wordSigns(signs)]
+}
+
+/** Returns what the record shows of the addresses of each name in a row. */
+export function addressesOfRow({ items }: Pick<QuestionRow, 'items'>): readonly AddressesFact[] {
+  const facts = items.flatMap(({ facts: [, ...shared] }) => shared.filter((fact) => fact.kind === 'server-addresses'))
+  return [...new Map(facts.map((fact) => [fact.server, fact])).values()]
 }
 
 /** Returns the proposed choices of a row as short sentences, each once. */
@@ -109,6 +124,7 @@ const signWords: Partial<Record<Sign, string>> = {
   'unusual-port': 'the port is not a web port',
   'only-caller': 'it is the only such client of that server and port',
   'common-server': 'several other workloads call this server too',
+  'at-each-start': eachStart,
   'began-with-pod': 'it began when a pod of the client started',
 }
 

@@ -19,7 +19,7 @@ import {
 import type { ClusterReview } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
 import { wordTraffic } from '#policies/words/fact-words'
-import { likeHeading } from '#policies/words/lay-out-questions'
+import { likeHeading, movingHeading } from '#policies/words/lay-out-questions'
 import type { FactLine } from '#policies/words/layout'
 import { wordQuestion } from '#policies/words/question-words'
 import { type ReviewSection, sectionHeadings } from '#wire/review-sections'
@@ -64,8 +64,10 @@ const topicHeadings: Partial<Record<Topic, string>> = {
   overdue: 'Overdue',
   like: likeHeading,
   'new-workloads': 'New workloads',
+  'each-start': 'Calls at each start',
   groups: 'Groups',
   'outside-servers': 'Outside servers',
+  'moving-servers': movingHeading,
   entrances: 'Entrances',
   'other-connections': 'Other connections',
   'open-rules': 'Open rules',

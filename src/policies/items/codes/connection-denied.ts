@@ -23,6 +23,7 @@ import {
   needTitle,
   portTitle,
   theNodes,
+  type Widening,
 } from '#policies/needs/need'
 import { countQuietDays, type Irregularity } from '#policies/needs/routine'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -36,10 +37,12 @@ import { irregularityOf, isUnexplained } from '../irregularity'
 import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
 import { risksOfDenial } from '../neighbor-servers'
+import { type Network, networkChoiceOf, networkFor } from '../network-offer'
 import { idOfOffer } from '../offer'
 import { guaranteeAgainstRule, guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
-import { allowingAddresses, recordedOffers } from '../recorded-offer'
+import { allowingAddresses, everyAddressOffers, recordedOffers } from '../recorded-offer'
 import { nextRunRisks, selectorFacts } from '../selector-risks'
+import { addressFacts } from '../server-addresses'
 import {
   privateClientRisks,
   selectedOwnersOf,
@@ -83,11 +86,13 @@ export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionD
     ...(crowd && { crowd }),
     isDecidedByNeed: true,
   }
+  const risks = risksOfEveryRule(traits)
   if (traits.canAllow && traits.isWide)
-    return { ...item, furtherOffers: recordedOffers(assessed, item, risksOfEveryRule(traits)) }
-  if (!traits.isPinned) return item
-  const risks = [...risksOfEveryRule(traits), ...unusualAdmitted(assessed, needs, theInternet)]
-  return { ...item, alternative: internetChoiceOf(item, risks) }
+    return { ...item, furtherOffers: [...recordedOffers(assessed, item, risks), ...everyAddressOffers(item, risks)] }
+  const risksOf = (wider: Widening): readonly Risk[] => [...risks, ...unusualAdmitted(assessed, needs, wider)]
+  if (traits.network)
+    return { ...item, alternative: networkChoiceOf(item, traits.network, risksOf(traits.network.widening)) }
+  return traits.isPinned ? { ...item, alternative: internetChoiceOf(item, risksOf(theInternet)) } : item
 }
 
 /**
@@ -135,6 +140,8 @@ type Traits = {
   readonly isWide: boolean
   /** Its rule can only list the addresses that a server on the internet has had so far. */
   readonly isPinned: boolean
+  /** Set if its rule can only list the addresses of a private server that can move. */
+  readonly network: Network | undefined
   readonly isUnexplained: boolean
   /** A person must read it, because of a caution or a side effect. */
   readonly isDoubtful: boolean
@@ -166,6 +173,7 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
     isWide,
     isPinned:
       canAllow && !isScan && !widening && needs.every((need) => isPinnedToPublicAddresses(assessed.context, need)),
+    network: canAllow && !isScan && !widening ? networkFor(assessed, needs) : undefined,
     isUnexplained: isScan || judged.some((need) => isUnexplained(assessed, need, factsOfUnit(need))),
     isDoubtful: cautions.length + sideEffects.length > 0,
     blocked: needs.flatMap((need) => blockedOf(assessed.today, need) ?? []),
@@ -224,6 +232,7 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   const { needs, isScan, evidence } = group
   const facts: Fact[] = []
   if (isScan) facts.push(scanFact(needs))
+  if (group.beganWithScan && traits.isUnexplained) facts.push({ kind: 'began-with-scan' })
   if (traits.blocked.length > 0) facts.push(blockedFact(traits.blocked), ...declaredFacts(needs))
   else {
     const quietDays =
@@ -236,6 +245,7 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
   const isUndeclared = assessed.context.hasObjects && needs.every(({ reasons }) => reasons.size === 0)
   if (traits.isUnexplained && !isScan && isUndeclared) facts.push({ kind: 'undeclared' })
   if (traits.isPinned && needs[0].target.kind === 'name') facts.push({ kind: 'no-name-rules' })
+  if (traits.isPinned || traits.isWide || traits.network) facts.push(...addressFacts(assessed.clusterNeeds, needs))
   if (evidence !== undefined) facts.push({ kind: 'grouped', reason: evidence })
   facts.push(
     ...traits.cautions.slice(0, maxFactsOfNeeds),
@@ -264,9 +274,11 @@ function factsOfIrregularity(irregularity: Irregularity, quietDays: number): rea
   return [{ kind: 'unusual', why: irregularity.code, ...(irregularity.code === 'new' && { quietDays }) }]
 }
 
-function risksOfEveryRule({ isUnexplained, blocked, sideEffects }: Traits): readonly Risk[] {
+function risksOfEveryRule({ isUnexplained, irregularities, blocked, sideEffects }: Traits): readonly Risk[] {
   const isExpected = blocked.length > 0 && blocked.every((one) => one.isExpected)
-  return isUnexplained && !isExpected ? [{ kind: 'may-be-intruder' }, ...sideEffects] : sideEffects
+  // A poisoned release calls at each start too.
+  const isDoubtful = isUnexplained || irregularities.some(({ code }) => code === 'each-start')
+  return isDoubtful && !isExpected ? [{ kind: 'may-be-intruder' }, ...sideEffects] : sideEffects
 }
 
 function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: Traits): readonly Choice[] {
@@ -285,6 +297,7 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
   const risks = [
     ...sideEffects,
     ...privateClientRisks(assessed, widening),
+    ...(widening === theInternet && needs.some(isGuessed) ? [{ kind: 'may-be-private' } as const] : []),
     ...unusualAdmitted(assessed, needs, widening),
   ]
   return widening.peer === theInternet.peer && widening.ports === undefined
@@ -292,7 +305,7 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
     : [{ ...choice('allow', { kind: 'allow-range', admits: widening.text }, risks), isSuggested }]
 }
 
-function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Traits): readonly Choice[] {
+function denyChoices(assessed: Assessed, { needs, isScan, beganWithScan }: Grouped, traits: Traits): readonly Choice[] {
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
   // A denial deletes no rule here, and one can admit some of its pods or addresses, or the way past the Service.
@@ -301,9 +314,9 @@ function denyChoices(assessed: Assessed, { needs, isScan }: Grouped, traits: Tra
     assessed.verdictOf(need).isPartlyAllowed
   if (!isScan && needs.some(keepsWorking)) return [choice('deny', { kind: 'mark-unwanted' })]
   const risks = risksOfDenial(assessed, needs)
-  // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except a scan.
-  const isSuggested =
-    !isBlocked && traits.isUnexplained && (isScan === true || (!needs.some(hasWorked) && risks.length === 0))
+  // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except with a scan.
+  const isUnwanted = isScan === true || ((beganWithScan === true || !needs.some(hasWorked)) && risks.length === 0)
+  const isSuggested = !isBlocked && traits.isUnexplained && isUnwanted
   return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
 }
 

@@ -3,6 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
+import type { AccessLine } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
@@ -19,7 +20,7 @@ import {
 } from '#policies/decisions/waits'
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
 import { isGone } from '#policies/needs/lifetime'
-import { type Need, needTitle, ownersOf } from '#policies/needs/need'
+import { type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { acceptance, blocking, choice, type Risk } from '../choices'
 import type { Fact } from '../facts'
@@ -28,6 +29,7 @@ import type { Item, ListedItem } from '../item'
 import { risksOfDenial } from '../neighbor-servers'
 import { willOutgrowRule } from '../outgrown-rules'
 import { allowingRules } from '../rule-parts'
+import { storedWideningOf } from '../stored-widening'
 import { teamsOf } from '../teams'
 import { type WideRule, wideRulesOf } from '../wide-rules'
 import { needsOfDenial } from './connection-admitted'
@@ -105,9 +107,7 @@ function waitingItem(
   const since = Math.min(...lines.map((line) => line.since))
   const due = since + waitDays * dayMicros
   const daysLeft = Math.ceil((due - presentTimeOf(view)) / dayMicros)
-  const ports = portRangeOf(linesOfWait(view.decisions, first.id))
-  const widening =
-    connections[0]?.group?.widening ?? (ports && { text: `the ports ${printPortRange(ports, '-')}`, ports })
+  const widening = wideningOfWait(connections[0], linesOfWait(view.decisions, first.id))
   const { parts, isEnough } =
     connections.length === 0 ? storedPartsToBlock(view, first.id) : partsToBlock(view, { connections, widening })
   const denial = isEnough
@@ -158,6 +158,13 @@ function waitingItem(
   if (!isPinned) return item
   const hasInternetRule = connections.every((one) => wideRulesMatching(view, one).some(({ isInternet }) => isInternet))
   return { ...item, alternative: { ...internetChoiceOf(item), ...(!hasInternetRule && { adds: 'lasting' }) } }
+}
+
+/** Returns what the rule of a wait admits beyond its connections. */
+function wideningOfWait(need: Need | undefined, stored: readonly AccessLine[]): Widening | undefined {
+  const ports = portRangeOf(stored)
+  const ofPorts = ports && { text: `the ports ${printPortRange(ports, '-')}`, ports }
+  return need?.group?.widening ?? ofPorts ?? (need && storedWideningOf(need, stored))
 }
 
 function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned: boolean): readonly Risk[] {

@@ -2,6 +2,7 @@
 
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { portsOfCall, trafficOfGroup } from '#policies/needs/group-calls'
 import { type GroupEnds, isRecorded, type Need, sides } from '#policies/needs/need'
@@ -12,6 +13,7 @@ import { distinctValues, type Fact } from '../facts'
 import { isUnexplained } from '../irregularity'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
 import { type JoinedItems, joinedDenial, joinedFacts, joinedFields, joinItems, listEnds } from '../join-items'
+import { joinedNetworkOffer } from '../network-offer'
 import { allowingAddresses, joinedAddressOffers } from '../recorded-offer'
 import { internetChoiceOf } from './connection-denied'
 
@@ -50,8 +52,9 @@ function keyOfItem(assessment: ClusterAssessment, item: ListedItem): string | un
   if (!areAlike || !connections.every(isOfGroup) || item.facts.some(({ kind }) => kind === 'scan')) return undefined
   const shown = isNewcomer(assessment, item) ? 'question' : section
   // A range, the internet and a doubt each concern one port.
-  const isOfOnePort = widening !== undefined || item.alternative !== undefined || shown === 'suspicious'
-  return [call.endsKey, shown, item.alternative === undefined, isOfOnePort && portsOfCall(first)].join(' ')
+  const offersInternet = item.alternative?.widening === theInternet
+  const isOfOnePort = widening !== undefined || offersInternet || shown === 'suspicious'
+  return [call.endsKey, shown, !offersInternet, isOfOnePort && portsOfCall(first)].join(' ')
 }
 
 /** True if an item is unexplained only because its member is new. */
@@ -101,13 +104,15 @@ function joinedItem(assessment: ClusterAssessment, members: JoinedItems): Listed
     ],
   }
   if (second === undefined) return item
-  const internet = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
+  const internet = members.flatMap(({ alternative, namespace }) =>
+    alternative?.widening === theInternet ? { ...alternative, namespace } : [],
+  )
   const internetRisks = risks.filter(({ kind }) => kind !== 'address-can-change')
-  return {
-    ...item,
-    ...(internet.length > 0 && { alternative: { ...internetChoiceOf(item, internetRisks), members: internet } }),
-    furtherOffers: joinedAddressOffers(item, members),
-  }
+  const alternative =
+    internet.length > 0
+      ? { ...internetChoiceOf(item, internetRisks), members: internet }
+      : joinedNetworkOffer(item, members)
+  return { ...item, ...(alternative && { alternative }), furtherOffers: joinedAddressOffers(item, members) }
 }
 
 function joinedEffect({ effect }: Choice, needs: readonly Need[]): Effect {

@@ -19,7 +19,7 @@ import {
 import { anyNamespace } from '#policies/record/required-labels'
 import { type Choice, choice, type Risk } from '../choices'
 import { distinctValues } from '../facts'
-import { chosenWidening, cutsNextMember, needsOfGroup, openedPairs, viewOfNeed } from '../group-access'
+import { chosenWidening, cutsNextMember, namedNeedsOf, needsOfGroup, openedPairs, viewOfNeed } from '../group-access'
 import { type Admitted, type Item, type ListedItem, withOnlyId } from '../item'
 import { admittedFor } from '../offer'
 
@@ -46,37 +46,53 @@ export function groupItems(
     const [first] = cut
     if (first === undefined) return []
     // Rules that an earlier review wrote for the members keep working, so the offer alone does not fail a closed cluster.
-    const isOpen = decisions.asked.has(id) || cut.some((need) => standingOf(need) !== 'allowed')
+    const wasAsked = [group, ...(group.parts ?? [])].some((one) => decisions.asked.has(idOfGroup(one)))
+    const isOpen = wasAsked || cut.some((need) => standingOf(need) !== 'allowed')
     const blocks = offer === null || (offer.isAlike && isOpen)
     const isProposed = offer === null || (offer.isAlike && group.namespace !== anyNamespace)
     const declining =
       offer === null ? choice('remove', { kind: 'remove-group' }) : choice('deny', { kind: 'keep-members-apart' })
-    return [
-      {
-        id,
-        namespace: judged.has(group.namespace) ? group.namespace : (viewOfNeed(assessment, first)?.namespace ?? ''),
-        kind: blocks ? 'denied' : 'fragile',
-        section: blocks ? 'question' : 'fragile',
-        title: `Group ${printGroup(group)}`,
-        situation: {
-          kind: 'group-offered',
-          pods: printGroup(group),
-          members: namesOfMembers(inventory, group),
-          offer,
-          example: `${first.source.title} → ${first.target.title}${portsOfCall(first)}`,
-        },
-        facts: [],
-        choices: [
-          { ...statingChoice(assessment, [group], false), isSuggested: isProposed },
-          { ...declining, risks: [{ kind: 'next-member-fails' }], isSuggested: !isProposed },
-        ],
-        connections: [],
-        parts: [],
-        groups: [group],
-        admits: admittedByGroup(assessment, group),
+    const item: ListedItem<GroupOffered> = {
+      id,
+      namespace: judged.has(group.namespace) ? group.namespace : (viewOfNeed(assessment, first)?.namespace ?? ''),
+      kind: blocks ? 'denied' : 'fragile',
+      section: blocks ? 'question' : 'fragile',
+      title: `Group ${printGroup(group)}`,
+      situation: {
+        kind: 'group-offered',
+        pods: printGroup(group),
+        members: namesOfMembers(inventory, group),
+        offer,
+        example: `${first.source.title} → ${first.target.title}${portsOfCall(first)}`,
       },
-    ]
+      facts: [],
+      choices: [
+        { ...statingChoice(assessment, [group], false), isSuggested: isProposed },
+        { ...declining, risks: [{ kind: 'next-member-fails' }], isSuggested: !isProposed },
+      ],
+      connections: [],
+      parts: [],
+      groups: [group],
+      admits: admittedByGroup(assessment, group),
+    }
+    return [withOfferOfParts(assessment, item, group)]
   })
+}
+
+/** Adds the choice of a group for each single namespace to the offer of one across namespaces, and suggests that. */
+function withOfferOfParts<Given extends Item>(assessment: ClusterAssessment, item: Given, whole: PodGroup): Given {
+  const { decisions } = assessment
+  const groups = (whole.parts ?? []).filter((part) => part.offer?.isAlike && !decisions.byId.has(idOfGroup(part)))
+  if (groups.length === 0) return item
+  const stating = statingChoice(assessment, groups, false, whole)
+  const offer: Item = {
+    ...item,
+    ...withOnlyId(itemId('denied', '', groups.map(idOfGroup).join())),
+    groups,
+    admits: groups.flatMap((group) => admittedByGroup(assessment, group, whole)),
+    choices: [{ ...stating, risks: [...stating.risks, { kind: 'other-namespaces-fail' }], isSuggested: true }],
+  }
+  return { ...item, choices: item.choices.map((own) => ({ ...own, isSuggested: false })), furtherOffers: [offer] }
 }
 
 const knownCuts = memoize((assessment: ClusterAssessment) =>
@@ -99,18 +115,23 @@ export function cutNeedsOf(assessment: ClusterAssessment, group: PodGroup): read
   return knownCuts(assessment)(group)
 }
 
-function admittedByGroup(assessment: ClusterAssessment, group: PodGroup): readonly Admitted[] {
-  return needsOfGroup(assessment, group).flatMap((need) => {
+function admittedByGroup(assessment: ClusterAssessment, group: PodGroup, whole = group): readonly Admitted[] {
+  return namedNeedsOf(assessment, group, whole).flatMap(({ need, groups }) => {
     const view = viewOfNeed(assessment, need)
     if (view === undefined || isClusterDns(need) || assessment.standingOf(need) === 'decided') return []
-    return admittedFor(view, need, chosenWidening(view, need), assessment.namedGroupsOf(need, group))
+    return admittedFor(view, need, chosenWidening(view, need), groups)
   })
 }
 
-function statingChoice(assessment: ClusterAssessment, groups: readonly PodGroup[], repairs: boolean): Choice {
+function statingChoice(
+  assessment: ClusterAssessment,
+  groups: readonly PodGroup[],
+  repairs: boolean,
+  whole?: PodGroup,
+): Choice {
   const risks = groups.flatMap((group): readonly Risk[] => {
-    const needs = needsOfGroup(assessment, group)
-    const opened = openedPairs(assessment, group)
+    const needs = needsOfGroup(assessment, whole ?? group)
+    const opened = openedPairs(assessment, group, whole)
     const joinsRuns =
       !isOfOneObject(group.offer?.sign) &&
       needs.some(({ groupCall }) => groupCall?.groups.source && groupCall.groups.target)

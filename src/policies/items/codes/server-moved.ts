@@ -6,6 +6,7 @@ import { classifyAddress } from '#flows/address'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { theInternet } from '#policies/needs/address-ranges'
 import { peerAddressesOf } from '#policies/needs/lasting-range'
 import { addressesOf, type Need, portTitle, type Widening } from '#policies/needs/need'
 import { printPattern } from '#policies/patterns/pattern'
@@ -158,7 +159,9 @@ function repairOf(members: JoinedItems, risksOfMove: readonly Risk[]): readonly 
 }
 
 function widerRepairOf(assessment: ClusterAssessment, item: ListedItem, members: JoinedItems): Item | undefined {
-  const internet = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
+  const internet = members.flatMap(({ alternative, namespace }) =>
+    alternative?.widening === theInternet ? { ...alternative, namespace } : [],
+  )
   if (internet.length === members.length) return { ...internetChoiceOf(item), members: internet }
   const [rule, ...others] = item.connections.map((need) => lastingRuleOf(assessment, need))
   return rule && others.every((other) => other?.key === rule.key) ? lastingOffer(item, members, rule) : undefined

@@ -13,18 +13,21 @@ import { signsOf, weightOf } from './weigh-signs'
 
 export type Table = Pick<Question, 'topic' | 'rows'> & Partial<Pick<Question, 'otherCalls'>>
 
-/** The clients after these share one question. */
-const maxClients = 16
+/** The less unusual clients share one question, so that a review has no more than this many. */
+const maxQuestions = 25
+const [minClients, maxClients] = [8, 16]
 const maxOtherCalls = 50
 
 /**
  * Returns a question for each client with unexplained connections, the most unusual first, and one for the rest.
  * `unexplained` has the items of each row. Some of `wanted` join a question, because their rule can admit one of its rows.
+ * `otherQuestions` is the number of the review's questions on other topics.
  */
 export function clientTables(
   { assessment, items }: Outcome,
   unexplained: readonly QuestionRow['items'][],
   wanted: readonly QuestionItem[],
+  otherQuestions: number,
 ): readonly Table[] {
   const needsById = new Map(items.map(({ id, connections }) => [id, connections]))
   const needsOf = (some: readonly QuestionItem[]): readonly Need[] => some.flatMap(({ id }) => needsById.get(id) ?? [])
@@ -35,7 +38,8 @@ export function clientTables(
     .map(([, own]) => own)
     .sort((a, b) => weightOf(b) - weightOf(a))
   const free = new Set(wanted)
-  const separate = byClient.length > maxClients + 1 ? byClient.slice(0, maxClients) : byClient
+  const room = Math.min(maxClients, Math.max(minClients, maxQuestions - otherQuestions - 1))
+  const separate = byClient.length > room + 1 ? byClient.slice(0, room) : byClient
   const rest = byClient.slice(separate.length).flat()
   const tables = separate.map((own): Table => {
     const all = [...own, ...takeNeighbors(own, free)]
@@ -88,8 +92,9 @@ function otherCallsOf(assessment: ClusterAssessment, listed: readonly Need[]): Q
   if (first?.source.owner === undefined) return []
   const likeness = ({ target, port }: Need): number =>
     Number(port === first.port) + Number(target.kind === first.target.kind)
+  const own = new Set(listed)
   return callsOf(assessment, first.source.owner)
-    .filter((need) => !listed.includes(need))
+    .filter((need) => !own.has(need))
     .sort((a, b) => likeness(b) - likeness(a))
     .slice(0, maxOtherCalls)
     .flatMap((need) => {

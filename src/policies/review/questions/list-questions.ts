@@ -2,6 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
+import { isNetworkChoice } from '#policies/items/network-offer'
 import { isBlocking, reviewSections } from '#wire/review-sections'
 import type { Outcome } from '../close-namespaces'
 import type { NamespaceReport } from '../report-namespace'
@@ -28,10 +29,12 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
     .filter((item) => owner === undefined || (item.owners.includes(owner) && item.section !== 'usual'))
     .sort(compareItems)
   const units = joinEvents(items)
+  const byTopic = groupBy(units, topicOf)
   const ofClients = clientTables(
     outcome,
-    units.filter((unit) => topicOf(unit) === 'unexplained'),
+    byTopic.get('unexplained') ?? [],
     units.filter((unit) => unit.length === 1 && ownTopicOf(unit) === 'outside-servers').flat(),
+    countOtherQuestions(byTopic),
   )
   const taken = new Set(ofClients.flatMap(itemsOf))
   const others = groupBy(
@@ -47,10 +50,16 @@ export function listQuestions(outcome: Outcome, reports: readonly NamespaceRepor
         : {
             otherCalls: [],
             ...table,
-            section: table.topic === 'like' ? 'question' : first.section,
+            section: table.topic === 'like' || table.topic === 'moving-servers' ? 'question' : first.section,
             period: periods.get(first) ?? null,
           }
     })
+}
+
+function countOtherQuestions(byTopic: ReadonlyMap<Topic, readonly RowItems[]>): number {
+  return [...byTopic]
+    .filter(([topic]) => topic !== 'unexplained' && topic !== 'optional')
+    .reduce((count, [topic, units]) => count + (askedOneByOne.includes(topic) ? units.length : 1), 0)
 }
 
 /** Orders items by section and title. A blocked connection that is probably wanted is an outage, and comes first. */
@@ -85,7 +94,8 @@ function keyOfEvent(item: QuestionItem): string | undefined {
     return undefined
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
   const blockedSince = facts.find((fact) => fact.kind === 'blocked')?.since
-  if (blockedSince === undefined && (why === undefined || why === 'short-record')) return undefined
+  if (blockedSince === undefined && (why === undefined || why === 'short-record' || why === 'each-start'))
+    return undefined
   const day = (blockedSince ?? (why === 'stopped' ? recorded.lastSeen : recorded.firstSeen)).slice(0, 10)
   return [section, why, day, first.destination, first.port, choices.find(({ isSuggested }) => isSuggested)?.verb].join(
     ' ',
@@ -103,6 +113,7 @@ function ownTopicOf([item, second]: RowItems): Topic {
   if (section === 'baseline') return 'shared-peers'
   if (code === 'group-offered') return 'groups'
   if (!isBlocking(item)) return 'optional'
+  if (section === 'usual' && proposesNetwork(item)) return 'moving-servers'
   if (section === 'blocked' || section === 'guarantee' || section === 'trial' || section === 'usual') return section
   if (code === 'connection-waiting') return 'overdue'
   if (code === 'workload-replaced') return 'single'
@@ -110,8 +121,10 @@ function ownTopicOf([item, second]: RowItems): Topic {
   // An item that only a person can decide is not hidden in a table.
   if (rowOf([item]).proposed === null) return 'single'
   if (kind !== 'denied') return kind === 'unseen' ? 'unseen' : code === 'rule-open' ? 'open-rules' : 'single'
-  if (facts.some((fact) => fact.kind === 'unusual' && fact.why === 'new-client') && code !== 'family-possible')
-    return 'new-workloads'
+  const why = facts.find((fact) => fact.kind === 'unusual')?.why
+  if (why === 'new-client' && code !== 'family-possible') return 'new-workloads'
+  if (why === 'each-start') return 'each-start'
+  if (why === 'api-server-moved' || proposesNetwork(item)) return 'moving-servers'
   if (second !== undefined || connections.length === 0) return 'other-connections'
   if (connections.every(({ sourceKind }) => sourceKind !== 'workload' && sourceKind !== 'pod')) return 'entrances'
   const isOutside = connections.some(
@@ -120,12 +133,24 @@ function ownTopicOf([item, second]: RowItems): Topic {
   return isOutside ? 'outside-servers' : 'other-connections'
 }
 
+function proposesNetwork(item: QuestionItem): boolean {
+  const { proposed, choices } = rowOf([item])
+  return proposed === 'allow' && choices.allow?.some(isNetworkChoice) === true
+}
+
 const askedOneByOne: readonly Topic[] = ['blocked', 'guarantee', 'trial', 'single', 'optional']
+
+/** The topics in which the items with equal keys are one row. */
+const rowKeys: Partial<Record<Topic, (item: QuestionItem) => string>> = {
+  'outside-servers': keyOfOutsideRule,
+  'moving-servers': keyOfServer,
+}
 
 function tablesOf(topic: Topic, units: readonly RowItems[]): readonly Table[] {
   if (askedOneByOne.includes(topic)) return units.map((unit) => ({ topic, rows: [rowOf(unit)] }))
   if (topic === 'like') return [{ topic, rows: units.map((unit) => rowOf(unit)).sort(compareProposals) }]
-  const joined = topic === 'outside-servers' ? [...groupBy(units.flat(), keyOfOutsideRule).values()] : units
+  const keyOfRow = rowKeys[topic]
+  const joined = keyOfRow === undefined ? units : [...groupBy(units.flat(), keyOfRow).values()]
   return [{ topic, rows: joined.map((unit) => rowOf(unit)) }]
 }
 
@@ -143,4 +168,8 @@ function compareProposals(a: QuestionRow, b: QuestionRow): number {
 function keyOfOutsideRule(item: QuestionItem): string {
   const clients = new Set(item.connections.map(({ source, port, protocol }) => `${source} ${port}/${protocol}`))
   return [rowOf([item]).proposed, ...clients].join()
+}
+
+function keyOfServer({ connections }: QuestionItem): string {
+  return [...new Set(connections.map(({ destination, port, protocol }) => `${destination} ${port}/${protocol}`))].join()
 }

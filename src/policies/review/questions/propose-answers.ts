@@ -1,7 +1,8 @@
-/** Says what each answer means for a row, and proposes one. No proposal cuts a connection that works, except a scan. */
+/** Says what each answer means for a row, and proposes one. No proposal cuts a connection that works, except with a scan. */
 
 import type { Risk } from '#policies/items/choices'
-import { askingChoiceOf, canBeProposed, type ReviewChoice } from '../describe-item'
+import { isNetworkChoice } from '#policies/items/network-offer'
+import { askingChoiceOf, canBeProposed, outlastingChoiceOf, type ReviewChoice } from '../describe-item'
 import {
   type AnswerKind,
   answerKinds,
@@ -39,13 +40,14 @@ const choosers: Readonly<Record<AnswerKind, (item: QuestionItem) => ReviewChoice
 
 const hasRisk = ({ risks }: ReviewChoice, kind: Risk['kind']): boolean => risks.some((risk) => risk.kind === kind)
 
-/** Returns the narrowest choice that keeps the item working: the internet for a public name, and otherwise its own rule. */
+/** Returns the narrowest choice that keeps the item working: the internet for a public name, the network of a private one, or else its own rule. */
 export function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
   const allowing = item.choices.filter(({ verb }) => verb === 'allow')
   const safe = allowing.filter(
     (choice) => !hasRisk(choice, 'admits-denied') && !hasRisk(choice, 'admits-any-namespace'),
   )
-  const narrowest = safe.find(({ isSuggested }) => isSuggested) ?? safe[0] ?? allowing[0]
+  const narrowest = safe.find(({ isSuggested }) => isSuggested) ?? outlastingChoiceOf(item) ?? safe[0] ?? allowing[0]
+  if (narrowest !== undefined && isNetworkChoice(narrowest)) return narrowest
   if (item.section !== 'question' || followedAnswerOf(item)?.answer === 'allowed') return narrowest
   const isPublicName =
     item.connections.every(({ destinationKind }) => destinationKind === 'name') &&

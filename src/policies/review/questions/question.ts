@@ -16,9 +16,11 @@ export const topics = [
   'less-unusual',
   'like',
   'new-workloads',
+  'each-start',
   'trial',
   'groups',
   'outside-servers',
+  'moving-servers',
   'entrances',
   'other-connections',
   'shared-peers',
@@ -70,6 +72,7 @@ export type Sign =
   | 'much-data'
   | 'keeps-calling'
   | 'began-with-pod'
+  | 'at-each-start'
   | 'never-worked'
 
 /** One answer to a whole question. `mixed` takes proposals that differ between the rows. */

@@ -6,6 +6,7 @@ import { microsPerSecond } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { countUse } from '#policies/needs/count-use'
 import { type ClusterNeeds, hasWorked, type Need, namespacesOf } from '#policies/needs/need'
+import { isAtEachStart } from '#policies/needs/pod-starts'
 import type { QuestionItem, QuestionRow, Sign } from './question'
 
 const weights: Readonly<Record<Sign, number>> = {
@@ -17,6 +18,7 @@ const weights: Readonly<Record<Sign, number>> = {
   'unusual-port': 1,
   'only-caller': 1,
   'began-with-pod': -1,
+  'at-each-start': -1,
   'common-server': -2,
   'never-worked': -3,
 }
@@ -44,6 +46,7 @@ export function signsOf(
   const outside = worked.filter(({ target }) => target.owner === undefined)
   const others = worked.map((need) => countOtherCallers(assessment.clusterNeeds, need))
   const isNew = facts.some((fact) => fact.kind === 'unusual' && fact.why === 'new')
+  const isAtStarts = worked.every((need) => isAtEachStart(assessment.clusterNeeds, need))
   const holds: Partial<Record<Sign, boolean>> = {
     'other-namespace': worked.some((need) => namespacesOf(need).length > 1),
     'bare-address': worked.some(({ source, target }) => source.kind === 'public' || target.kind === 'public'),
@@ -52,7 +55,8 @@ export function signsOf(
     'common-server': others.every((count) => count > 1),
     'much-data': (recorded?.bytes ?? 0) >= muchBytes,
     'keeps-calling': isNew && (recorded?.days.length ?? 0) > 2,
-    'began-with-pod': worked.every((need) => beganWithPod(assessment, need)),
+    'at-each-start': isAtStarts,
+    'began-with-pod': !isAtStarts && worked.every((need) => beganWithPod(assessment, need)),
   }
   return (Object.keys(holds) as Sign[]).filter((sign) => holds[sign])
 }
