@@ -37,6 +37,8 @@ test('six answers lead from Overview to the intruder failing, and the archive ha
   const { page } = await open(demo.url, { permissions: ['clipboard-read', 'clipboard-write'] })
   await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toMatch(/1\s+of 12 enforced/)
   await link(page, 'Start the review').click()
+  await textOf(item(page).locator('h2')).toMatch(/^marketing\/blog/)
+  await textOf(item(page).locator('.choice.suggested')).toMatch(/^Block/)
   expect(await answerAll(page, (title) => (title.startsWith('marketing/blog') ? 'b' : undefined))).toBe(6)
   await textOf(summary(page)).toMatch(/^READY/)
   const replay = textOf(page.getByRole('region', { name: 'Replay' }).getByRole('row', { name: /^marketing\/blog/ }))

@@ -145,6 +145,16 @@ test('rows are sorted, searched and answered together, and one answer takes the 
   await textOf(page.locator('.row-table b')).toBe(found[0])
 })
 
+test('a laptop shows eight rows of a large table, with the details of the one that was clicked', async () => {
+  const { page } = await open((await serve(newDirectory())).review, { viewport: { width: 1366, height: 850 } })
+  await button(list(page), /outside servers/).click()
+  await rows(page).nth(1).locator('b').click()
+  await textOf(item(page).locator('[aria-current=true] + .row-details')).toMatch(/had .*address.*Proposed: Allow/s)
+  expect(await item(page).locator('.row-details').count()).toBe(1)
+  const [eighth, answers] = [await rows(page).nth(7).boundingBox(), await item(page).locator('footer').boundingBox()]
+  expect(eighth.y + eighth.height).toBeLessThanOrEqual(answers.y)
+})
+
 test('a team finds its waiting connection, copies its sheet, and writes its answer', async () => {
   const directory = newDirectory()
   const { team } = company.namespaces[own]

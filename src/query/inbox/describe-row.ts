@@ -1,12 +1,13 @@
 /** One row of a question as the browser shows it, with the answers that it can get apart from the other rows. */
 
 import type { AnswerVerb, Choice } from '#policies/items/choices'
-import type { RecordedTraffic } from '#policies/items/facts'
+import type { AddressesFact, RecordedTraffic } from '#policies/items/facts'
+import { isNetworkChoice } from '#policies/items/network-offer'
 import { rowOf } from '#policies/review/questions/propose-answers'
 import type { Question, QuestionRow } from '#policies/review/questions/question'
 import { questionOfItem } from '#policies/review/questions/split-question'
 import { type CardAnswer, decisionsOf, wordQuestion } from '#policies/words/question-words'
-import { type RowWords, wordRow } from '#policies/words/row-words'
+import { addressesOfRow, type RowWords, wordRow } from '#policies/words/row-words'
 import type { SeenQuestion } from './prove-session'
 
 export type InboxRow = Omit<RowWords, 'days'> & {
@@ -16,6 +17,8 @@ export type InboxRow = Omit<RowWords, 'days'> & {
   /** Null without recorded traffic. */
   readonly traffic: Pick<RecordedTraffic, 'days' | 'firstSeen' | 'bytes'> | null
   readonly isDeclared: boolean
+  /** The number of recorded addresses of each of its names, the highest first. Null if the rule does not depend on them. */
+  readonly addresses: { readonly counts: readonly number[]; readonly haveChanged: boolean } | null
   readonly answers: readonly InboxAnswer[]
   /** A row for each item, if it has several. */
   readonly parts: readonly InboxRow[]
@@ -42,8 +45,17 @@ export function describeRow(question: Question, row: QuestionRow, digests: Diges
     owners,
     traffic: sumTraffic(items.flatMap(({ recorded }) => recorded ?? [])),
     isDeclared: items.every(({ facts }) => facts.some(({ kind }) => kind === 'declared')),
+    addresses: countAddresses(addressesOfRow(row)),
     answers: answers.map((answer) => describeAnswer(answer, digests)),
     parts: items.length === 1 ? [] : items.map((item) => describeRow(question, rowOf([item], row.signs), digests)),
+  }
+}
+
+function countAddresses(facts: readonly AddressesFact[]): InboxRow['addresses'] {
+  if (facts.length === 0) return null
+  return {
+    counts: facts.map(({ count }) => count).sort((a, b) => b - a),
+    haveChanged: facts.some(({ changedOn }) => changedOn !== null),
   }
 }
 
@@ -89,6 +101,7 @@ const effectLabels: Partial<Record<Choice['effect']['kind'], string>> = {
 
 function labelOf({ letter, verb, picks }: CardAnswer): string {
   if (letter === 't') return 'Take the proposals'
+  if (picks.length > 0 && picks.every(({ choice }) => isNetworkChoice(choice))) return 'Allow the network'
   const labels = picks.map(({ item, choice: { effect, risks } }) =>
     item.code === 'connection-waiting' && effect.kind === 'accept' ? labelOfKeptRule(risks) : effectLabels[effect.kind],
   )

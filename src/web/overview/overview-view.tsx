@@ -10,6 +10,7 @@ import { IconButton } from '../parts/controls'
 import { BlockList } from '../review/block-list'
 import { Amount, ExposureFigures } from '../review/exposure-figures'
 import { GuaranteeList } from '../review/guarantee-list'
+import { withUnexplainedFirst } from '../review/place-in-review'
 import { PendingNotice, RefreshButton, RefusalNotices, ReviewFrame } from '../review/review-frame'
 import { sectionTone } from '../review/section-tone'
 import { chosenOf, isAnswered } from '../review/session'
@@ -26,8 +27,10 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
   const { namespaces, exposure, hasFiles, isExposureOpen, guarantees, isolations, cards } = screen
   const [session] = useSession()
   const chosen = chosenOf(session)
-  const open = cards.filter((card) => !card.isOptional && !isAnswered(chosen, card))
   const { isSample, review } = useServer().data ?? {}
+  const open = (isSample ? withUnexplainedFirst(cards) : cards).filter(
+    (card) => !card.isOptional && !isAnswered(chosen, card),
+  )
   // Before any rule is written, the files alone would promise that almost nothing can connect.
   const lacksUsual = hasFiles && isExposureOpen && cards.some(({ id }) => id === 'usual')
   const preview = usePreview(lacksUsual && isCurrent)

@@ -42,34 +42,38 @@ export function CardAnswers({ answers, chosen, choose }: Choosing & Pick<InboxRo
   )
 }
 
-type RowButtonProps = Choosing & { readonly row: InboxRow; readonly isBrief?: boolean }
+export function RowButtons({ answers, chosen, choose }: Choosing & Pick<InboxRow, 'answers'>): ReactNode {
+  return (
+    <div className="row-answers">
+      {inFixedOrder(answers).map((answer) => (
+        <button
+          key={keyOf(answer)}
+          type="button"
+          className={answer.isProposed ? 'suggested' : undefined}
+          data-verb={answer.letter}
+          title={[answer.text, ...answer.risks].join(' ')}
+          aria-pressed={isChosen(chosen, answer)}
+          disabled={choose === undefined}
+          onClick={() => choose?.(answer)}
+        >
+          {answer.label}
+        </button>
+      ))}
+    </div>
+  )
+}
 
-/** Shows the buttons of a row, above the effect of the chosen answer or else that of the proposal. */
-export function RowAnswers({ row, chosen, choose, isBrief }: RowButtonProps): ReactNode {
+type RowEffectProps = Pick<Choosing, 'chosen'> & { readonly row: InboxRow; readonly isBrief: boolean }
+
+/** Shows the effect of a row's chosen answer, or else that of its proposal. */
+export function RowEffect({ row, chosen, isBrief }: RowEffectProps): ReactNode {
   const taken = row.answers.find((answer) => isChosen(chosen, answer))
   const proposal = isBrief || row.proposal === null ? undefined : `Proposed: ${row.proposal}`
   return (
-    <>
-      <div className="row-answers">
-        {inFixedOrder(row.answers).map((answer) => (
-          <button
-            key={keyOf(answer)}
-            type="button"
-            data-verb={answer.letter}
-            title={[answer.text, ...answer.risks].join(' ')}
-            aria-pressed={answer === taken}
-            disabled={choose === undefined}
-            onClick={() => choose?.(answer)}
-          >
-            {answer.label}
-          </button>
-        ))}
-      </div>
-      <small>
-        {taken?.text ?? proposal}
-        <Risks risks={(taken ?? row).risks} />
-      </small>
-    </>
+    <small>
+      {taken?.text ?? proposal}
+      <Risks risks={(taken ?? row).risks} />
+    </small>
   )
 }
 

@@ -34,6 +34,11 @@ export function placeInReview(
   return { listed, due: due.sort((a, b) => rankOf(a) - rankOf(b)) }
 }
 
+/** The demo asks its user to find the intruder, so that comes before the outage that its other pages show. */
+export function withUnexplainedFirst(cards: readonly InboxCard[]): readonly InboxCard[] {
+  return cards.toSorted((a, b) => Number(b.section === 'suspicious') - Number(a.section === 'suspicious'))
+}
+
 function matchesCard({ title, namespaces, owners, rows }: InboxCard, text: string): boolean {
   return (
     title.toLowerCase().includes(text) ||

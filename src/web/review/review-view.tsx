@@ -2,10 +2,11 @@
 import { List, Plus, Settings2, Undo2 } from 'lucide-react'
 import { type ReactNode, useEffect, useLayoutEffect, useState } from 'react'
 import { pluralize } from '#base/text'
+import { useServer } from '../api/use-server'
 import { Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
 import { PatternDialog, type PatternDraft } from './pattern-dialog'
-import { type CardListOptions, hasId, isRefused, placeInReview } from './place-in-review'
+import { type CardListOptions, hasId, isRefused, placeInReview, withUnexplainedFirst } from './place-in-review'
 import { QuestionCard } from './question-card'
 import { QuestionList } from './question-list'
 import { FilesNotice, RefusalNotices, ReviewFrame, Working } from './review-frame'
@@ -39,7 +40,8 @@ function Inbox({ screen, isCurrent }: { readonly screen: Screen; readonly isCurr
   const [showsList, setShowsList] = useState(false)
   const listing = { search: params.get('find') ?? '', isByOwner: params.get('by') === 'owner' }
   const wanted = params.get('item')
-  const { listed, due } = placeInReview(screen.cards, session, listing)
+  const cards = useServer().data?.isSample ? withUnexplainedFirst(screen.cards) : screen.cards
+  const { listed, due } = placeInReview(cards, session, listing)
   const pending = pendingOf(session)
   const steps = stepsOf(session)
   const refused = due.filter((card) => isRefused(session, card))

@@ -1,13 +1,12 @@
 /** The rows of a question. They can be sorted, searched and selected, and each can get its own answer. */
 import { ArrowDown, ArrowUp } from 'lucide-react'
 import { type ReactNode, useRef, useState } from 'react'
-import { compareText, joinWithLimit } from '#base/text'
+import { compareText } from '#base/text'
 import type { InboxAnswer, InboxRow } from '#query/inbox/describe-row'
 import type { InboxCard } from '#query/inbox/list-cards'
 import { Folded } from '../parts/folded'
-import { RowAnswers } from './answer-buttons'
-import { DayStrip, printDate } from './day-strip'
 import type { UncheckedDecisions } from './session'
+import { type Column, TableRow, type TableRowForm } from './table-row'
 import { useKeys } from './use-keys'
 
 type RowTableProps = {
@@ -22,22 +21,23 @@ const orders = {
   Name: (a, b) => compareText(a.title, b.title),
   'First seen': (a, b) => compareText(a.traffic?.firstSeen ?? '', b.traffic?.firstSeen ?? ''),
   Days: (a, b) => (a.traffic?.days.length ?? 0) - (b.traffic?.days.length ?? 0),
+  Addresses: (a, b) => (a.addresses?.counts[0] ?? 0) - (b.addresses?.counts[0] ?? 0),
   Declared: (a, b) => Number(a.isDeclared) - Number(b.isDeclared),
-} satisfies Record<string, (a: InboxRow, b: InboxRow) => number>
+} satisfies Record<Column, (a: InboxRow, b: InboxRow) => number>
 
-type Column = keyof typeof orders
 type Sorting = { readonly column: Column; readonly sign: number }
 
 /** A narrow screen has no room for these. */
-const wideColumns: ReadonlySet<Column> = new Set(['First seen', 'Declared'])
+const wideColumns: ReadonlySet<Column> = new Set(['First seen', 'Addresses', 'Declared'])
 
 const maxRows = 50
-const minRowsToSearch = 5
+const minRowsOfLargeTable = 5
 
 export function RowTable({ card, chosen, selected, select, choose }: RowTableProps): ReactNode {
   const [search, setSearch] = useState('')
   const [sorting, setSorting] = useState<Sorting>()
   const [split, setSplit] = useState<readonly InboxRow[]>([])
+  const [opened, open] = useState<InboxRow>()
   const frame = useRef<HTMLDivElement>(null)
   useKeys({ e: () => frame.current?.querySelector('input')?.focus() })
   const decisionOf = (id: string): string | undefined => chosen.get(id)?.step
@@ -47,7 +47,16 @@ export function RowTable({ card, chosen, selected, select, choose }: RowTablePro
   const rows = all.filter((row) => matchesRow(row, search))
   if (sorting) rows.sort((a, b) => sorting.sign * orders[sorting.column](a, b))
   const hasTraffic = all.some(({ traffic }) => traffic !== null)
-  const columns: readonly Column[] = hasTraffic ? ['Name', 'Days', 'First seen', 'Declared'] : ['Name']
+  const hasAddresses = all.some(({ addresses }) => addresses !== null)
+  const columns: readonly Column[] = hasTraffic
+    ? ['Name', 'Days', hasAddresses ? 'Addresses' : 'First seen', 'Declared']
+    : ['Name']
+  const isLarge = all.length >= minRowsOfLargeTable
+  const current = rows.find((row) => row === opened) ?? rows[0]
+  const formOf = (row: InboxRow): TableRowForm => {
+    if (!isLarge) return 'whole'
+    return row === current ? 'line-with-details' : 'line'
+  }
   const toggle = (row: InboxRow, isRange: boolean): void => {
     const ends = [row, isRange ? (selected.at(-1) ?? row) : row].map((one) => rows.indexOf(one))
     const range = rows.slice(Math.min(...ends), Math.max(...ends) + 1)
@@ -55,8 +64,8 @@ export function RowTable({ card, chosen, selected, select, choose }: RowTablePro
   }
   return (
     <div ref={frame} className="stack tight">
-      {(all.length >= minRowsToSearch || search !== '') && (
-        <div className="row wrap">
+      {(isLarge || search !== '') && (
+        <div className="row wrap row-search">
           <input
             type="search"
             aria-label="Search the rows"
@@ -77,7 +86,7 @@ export function RowTable({ card, chosen, selected, select, choose }: RowTablePro
       <Folded items={rows} limit={maxRows}>
         {(shown, more) => (
           <>
-            <table className="row-table" aria-label="Rows">
+            <table className={`row-table ${isLarge ? 'large' : ''}`} aria-label="Rows">
               <thead>
                 <tr>
                   <td className="select">
@@ -96,8 +105,13 @@ export function RowTable({ card, chosen, selected, select, choose }: RowTablePro
               </thead>
               <tbody>
                 {shown.map((row) => (
-                  <tr key={row.items.join()}>
-                    <td className="select">
+                  <TableRow
+                    key={row.items.join()}
+                    card={card}
+                    row={row}
+                    columns={columns}
+                    form={formOf(row)}
+                    selector={
                       <label className="check muted">
                         <input
                           type="checkbox"
@@ -109,32 +123,15 @@ export function RowTable({ card, chosen, selected, select, choose }: RowTablePro
                         />
                         {numbers.get(row)}
                       </label>
-                    </td>
-                    <td>
-                      <RowFacts card={card} row={row} />
-                      {row.parts.length > 0 && (
-                        <button
-                          type="button"
-                          className="link"
-                          onClick={() => {
-                            setSplit([...split, row])
-                            select([])
-                          }}
-                        >
-                          Split into {row.parts.length} rows
-                        </button>
-                      )}
-                    </td>
-                    {hasTraffic && <TrafficCells card={card} row={row} />}
-                    <td className="answer">
-                      <RowAnswers
-                        row={row}
-                        chosen={chosen}
-                        choose={choose && ((answer) => choose(row, answer))}
-                        isBrief={card.section === 'usual'}
-                      />
-                    </td>
-                  </tr>
+                    }
+                    chosen={chosen}
+                    choose={choose && ((answer) => choose(row, answer))}
+                    open={() => open(row)}
+                    split={() => {
+                      setSplit([...split, row])
+                      select([])
+                    }}
+                  />
                 ))}
               </tbody>
             </table>
@@ -170,31 +167,5 @@ function SortHeader({ column, sorting, sort }: HeaderProps): ReactNode {
         {column} {sign !== undefined && (sign > 0 ? <ArrowUp /> : <ArrowDown />)}
       </button>
     </th>
-  )
-}
-
-type RowProps = { readonly card: InboxCard; readonly row: InboxRow }
-
-function RowFacts({ card, row: { title, owners, seen, notes } }: RowProps): ReactNode {
-  const lines = [...(seen !== null && card.section !== 'usual' ? [seen] : []), ...new Set(notes)]
-  return (
-    <div>
-      <b>{title}</b> {card.owners.length > 1 && <span className="tag">{joinWithLimit(owners, 2)}</span>}
-      {lines.map((line) => (
-        <small key={line}>{line}</small>
-      ))}
-    </div>
-  )
-}
-
-function TrafficCells({ card: { calendar, client }, row: { traffic, isDeclared } }: RowProps): ReactNode {
-  return (
-    <>
-      <td className="strip">
-        {traffic ? <DayStrip calendar={calendar} days={traffic.days} releases={client?.releases} /> : 'Not recorded'}
-      </td>
-      <td className="short not-narrow">{traffic && printDate(traffic.firstSeen)}</td>
-      <td className="short not-narrow">{isDeclared ? 'Yes' : 'No'}</td>
-    </>
   )
 }

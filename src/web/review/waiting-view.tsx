@@ -7,7 +7,7 @@ import type { WaitingTeam } from '#query/inbox/list-teams'
 import { CopyButton } from '../parts/copy-button'
 import { Notice } from '../parts/states'
 import { useUrl } from '../shell/use-url'
-import { RowAnswers } from './answer-buttons'
+import { RowButtons, RowEffect } from './answer-buttons'
 import { DayStrip, printDate } from './day-strip'
 import { FilesNotice, PendingNotice, RefusalNotices, ReviewFrame } from './review-frame'
 import { chosenOf, pendingOf, stepsOf, withRowToggled } from './session'
@@ -105,11 +105,12 @@ function Team({ team, canDecide }: { readonly team: WaitingTeam; readonly canDec
                 {printDate(row.dueOn)}
               </td>
               <td className="answer">
-                <RowAnswers
-                  row={row}
+                <RowButtons
+                  answers={row.answers}
                   chosen={chosen}
                   choose={canDecide ? (answer) => store.update((one) => withRowToggled(one, row, answer)) : undefined}
                 />
+                <RowEffect row={row} chosen={chosen} isBrief={false} />
               </td>
             </tr>
           ))}
