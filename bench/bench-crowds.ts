@@ -1,7 +1,15 @@
 /** Measures how the review grows with the names that one crawler calls, and with the short-lived pods in the record. */
 
 import type { Usage } from './bench-check'
-import { alternate, cpuRow, emptyRepository, measureReview, readReview, withBaseline } from './compare-reviews'
+import {
+  alternate,
+  cpuRow,
+  emptyRepository,
+  measureReview,
+  printReview,
+  readReview,
+  withBaseline,
+} from './compare-reviews'
 import { writeCrowdedRecord } from './crowded-record'
 import type { Row } from './print-rows'
 
@@ -21,6 +29,28 @@ export function benchCrawler(count: number, rounds: number, directory: string): 
       return measureReview([emptyRepository(directory), ...inputs, ...decisions], checkout, [0])
     },
   })
+}
+
+/** The record has three weeks, so the names of its first week are too old for one item, and each is a row. */
+export async function benchManyNames(count: number, rounds: number, directory: string): Promise<readonly Row[]> {
+  const wordsFor = (names: number): readonly string[] => [
+    emptyRepository(directory),
+    ...writeCrowdedRecord('names', names, directory, 21),
+  ]
+  const { whole, tenth } = await alternate(rounds, {
+    whole: () => measureReview([...wordsFor(count), '-o', 'json']),
+    tenth: () => measureReview([...wordsFor(count / 10), '-o', 'json']),
+  })
+  const [bytes, tenthBytes] = [count, count / 10].map((names) => printReview([...wordsFor(names), '-o', 'json']).length)
+  const [question = ''] = /^1 of \d+: .*?(?=^2 of \d+: )/ms.exec(printReview(wordsFor(count))) ?? []
+  if (question === '') throw new Error('the review prints no question about the names')
+  const title = `policy review -o json of a client with ${count} names, each on one day`
+  const megabytes = (size: number): string => `${(size / 1e6).toFixed(1)} MB`
+  return [
+    cpuRow(`${title}, against ${count / 10}`, 'CPU ratio 12', whole, tenth),
+    ['its JSON', megabytes(bytes), megabytes(tenthBytes), (bytes / tenthBytes).toFixed(2), '12', ''],
+    ['lines of its question in a terminal', String(question.trimEnd().split('\n').length), '', '', 'at most 50', ''],
+  ]
 }
 
 export async function benchShortLivedPods(count: number, rounds: number, directory: string): Promise<readonly Row[]> {

@@ -16,10 +16,14 @@ export function measureReview(words: readonly string[], checkout = '.', statuses
 
 /** Returns the JSON of a review. Only that of one namespace has `items`. */
 export function readReview(words: readonly string[], checkout = '.'): Pick<Review, 'items' | 'questions'> {
-  const args = [join(checkout, 'bin/portolan.js'), 'policy', 'review', ...words, '-o', 'json']
+  return JSON.parse(printReview([...words, '-o', 'json'], checkout))
+}
+
+export function printReview(words: readonly string[], checkout = '.'): string {
+  const args = [join(checkout, 'bin/portolan.js'), 'policy', 'review', ...words]
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', maxBuffer: 2 ** 28 })
   if (stdout === '') throw new Error(stderr)
-  return JSON.parse(stdout)
+  return stdout
 }
 
 /** Returns a new repository without policies, so that no round sees the decisions of an earlier one. */

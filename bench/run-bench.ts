@@ -12,7 +12,7 @@ import { benchBroker } from './bench-broker'
 import { benchBlocks, benchChange } from './bench-change'
 import { benchAbsentNames, benchCheck } from './bench-check'
 import { benchCompany } from './bench-company'
-import { benchCrawler, benchShortLivedPods } from './bench-crowds'
+import { benchCrawler, benchManyNames, benchShortLivedPods } from './bench-crowds'
 import { benchDailyJob } from './bench-daily'
 import { benchDatapath } from './bench-datapath'
 import { benchDecisions } from './bench-decisions'
@@ -267,6 +267,7 @@ const benches = {
   ledger: () => benchLedger(isQuick ? 2 : 10, directory, say),
   change: () => benchChange(isQuick ? 10 : 100, Math.min(rounds, 3), directory),
   decisions: () => benchDecisions(Math.min(rounds, 3), directory),
+  names: () => benchManyNames(5000, Math.min(rounds, 3), directory),
   crawler: () => benchCrawler(isQuick ? 5000 : 50_000, Math.min(rounds, 3), directory),
   'short-lived': () => benchShortLivedPods(isQuick ? 5000 : 100_000, Math.min(rounds, 3), directory),
   blocks: () => benchBlocks(Math.min(rounds, 3), directory),

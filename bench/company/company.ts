@@ -1,4 +1,7 @@
-/** Draws an untidy company with three weeks of traffic and five intrusions. Each call says whether it is wanted. */
+/**
+ * Draws an untidy company with three weeks of traffic and five intrusions. Each call says whether it is wanted.
+ * In the month after that record, the control plane and the public names move, and a database fails over.
+ */
 import { type Random, randomOf } from '../../test/random/random'
 import {
   apiServer,
@@ -14,12 +17,13 @@ import {
 } from '../../test/simulation/world'
 
 export const intrusions = ['sweep', 'poisoned-build', 'beacon', 'stolen-password', 'similar-bucket'] as const
-/** Nobody minds whether a `harmless` call works. */
-export type Truth = 'wanted' | 'harmless' | (typeof intrusions)[number]
+/** Nobody minds whether a `harmless` call works. Any other word than these two names an intrusion. */
+export type Truth = 'wanted' | 'harmless' | (string & {})
 export type CompanyCall = Call & { readonly truth: Truth }
 export type Company = Omit<World, 'calls'> & { readonly calls: readonly CompanyCall[] }
 
 export const lastDay = 20
+export const monthAfter = daysBetween(lastDay + 1, lastDay + 30)
 const daily = daysBetween(0, lastDay)
 const weekdays = daily.filter((day) => day % 7 < 5)
 const productsByTeam = {
@@ -29,6 +33,23 @@ const productsByTeam = {
   customers: ['identity', 'support', 'mail'],
   growth: ['marketing', 'crm', 'pricing'],
   office: ['hr', 'analytics'],
+}
+
+/** A managed control plane gets new addresses with each upgrade. */
+const controlPlane: Host = {
+  ...apiServer,
+  moves: [
+    { day: 10, addresses: ['172.18.4.70'] },
+    { day: 35, addresses: ['172.18.3.99'] },
+  ],
+}
+
+const managedDatabase: Host = {
+  id: 'ledger.db.cloud.example',
+  kind: 'outside',
+  name: 'ledger.db.cloud.example',
+  addresses: ['10.60.20.15'],
+  moves: [{ day: 30, addresses: ['10.60.37.4'] }],
 }
 
 type Draft = {
@@ -42,13 +63,17 @@ type Product = Record<'web' | 'api' | 'worker' | 'postgres', Workload>
 
 /** A seed gives the same workloads and calls on every platform. */
 export function companyOf(seed: number, platform: Platform): Company {
-  const draft: Draft = { random: randomOf(seed), workloads: [clusterDns], hosts: [nodes, apiServer], calls: [] }
+  const knownHosts = [nodes, controlPlane, managedDatabase]
+  const draft: Draft = { random: randomOf(seed), workloads: [clusterDns], hosts: knownHosts, calls: [] }
   const shared = addPlatform(draft)
   const products = Object.values(productsByTeam)
     .flat()
     .map((namespace) => addProduct(draft, namespace, shared))
   addHistory(draft, products)
   addIntrusions(draft, products, shared)
+  addLongConnections(draft, products, shared)
+  for (const { api } of shuffled(draft.random, products).slice(0, 6))
+    addCall(draft, api, managedDatabase, { ports: [5432] })
   const { workloads, hosts, calls } = draft
   for (const workload of workloads.filter((one) => one !== clusterDns)) {
     const own = calls.filter(({ client }) => client === idOf(workload))
@@ -59,7 +84,13 @@ export function companyOf(seed: number, platform: Platform): Company {
   const teamOf = (namespace: string): string =>
     Object.entries(productsByTeam).find(([, owned]) => owned.includes(namespace))?.[0] ?? 'platform'
   const namespaces = Object.fromEntries(workloads.map(({ namespace }) => [namespace, { team: teamOf(namespace) }]))
-  return { platform, namespaces, workloads, hosts, calls }
+  return { platform, namespaces, workloads, hosts: hosts.map(withLaterAddresses), calls }
+}
+
+/** Moves a public name to another provider in the month after the record. */
+function withLaterAddresses(host: Host, at: number): Host {
+  if (host.name === undefined || host.moves !== undefined) return host
+  return { ...host, moves: [{ day: lastDay + 5 + (at % 20), addresses: [`151.101.${at}.7`, `199.232.${at}.7`] }] }
 }
 
 function addWorkload({ random, workloads }: Draft, id: string, traits: Partial<Workload> = {}): Workload {
@@ -105,7 +136,7 @@ function addCall(
 ): void {
   const server = typeof target === 'string' ? hostOf(draft, target) : target
   const nameOf = (end: Workload | Host): string => ('id' in end ? end.id : idOf(end))
-  const port = ('port' in server && server.port) || (server === apiServer ? 6443 : 443)
+  const port = ('port' in server && server.port) || (server === controlPlane ? 6443 : 443)
   const hits = draft.random.between(20, 900)
   draft.calls.push({
     client: nameOf(client),
@@ -131,7 +162,7 @@ function mostlyDeclared({ random }: Draft, name: string): Partial<Call> {
 function addPlatform(draft: Draft): Shared {
   const controller = (id: string, traits?: Partial<Workload>): Workload => {
     const workload = addWorkload(draft, id, traits)
-    addCall(draft, workload, apiServer)
+    addCall(draft, workload, controlPlane, { isToApiService: true })
     return workload
   }
   const proxy = controller('ingress-nginx/controller', { port: 443, entrance: 'load-balancer' })
@@ -154,10 +185,10 @@ function addPlatform(draft: Draft): Shared {
   const certificates = controller('cert-manager/cert-manager')
   const webhook = { port: 9443, servicePort: 443, entrance: 'webhook' } as const
   for (const name of ['acme.ca.example', 'dns.cloud.example']) addCall(draft, certificates, name, renewal)
-  addCall(draft, apiServer, controller('cert-manager/webhook', webhook), renewal)
-  addCall(draft, apiServer, controller('kyverno/admission', webhook))
+  addCall(draft, controlPlane, controller('cert-manager/webhook', webhook), renewal)
+  addCall(draft, controlPlane, controller('kyverno/admission', webhook))
   const operator = controller('databases/operator', webhook)
-  addCall(draft, apiServer, operator, { days: [] })
+  addCall(draft, controlPlane, operator, { days: [] })
 
   const repositories = addWorkload(draft, 'argocd/repo-server', { port: 8081 })
   addCall(draft, controller('argocd/controller'), repositories, { setting: 'REPO_SERVER_URL' })
@@ -245,6 +276,18 @@ function addHistory(draft: Draft, products: readonly Product[]): void {
     lastDay: day,
   })
   addCall(draft, debug, debugged.api, { days: [day], hits: 3, truth: 'harmless' })
+}
+
+/** Adds the connections that a pod opens once and keeps, so that the record has one for each release. */
+function addLongConnections(draft: Draft, products: readonly Product[], { kafka }: Shared): void {
+  for (const { web, api, postgres } of products) {
+    const [client, server] = draft.random.pick([
+      [api, kafka],
+      [web, postgres],
+    ])
+    if (draft.calls.some((call) => call.client === idOf(client) && call.server === idOf(server))) continue
+    addCall(draft, client, server, { days: client.releases, hits: 1, isLongLived: true })
+  }
 }
 
 function addIntrusions(draft: Draft, products: readonly Product[], { runner }: Shared): void {

@@ -2,9 +2,11 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } fr
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { intrusions as allIntrusions, companyOf } from '../../bench/company/company'
+import { intrusions as allIntrusions, companyOf, lastDay } from '../../bench/company/company'
 import { recordOf, writeCompany } from '../../bench/company/company-files'
+import { judgeCompany } from '../../bench/company/judge-company'
 import { isBlocking, isNamedBy, parseReview } from '../simulation/review-output'
+import { endOf as worldEndOf } from '../simulation/world'
 import { allows, parsePolicies } from '../support/plain-network-policy'
 import { runWords } from '../support/run-words'
 
@@ -35,13 +37,18 @@ function policiesIn(directory: string) {
 const endOf = (end) => (end.labels ? end : end.address)
 const passes = (policies, { source, target, port, protocol }) => allows(policies, source, target, port, protocol)
 
+const presentApiServer = worldEndOf(company, 'api-server', lastDay).address
+
 function recordedConnections() {
   const connections = new Map()
   for (const attempt of recordOf(company)) {
     const { client, server, port, call } = attempt
     const title = `${client.id} → ${server.id}:${port}`
     const connection = { ...attempt, title, source: endOf(client), target: endOf(server), truth: call.truth }
-    if (client.workload?.kind !== 'Pod') connections.set(title + (server.labels ? '' : server.address), connection)
+    // The API server does not return to a former address.
+    const isFormer = [client, server].some(({ id, address }) => id === 'api-server' && address !== presentApiServer)
+    if (client.workload?.kind !== 'Pod' && !isFormer)
+      connections.set(title + (server.labels ? '' : server.address), connection)
   }
   return [...connections.values()]
 }
@@ -75,8 +82,8 @@ beforeAll(async () => {
   output = out + err
 }, 600_000)
 
-test('at most 30 questions have every intrusion, and one command makes the cluster READY', () => {
-  expect(questions.length).toBeLessThanOrEqual(30)
+test('at most 25 questions have every intrusion, and one command makes the cluster READY', () => {
+  expect(questions.length).toBeLessThanOrEqual(25)
   const unusual = items.filter(({ isUsual, isBaseline }) => !isUsual && !isBaseline)
   expect(intrusions.filter((name) => !unusual.some((item) => hasIntrusion(item, name)))).toEqual([])
   expect(output).toMatch(/^READY/)
@@ -97,6 +104,15 @@ test('the files keep every wanted connection, and deny every intrusion', () => {
   expect(wanted.length).toBeGreaterThan(500)
   const wrong = [...wanted.filter((one) => !passes(policies, one)), ...intruding.filter((one) => passes(policies, one))]
   expect(wrong.map(({ title }) => title)).toEqual([])
+})
+
+test('the proposals last for the month after the record, and leave no intrusion', { timeout: 300_000 }, async () => {
+  const figures = await judgeCompany(drawn, join(scratch, 'month'))
+  const figureOf = (start: string) => figures.find(([title]) => title.startsWith(start))?.[1]
+  expect(figureOf('taking every proposal')).toBe('ready after round 1')
+  expect(figureOf('recorded wanted calls that are cut in the next month')).toBe('none')
+  expect(figureOf('intrusions that are neither blocked nor waiting')).toBe('none')
+  expect(Number(figureOf('connections that wait'))).toBeLessThanOrEqual(30)
 })
 
 const isRegular = ({ server, call }) => server.kind === 'pod' && call.days.length === 21

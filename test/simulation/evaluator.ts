@@ -4,7 +4,7 @@
  */
 import { denyingRulesOf, isDenyKind } from '../policy/deny-evaluator'
 import { isInside, selects } from '../support/plain-network-policy'
-import { type Connection, type End, type Labels, type Platform, serviceAddressOf } from './world'
+import { apiService, type Connection, type End, type Labels, type Platform, serviceAddressOf } from './world'
 
 export type Policy = {
   readonly apiVersion: string
@@ -47,6 +47,8 @@ export function evaluatorOf(platform: Platform, all: readonly Policy[]): Allows 
   )
   return (connection) => {
     const { client, server, isThroughService } = connection
+    if (isThroughService && platform.startsWith('eks') && server.kind === 'api-server')
+      return leaves(client, { ...server, address: apiService.address }, { ...connection, port: apiService.port })
     const seen = isThroughService && platform.startsWith('eks') ? beforeDnat(server) : server
     return leaves(client, seen, connection) && enters(server, client, connection) && !isDenied(connection)
   }

@@ -1,7 +1,16 @@
 /** Records the traffic of a made-up cluster, and prints it as the broker's flows. */
 
 import { packetsOf } from './mesh'
-import { type Call, type Connection, connectionOf, type End, serviceAddressOf, timeOf, type World } from './world'
+import {
+  apiService,
+  type Call,
+  type Connection,
+  connectionOf,
+  type End,
+  serviceAddressOf,
+  timeOf,
+  type World,
+} from './world'
 
 export type Attempt = Connection & {
   readonly call: Call
@@ -33,13 +42,19 @@ export function printFlows(attempts: readonly Attempt[]): string {
     .join('')
 }
 
+/** The minutes of the day at which an attempt is first and last seen. Pods start at midnight. */
+export function minutesOf({ client, call: { hits = 40, isLongLived } }: Attempt): readonly [number, number] {
+  if (isLongLived) return [1, 2]
+  return hits < 5 || client.workload?.kind === 'CronJob' ? [120, 121] : [1, 1438]
+}
+
 function flowsOf(attempt: Attempt): object[] {
   const { client, server, port, protocol, call, day, failure } = attempt
   const { hits = 40, bytes = hits * 4000 } = call
-  const isBrief = hits < 5 || client.workload?.kind === 'CronJob'
+  const [first, last] = minutesOf(attempt)
   const traffic = {
-    firstSeen: timeOf(day, isBrief ? 120 : 1),
-    lastSeen: timeOf(day, isBrief ? 121 : 1438),
+    firstSeen: timeOf(day, first),
+    lastSeen: timeOf(day, last),
     hits,
     bytes: failure ? 0 : bytes,
     protocol,
@@ -60,7 +75,11 @@ function flowsOf(attempt: Attempt): object[] {
   return flows
 }
 
-function renderService({ server, port, isThroughService }: Connection): object {
+function renderService({ server, port, isThroughService, call }: Attempt): object {
+  if (call.isToApiService) {
+    const peer = { kind: 'service', namespace: 'default', name: 'kubernetes', ...apiService }
+    return { peer, node: 'node-1', backend: { address: server.address, port } }
+  }
   if (!isThroughService) return {}
   const { namespace, name, servicePort = port } = server.workload
   const peer = { kind: 'service', namespace, name, address: serviceAddressOf(server.workload), port: servicePort }

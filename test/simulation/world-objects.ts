@@ -2,6 +2,7 @@
 
 import { enrollmentOf } from './mesh'
 import {
+  addressesOn,
   apiServer,
   type Call,
   existsOn,
@@ -27,7 +28,7 @@ export function objectsOf(world: World, day: number, hasDenyRules = false): obje
     ...Object.keys(world.namespaces).map((name) => namespaceOf(world, name)),
     ...nodesOf(world.platform),
     ...((hasDenyRules && upgradedPlugins[world.platform]) || pluginObjects[world.platform]).flat(),
-    ...apiServerObjects,
+    ...apiServerObjectsAt(addressesOn(world.hosts.find(({ id }) => id === apiServer.id) ?? apiServer, day)),
     ...present.flatMap((workload) => [...manifestsOf(world, workload, day), ...podsOf(world, workload, day)]),
   ]
 }
@@ -199,7 +200,7 @@ const upgradedPlugins: Partial<typeof pluginObjects> = {
   eks: [kubeProxy, awsNode('1.3.1')],
 }
 
-const apiServerObjects = [
+const apiServerObjectsAt = (addresses: readonly string[]): object[] => [
   {
     apiVersion: 'v1',
     kind: 'Service',
@@ -211,7 +212,7 @@ const apiServerObjects = [
     kind: 'EndpointSlice',
     metadata: { namespace: 'default', name: 'kubernetes', labels: { 'kubernetes.io/service-name': 'kubernetes' } },
     addressType: 'IPv4',
-    endpoints: [{ addresses: apiServer.addresses }],
+    endpoints: addresses.map((address) => ({ addresses: [address] })),
     ports: [{ name: 'https', port: 6443 }],
   },
 ]

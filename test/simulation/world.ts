@@ -38,6 +38,8 @@ export type Host = {
   readonly name?: string
   readonly addresses: readonly string[]
   readonly daysPerAddress?: number
+  /** From each of these days on, in ascending order, it has other addresses. */
+  readonly moves?: readonly { readonly day: number; readonly addresses: readonly string[] }[]
 }
 
 /** `client` and `server` are the `NAMESPACE/NAME` of a workload, or the id of a host. */
@@ -51,6 +53,10 @@ export type Call = {
   /** The environment variable of the client that names the server. */
   readonly setting?: string
   readonly isRefused?: boolean
+  /** The client connects when its pod starts, and the record shows nothing more of that connection. */
+  readonly isLongLived?: boolean
+  /** The client calls the API server through the Service `kubernetes`. */
+  readonly isToApiService?: boolean
   readonly hits?: number
   readonly bytes?: number
 }
@@ -92,6 +98,7 @@ export type Connection = {
 
 export const nodes: Host = { id: 'nodes', kind: 'node', addresses: ['192.168.10.12'] }
 export const apiServer: Host = { id: 'api-server', kind: 'api-server', addresses: ['172.18.0.1'] }
+export const apiService = { address: '10.96.0.1', port: 443 }
 export const clusterDns: Workload = {
   namespace: 'kube-system',
   name: 'kube-dns',
@@ -156,8 +163,13 @@ export function endOf(world: World, id: string, day: number, replica = 0): End |
   if (workload) return existsOn(workload, day) ? podOf(world, workload, day, replica) : undefined
   const host = world.hosts.find((one) => one.id === id)
   if (host === undefined) return undefined
-  const { kind, name, addresses, daysPerAddress = 1 } = host
+  const { kind, name, daysPerAddress = 1 } = host
+  const addresses = addressesOn(host, day)
   return { kind, id, name, address: addresses[Math.floor(day / daysPerAddress) % addresses.length] }
+}
+
+export function addressesOn({ addresses, moves = [] }: Host, day: number): readonly string[] {
+  return moves.findLast((move) => move.day <= day)?.addresses ?? addresses
 }
 
 /** The connection that a call would make on that day, or undefined if an end does not exist. */
@@ -167,7 +179,9 @@ export function connectionOf(world: World, call: Call, day: number): Connection 
   const server = endOf(world, call.server, day, isAmongReplicas ? 1 : 0)
   if (client === undefined || server === undefined) return undefined
   const port = call.ports[day % call.ports.length]
-  const isThroughService = client.kind === 'pod' && port === server.workload?.port && !isAmongReplicas && !call.protocol
+  const isThroughService =
+    call.isToApiService === true ||
+    (client.kind === 'pod' && port === server.workload?.port && !isAmongReplicas && !call.protocol)
   return { client, server, port, protocol: port === 53 ? 'UDP' : (call.protocol ?? 'TCP'), isThroughService }
 }
 
