@@ -89,10 +89,10 @@ export async function makeDecisions(
 export function decisionsOf({ items }: Review, args: readonly string[]): Decision[] {
   const text = args.join(' ')
   return items.flatMap((item) => {
-    if (item.isUsual && text.includes('--allow usual')) return { item, choice: item.choices[0] }
     const made = item.choices.filter((choice) => text.includes(choice.args.join(' ')))
     const asked = item.choices.filter(({ verb, args: [, id] }) => verb === 'allow' && text.includes(`--ask ${id}`))
-    if (made.length + asked.length === 0 && text.includes('--allow usual')) return usualMembersOf(item)
+    if (made.length + asked.length === 0 && text.includes('--allow usual'))
+      return item.isUsual ? { item, choice: item.choices[0] } : usualMembersOf(item)
     return (made.length > 0 ? made : asked).map((choice) => ({ item, choice }))
   })
 }
