@@ -147,7 +147,7 @@ const commonOptions: Readonly<Record<string, string>> = {
   'policy trial': 'namespace for except from context output',
   'policy list': 'from context namespace output',
   'policy review':
-    'namespace all-namespaces start interactive allow deny enforce remove reason base broker flows from output',
+    'namespace all-namespaces start interactive web allow deny ask enforce remove reason base broker flows from output',
   'policy audit': 'from context namespace policies broker flows since output',
   'generate networkpolicy': 'declared from context namespace all-namespaces broker flows since allow-dns output-dir',
   'generate ciliumnetworkpolicy':

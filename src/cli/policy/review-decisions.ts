@@ -19,7 +19,11 @@ export function addDecisionOptions(command: Command): () => readonly GivenDecisi
     command.on(`option:${verb}`, (text: string) => words.push({ verb, text }))
   }
   add('allow', 'id|usual|all|pattern', 'Add the rules of an item or a PATTERN, or accept an item; may repeat')
-  add('deny', 'id|pattern', 'Block the connections of an item, or guarantee that a PATTERN never connects; may repeat')
+  add(
+    'deny',
+    'id|pattern',
+    'With an id, block that item. With a PATTERN, state a guarantee, which is tested and blocks nothing; may repeat',
+  )
   add('enforce', 'pattern', 'State a guarantee, and write cluster-wide deny policies for it; may repeat')
   add('ask', 'id', 'Keep an item working for 30 days, and list it for its owner; may repeat')
   add('group', 'pods', 'State that these pods are one application, whose rules cover its next member; may repeat')
