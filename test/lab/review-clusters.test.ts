@@ -253,6 +253,14 @@ describeLab('a repository with two clusters', () => {
   })
 
   describe('the root', () => {
+    test('takes no decision without the objects of one cluster', async () => {
+      const { review } = twoClusters()
+      expect(await review('./repo', '--deny', 'mail/* -> tickets/*')).toMatchObject({
+        code: 2,
+        err: expect.stringContaining('decide in the directory of each'),
+      })
+    })
+
     test('has a first look with a command for each cluster, and the worst status', async () => {
       const { review, run, write } = twoClusters()
       write('repo/clusters/staging/portolan-decisions.txt', 'deny front/* -> tickets/db:5432\n')

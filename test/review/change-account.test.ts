@@ -44,6 +44,13 @@ describe('a change to what a deployer takes', () => {
     expect(causesOf(result)).toContain('deployer-fields')
   })
 
+  test('is not understood if an Application moves to another cluster', async () => {
+    const { edit, review } = gitOpsChange('argo')
+    edit(root, replace('kubernetes.default.svc', 'other.example.com'))
+    const { code, account } = await review()
+    expect([code, account]).toMatchObject([3, expect.arrayContaining([expect.objectContaining({ details: ['destination.server'] })])])
+  })
+
   test('follows only the sources of an Application that has several', async () => {
     const { edit, review } = gitOpsChange('argo')
     edit('extra/c.yaml', () => 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: x}\n')
@@ -127,6 +134,13 @@ test('check passes a change that blocks a declared connection on purpose, as the
   expect([(await review()).code, (await run('check ./head --base ./base')).code]).toEqual([0, 0])
   rmSync(path('head/policies/shop/portolan-decisions.txt'))
   expect((await run('check ./head --base ./base')).code).toBe(1)
+})
+
+test('a setting that gets a port which its Service lacks does not pass', async () => {
+  const { edit, reviewUnrecorded } = gitOpsChange('flux')
+  edit(app, replace('db:5432', 'db:5433'))
+  const { code, items } = await reviewUnrecorded()
+  expect([code, items.map((item) => item.code)]).toEqual([3, expect.arrayContaining(['service-port-lost'])])
 })
 
 test('an empty PORTOLAN_BROKER counts as unset', async () => {

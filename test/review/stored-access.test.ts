@@ -114,6 +114,19 @@ test('a connection that one branch allows and another denies is named after thei
   expect(await evaluate('shop/deploy/mail', 'shop/deploy/api:8080')).toBe(0)
 })
 
+test('the denial of a waiting name keeps its addresses after its flows have left the record', async () => {
+  const calling: ClusterSketch = {
+    ...sketch,
+    calls: [...sketch.calls, ['shop/web', '198.41.0.4 files.example.net', 443, [9]]],
+  }
+  const { review, record, read } = await closedShop(calling)
+  const { id } = (await review()).items.find(({ title }) => title.includes('files.example.net'))
+  await review('--ask', id)
+  record(sketch)
+  await review('--deny', id)
+  expect(read('policies/portolan-decisions.txt')).toMatch(/^deny .* files.example.net:443 \(at 198.41.0.4\)/m)
+})
+
 test('the decisions of two branches about different clients merge', async () => {
   const { review, path, copyPolicies, read } = await closedShop()
   copyPolicies('base')

@@ -139,10 +139,11 @@ export async function runReview(
     listsUsual,
     write,
   }
-  if (files === undefined || !reading.isOwnCluster || decisions.length > 0)
-    return reviewDirectory(io, context, decisions, printing)
-  const { reviewEachCluster } = await import('./review-each-cluster')
-  return reviewEachCluster(io, context, files.store, { ...printing, commandOf })
+  if (files === undefined || !reading.isOwnCluster) return reviewDirectory(io, context, decisions, printing)
+  const { rejectSeveralClusters, reviewEachCluster } = await import('./review-each-cluster')
+  if (decisions.length === 0) return reviewEachCluster(io, context, files.store, { ...printing, commandOf })
+  rejectSeveralClusters(files.store, flags.namespace)
+  return reviewDirectory(io, context, decisions, printing)
 }
 
 function chartOptions({ charts, download, values = [] }: ReviewFlags): string {

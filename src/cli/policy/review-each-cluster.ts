@@ -1,5 +1,7 @@
 /** The first look at a directory with several clusters: reviews each without a record, and prints the worst beside their list. */
 
+import { badArgument } from '#base/failure'
+import { joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import { type ListedCluster, worstStatus } from '#policies/review/listed-cluster'
 import type { ClusterReview } from '#policies/review/review-cluster'
@@ -40,6 +42,19 @@ export async function reviewEachCluster(
     command: setting.commandOf(cluster.directory) + (hasWorkloads(cluster) ? '' : ' --context NAME'),
   }))
   return reviewDirectory(io, context, [], { ...setting, clusters })
+}
+
+/** Without the objects of one cluster, nothing shows which of them a decision is for. */
+export function rejectSeveralClusters({ repository }: PolicyStore, namespace: string | undefined): void {
+  const all = rivalClustersIn(repository, namespace)
+  if (all.length < 2 || !areWholeClusters(repository, all)) return
+  const names = joinWithLimit(
+    all.map(({ directory }) => directory),
+    5,
+  )
+  throw badArgument(
+    `no file was changed, because the directory has the clusters ${names}; decide in the directory of each`,
+  )
 }
 
 /** A directory without workloads, such as one with only remote charts, needs the objects of its cluster. */

@@ -48,7 +48,7 @@ import { changedMeshItems, type MeshChanged, meshEditsOf } from './codes/mesh-ch
 import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-removed'
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
 import { closedPortItems, type ServicePortClosed } from './codes/service-port-closed'
-import { lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
+import { absentPortItems, lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
 import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
 import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
@@ -213,6 +213,7 @@ function judge(
     [
       ...lostNamespaceItems(change, namespace),
       ...lostServiceItems(change, namespace),
+      ...absentPortItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),
       ...replacedClientItems(change, namespace),

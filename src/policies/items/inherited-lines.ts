@@ -80,7 +80,7 @@ export function closedEndsOf(assessment: ClusterAssessment, line: AccessLine): r
 }
 
 /** False if a person has deleted the rule at one end. */
-function isOpenAtBothEnds(assessment: ClusterAssessment, line: AccessLine): boolean {
+export function isOpenAtBothEnds(assessment: ClusterAssessment, line: AccessLine): boolean {
   return closedEndsOf(assessment, line).every(
     ({ view, direction }) =>
       rulesServingIn(assessment.workspace, view.namespace, accessIn({ ...line, direction })).length > 0,

@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { isDecided } from '#policies/decisions/decided-needs'
-import type { DecidedConnection, Decision } from '#policies/decisions/decisions'
+import { type DecidedConnection, type Decision, type Decisions, titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
 import { openItems } from '#policies/items/codes/rule-open'
@@ -34,7 +34,7 @@ export function decisionLines(before: Listing, after: ClusterAssessment, chosen:
   ): PlacedDecision[] =>
     items.flatMap((item) => decisionsOf(item).map((decision) => ({ ...decision, reason: item.reason })))
   const decisions = [
-    ...decide(chosen.deny, denialsOfItem),
+    ...decide(chosen.deny, denialsOfItem).map((denial) => withAddressesOfWait(before.assessment.decisions, denial)),
     ...decide(chosen.allow, (item) => acceptancesOf(after, item)),
     ...wideRulesOf(before, after, chosen),
     ...decide(chosen.remove, (item) =>
@@ -48,6 +48,13 @@ export function decisionLines(before: Listing, after: ClusterAssessment, chosen:
       .filter((namespace, at) => at === 0 || isHeld(after, namespace))
       .map((namespace) => ({ namespace, line: printDecision(decision) })),
   )
+}
+
+/** Keeps the addresses of a waiting name whose flows have left the record. Without them, no review could test its denial. */
+function withAddressesOfWait({ waits }: Decisions, denial: PlacedDecision): PlacedDecision {
+  if (typeof denial.subject === 'string' || denial.subject.addresses.length > 0) return denial
+  const { subject = denial.subject } = waits.find((wait) => titleOfDecision(wait) === titleOfDecision(denial)) ?? {}
+  return { ...denial, subject }
 }
 
 /** The single connections that a plan denies. */

@@ -42,7 +42,8 @@ export function layOutChangedClusters(
   sections: readonly ClusterSection[],
 ): readonly Block[] {
   const touched = clusters.filter(({ change }) => change !== 'none')
-  const list = field('Clusters', [...touched.map(wordChangedCluster), ...wordRest(clusters)])
+  const lines = [...touched.map(wordChangedCluster), ...wordRest(clusters)]
+  const list = field('Clusters', lines).map((block) => ({ ...block, isEssential: true }))
   const [only, second] = sections
   if (only?.status === status && second === undefined)
     return [...only.blocks.slice(0, 1), ...list, ...only.blocks.slice(1)]

@@ -20,7 +20,7 @@ const steps: readonly Limits[] = [
   { items: 1, entries: 1 },
 ]
 
-/** `measure` counts the lines that some blocks take, after wrapping. The verdicts and the commands always stay. */
+/** `measure` counts the lines that some blocks take, after wrapping. The verdicts, the clusters and the commands always stay. */
 export function fitScreen(blocks: readonly Block[], measure: (blocks: readonly Block[]) => number): readonly Block[] {
   if (measure(blocks) <= screenLines) return blocks
   let shortest = blocks
@@ -37,7 +37,7 @@ function* shorterLayouts(blocks: readonly Block[]): Generator<readonly Block[]> 
     for (const kind of ['table', 'field'])
       for (let at = kept.length - 1; at > 0; at--) {
         const [previous, block] = [kept[at - 1], kept[at]]
-        if (block?.kind !== kind) continue
+        if (block?.kind !== kind || (block.kind === 'field' && block.isEssential)) continue
         const heading = kind === 'table' && previous?.kind === 'heading' ? previous : undefined
         omitted.unshift(...nameOf(heading ?? block))
         kept = kept.filter((one) => one !== block && one !== heading)
@@ -62,7 +62,7 @@ function shorten(blocks: readonly Block[], { items, entries }: Limits): readonly
   return joinLists(listed).flatMap((block): readonly Block[] => {
     switch (block.kind) {
       case 'field':
-        return [{ ...block, lines: firstLines(block.lines, entries).map(clip) }]
+        return [block.isEssential ? block : { ...block, lines: firstLines(block.lines, entries).map(clip) }]
       case 'rows':
         return [{ ...block, rows: firstRows(block.rows, entries, (text) => ({ text })) }]
       case 'table':

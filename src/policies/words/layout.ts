@@ -10,6 +10,8 @@ export type Block =
       readonly label: string
       readonly lines: readonly string[]
       readonly code?: readonly string[]
+      /** It stays whole even if the screen is full. */
+      readonly isEssential?: boolean
     }
   /** The commands run one after the other, and `intro` says what they do. */
   | { readonly kind: 'commands'; readonly label: string; readonly intro?: string; readonly commands: readonly string[] }

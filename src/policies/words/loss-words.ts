@@ -6,9 +6,9 @@ import type { TargetPortMoved } from '#policies/change/codes/target-port-moved'
 import type { WorkloadLimited } from '#policies/change/codes/workload-limited'
 import type { FactLine } from './layout'
 
-type Words = { readonly facts: readonly FactLine[]; readonly accepting: string }
+type LossWords = { readonly facts: readonly FactLine[]; readonly accepting: string }
 
-export function wordMovedPort({ from, to, policies }: TargetPortMoved): Words {
+export function wordMovedPort({ from, to, policies }: TargetPortMoved): LossWords {
   return {
     facts: [
       { label: 'Why', text: 'a policy sees the targetPort, and not the port of the Service' },
@@ -18,7 +18,7 @@ export function wordMovedPort({ from, to, policies }: TargetPortMoved): Words {
   }
 }
 
-export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortClosed): Words {
+export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortClosed): LossWords {
   const ports = joinWithLimit(targetPorts.map(String), 5)
   const isClosed = admitted === 'nobody'
   const rules = isClosed ? 'no ingress rule has that port' : 'no ingress rule admits every client there any more'
@@ -34,7 +34,7 @@ export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortC
 
 const checkAdvice = 'add --broker or --flows, or make sure that the rules are complete'
 
-export function wordLimitedWorkload({ policies }: WorkloadLimited): Words {
+export function wordLimitedWorkload({ policies }: WorkloadLimited): LossWords {
   return {
     facts: [
       { label: 'Why', text: 'only a record can show the calls that no setting declares' },

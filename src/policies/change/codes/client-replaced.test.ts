@@ -3,6 +3,7 @@ import { workload } from '../../../../test/support/review'
 import { copyChange, judge } from '../../../../test/support/review-changes'
 import { write } from '../../../../test/support/review-repositories'
 import { withCode } from '../../../../test/support/routine-review'
+import { deployment, statedCluster } from '../../../../test/support/stated-cluster'
 
 copyChange()
 
@@ -10,5 +11,18 @@ test('a client that moves to another namespace names the calls that its server w
   write('r/head/web-app.yaml', workload('finance/web'))
   expect(withCode(await judge(), 'client-replaced')).toMatchObject([
     { kind: 'unseen', facts: [{ lost: ['desk/web → desk/db:5432'] }] },
+  ])
+})
+
+test('without a record, a renamed workload names the stored access that it would lack', async () => {
+  const shop = statedCluster({ workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080]] })
+  await shop.close()
+  shop.write('policies/workloads.yaml', deployment('shop/web') + deployment('shop/api'))
+  shop.copyPolicies('base')
+  shop.write('policies/workloads.yaml', deployment('shop/web') + deployment('shop/sales'))
+  const { code, out } = await shop.run('policy', 'review', './policies', '--base', './base', '-o', 'json')
+  expect([code, withCode(JSON.parse(out), 'client-replaced')]).toMatchObject([
+    3,
+    [{ facts: [{ lost: ['shop/web → shop/api:8080'] }] }],
   ])
 })

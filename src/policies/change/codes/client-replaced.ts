@@ -2,7 +2,10 @@
 
 import { joinWithLimit } from '#base/text'
 import type { KnownWorkload } from '#flows/directory'
+import { printAccessSet } from '#policies/access/access-text'
+import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { inheritedLinesOf, isOpenAtBothEnds } from '#policies/items/inherited-lines'
 import type { Item } from '#policies/items/item'
 import { counterpartOf, idOfReplacement, needsOfOwner, possibleReplacements } from '#policies/items/replacements'
 import { successorsOf } from '#policies/needs/lifetime'
@@ -53,21 +56,36 @@ export function replacedClientItems(change: Change, namespace: string): readonly
             before.enforced.standingOf(need) === 'allowed' &&
             !successors.some((successor) => isAdmitted(need, successor)),
         )
-      if (successors.length === 0 || lost.length === 0) return []
+      const titles = lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after.enforced, former, successors)
+      if (successors.length === 0 || titles.length === 0) return []
       // Without objects, a review has only the workloads of the record.
       const possible = view.context.hasObjects ? possibleReplacements(after.enforced).map(idOfReplacement) : []
       return riskItem<ClientReplaced>(view, {
         kind: 'unseen',
         meaning: `replaced ${printOwner(client)}`,
-        extent: lost.map(needTitle),
+        extent: titles,
         title: `${joinWithLimit(successors.map(printOwner), 3)} may replace ${printOwner(client)}, without its access`,
         situation: {
           kind: 'client-replaced',
-          lost: lost.map(needTitle),
+          lost: titles,
           replacements: successors
             .filter((successor) => possible.includes(idOfReplacement({ former, successor })))
             .map((successor) => ({ id: idOfReplacement({ former, successor }), successor: printOwner(successor) })),
         },
       })
     })
+}
+
+/** Returns the stored access of the former workload for which no successor has rules. It needs no record. */
+function storedAccessLacked(
+  after: ClusterAssessment,
+  former: PodOwner,
+  successors: readonly PodOwner[],
+): readonly string[] {
+  const [first = [], ...others] = successors.map((successor) =>
+    inheritedLinesOf(after, { former, successor })
+      .filter(({ line }) => !isOpenAtBothEnds(after, line))
+      .map(({ former: line }) => line.title ?? printAccessSet(line)),
+  )
+  return [...new Set(first)].filter((title) => others.every((titles) => titles.includes(title)))
 }

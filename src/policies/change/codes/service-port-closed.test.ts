@@ -28,6 +28,23 @@ test('so is one whose name in the rule moves to another port of the container', 
 })
 
 test.each([
+  [
+    'its number and its target move together',
+    (text: string) => text.replace('port: 90, targetPort: 9090', 'port: 91, targetPort: 9191'),
+  ],
+  [
+    'its Service is renamed, and leads elsewhere',
+    (text: string) =>
+      text
+        .replace('name: queue}, spec: {selector: {app', 'name: bus}, spec: {selector: {app')
+        .replace('targetPort: 9090', 'targetPort: 9191'),
+  ],
+])('so is one that has no rule after %s', async (_, edit) => {
+  const rules = admitting(both, 'web')
+  expect((await changedQueue(rules, rules, edit)).items).toMatchObject([{ code: 'service-port-closed' }])
+})
+
+test.each([
   ['it was closed before', admitting('{port: 8080}, {port: 1}'), admitting(one)],
   ['a first policy admits every client to it', '', admitting(both)],
   ['a client that the input lacks keeps it', admitting(both, 'web'), admitting(both, 'absent')],

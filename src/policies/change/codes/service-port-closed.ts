@@ -5,6 +5,7 @@ import { groupBy } from '#base/group-by'
 import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import { onePerWorkload } from '#diagnosis/dependencies/declared-connections'
+import type { KnownServicePort } from '#flows/directory'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchesPort } from '#network/policy/evaluate/port-match'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
@@ -19,6 +20,7 @@ import type { Change } from '../assess-change'
 import { rolledOut } from '../changed-access'
 import { isolatingPolicies, portsOfOutside } from '../isolation'
 import { riskItem } from '../risk-item'
+import type { ChangeSide } from '../side'
 
 /** Whom the ingress rules admit, from the fewest to the most. */
 const audiences = ['nobody', 'listed', 'everyone'] as const
@@ -39,10 +41,16 @@ export function closedPortItems(change: Change, namespace: string): readonly Ite
   const services = [...after.cluster.services.values()].filter(({ meta }) => meta.namespace === namespace)
   const closed = services.flatMap((service) =>
     service.ports.flatMap((port) => {
-      const former = before.cluster.services.get(keyOf(service.meta))
-      const same = former?.ports.find((one) => one.port === port.port && one.protocol === port.protocol)
-      const [old, next] = [former && same && widestBackend(before, former, same), widestBackend(after, service, port)]
-      return old && next && rankOf(next) < rankOf(old) ? { ...next, name: `${keyOf(service.meta)}:${port.port}` } : []
+      const next = widestBackend(after, service, port)
+      const isNew = !before.cluster.services.has(keyOf(service.meta))
+      // A new Service is only a guess at the successor of a removed one, and can have other clients.
+      if (next === undefined || (isNew && next.audience !== 'nobody')) return []
+      const old = formerPortsOf(before, change.head, service, port).flatMap(
+        (one) => widestBackend(before, ...one) ?? [],
+      )
+      return old.some((one) => rankOf(next) < rankOf(one))
+        ? { ...next, name: `${keyOf(service.meta)}:${port.port}` }
+        : []
     }),
   )
   return [...groupBy(closed, ({ audience }) => audience)].flatMap(([admitted, same]) => {
@@ -61,6 +69,25 @@ export function closedPortItems(change: Change, namespace: string): readonly Ite
         policies: [...new Set(policies.map(({ source }) => printRef(source.object)))],
       },
     })
+  })
+}
+
+/** Returns the same port before the change. For a new one, it returns those that its Service or its namespace loses. */
+function formerPortsOf(
+  { cluster: before }: PolicyIndex,
+  { deployed }: ChangeSide,
+  service: Service,
+  port: ServicePort,
+): readonly (readonly [Service, ServicePort])[] {
+  const isLike = (wanted: ServicePort) => (one: Pick<KnownServicePort, 'port' | 'protocol'>) =>
+    one.port === wanted.port && one.protocol === wanted.protocol
+  const former = before.services.get(keyOf(service.meta))
+  const same = former?.ports.find(isLike(port))
+  if (former !== undefined && same !== undefined) return [[former, same]]
+  const ofNamespace = [...before.services.values()].filter(({ meta }) => meta.namespace === service.meta.namespace)
+  return (former === undefined ? ofNamespace : [former]).flatMap((old) => {
+    const kept = deployed?.services.find((one) => keyOf(one) === keyOf(old.meta))?.ports ?? []
+    return old.ports.filter((one) => !kept.some(isLike(one))).map((one) => [old, one] as const)
   })
 }
 

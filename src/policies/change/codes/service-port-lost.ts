@@ -3,6 +3,7 @@
 import { printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { namesOwnService } from '#diagnosis/dependencies/own-service'
 import { resolutionsTo } from '#diagnosis/dependencies/resolve-dependency'
 import type { KnownService } from '#flows/directory'
 import { keyOf, refOf } from '#objects/model/meta'
@@ -40,6 +41,31 @@ export function lostServiceItems(change: Change, namespace: string): readonly It
   const view = viewOf(change.before.enforced, namespace)
   const services = base.deployed?.services.filter((service) => service.namespace === namespace) ?? []
   return services.flatMap((service) => service.ports.flatMap((port) => lostPortItems(change, view, { service, port })))
+}
+
+/** Lists the settings that the change points at a port which their Service has never had. `check` reports the same ones. */
+export function absentPortItems(change: Change, namespace: string): readonly Item<ServicePortLost>[] {
+  if (change.withObjects.size === 0 || hasUnreadChange(change, namespace)) return []
+  const [before, after] = [deployedContextOf(change.before.enforced), deployedContextOf(change.after.enforced)]
+  const settingOf = ({ dependency: { path, from, port } }: Resolution): string =>
+    `${path} of ${printRef(refOf(from))} (port ${port})`
+  const services = change.base.deployed?.services.filter((service) => service.namespace === namespace) ?? []
+  return services.flatMap((service) => {
+    const known = new Set(resolutionsTo(before, service).map(settingOf))
+    const failing = resolutionsTo(after, service)
+      .filter(({ outcome, dependency }) => outcome.kind === 'no-port' && dependency.doubt === undefined)
+      .filter((one) => one.dependency.client.kind === 'workload' && !namesOwnService(after.cluster, one))
+      .map(settingOf)
+      .filter((setting) => !known.has(setting))
+    if (failing.length === 0) return []
+    return riskItem<ServicePortLost>(viewOf(change.after.enforced, namespace), {
+      kind: 'unseen',
+      meaning: `absent port of Service ${keyOf(service)}`,
+      extent: failing,
+      title: `a changed setting names a port that Service ${keyOf(service)} lacks`,
+      situation: { kind: 'service-port-lost', isRemoved: true, failing, unproven: [] },
+    })
+  })
 }
 
 /** The callers that fail, and those of which nothing shows that they have stopped calling. */

@@ -312,7 +312,18 @@ function denyChoices(assessed: Assessed, { needs, isScan, beganWithScan }: Group
   const keepsWorking = (need: Need): boolean =>
     (need.target.owner !== undefined || (need.target.kind === 'name' && !isGuessed(need))) &&
     assessed.verdictOf(need).isPartlyAllowed
-  if (!isScan && needs.some(keepsWorking)) return [choice('deny', { kind: 'mark-unwanted' })]
+  // The denial of the public clients is also about those that a rule admits by their addresses.
+  const admitsVisitor = ({ source, target, port }: Need): boolean =>
+    source.kind === 'public' &&
+    assessed.needs.some(
+      (other) =>
+        other.source.kind === 'public' &&
+        other.target.key === target.key &&
+        other.port === port &&
+        assessed.standingOf(other) === 'allowed',
+    )
+  if (!isScan && (needs.some(keepsWorking) || (traits.isWide && needs.slice(0, 1).some(admitsVisitor))))
+    return [choice('deny', { kind: 'mark-unwanted' })]
   const risks = risksOfDenial(assessed, needs)
   // Only the owner can tell a rare call from an intruder's, so nothing that works is blocked by default, except with a scan.
   const isUnwanted = isScan === true || ((beganWithScan === true || !needs.some(hasWorked)) && risks.length === 0)

@@ -36,6 +36,9 @@ export function judgeDeployer(sides: Sides, difference: ObjectDifference): Accou
     details,
     namespaces: namespacesBelow(sides, [...old, ...next]),
   })
+  // The rest of the repository still expects these objects in the former cluster.
+  const moved = difference.before && difference.after ? fields.filter(choosesCluster) : []
+  if (moved.length > 0) return notUnderstood('deployer-fields', moved)
   const ofGenerators = [before, after].flatMap(unappliedGeneratorFields)
   if (ofGenerators.length > 0) return notUnderstood('deployer-fields', [...new Set(ofGenerators)])
   const changed = onlyIn(next, old, definitionOf)
@@ -63,9 +66,11 @@ function deploysOnlyUnknownFiles({ by, objects, failures, slots }: Piece): boole
 
 /** True for a field that selects a repository or its revision. The reader takes every path as one of this checkout. */
 function isOfSource(field: string): boolean {
-  return /^(?:chart\.spec\.|sources?\.)?(?:sourceRef|chartRef|repoURL|targetRevision|kubeConfig|storageNamespace)\b/.test(
-    field,
-  )
+  return /^(?:chart\.spec\.|sources?\.)?(?:sourceRef|chartRef|repoURL|targetRevision|storageNamespace)\b/.test(field)
+}
+
+function choosesCluster(field: string): boolean {
+  return /(?:^|\.)(?:destination\.(?:server|name)|kubeConfig)\b/.test(field)
 }
 
 function unappliedFieldsOf({ by }: Piece, earlier: readonly Piece[]): readonly string[] {
