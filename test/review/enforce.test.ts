@@ -106,6 +106,20 @@ spec:
     expect(out).toMatch(/kubectl apply -f \S+never-dev-to-payments-/)
   })
 
+  test.each([
+    ['--allow', '--enforce'],
+    ['--enforce', '--allow'],
+  ])('can be a part of a wide allowed pattern, with %s before %s', async (first, second) => {
+    const { close, print } = denyCluster()
+    const patterns = { '--allow': '*/app=* -> */app=*:*', '--enforce': 'dev/tool -> payments/db' }
+    await close()
+    expect((await print(first, patterns[first])).code).toBe(0)
+    expect(await print(second, patterns[second])).toMatchObject({
+      code: 2,
+      err: expect.stringContaining("would stop a part of the allowed pattern '*/app=* -> */app=*:*'"),
+    })
+  })
+
   test('could be in another namespace, so -n is refused', async () => {
     const { print } = denyCluster()
     expect(await print('-n', 'payments', '--enforce', devToPayments)).toMatchObject({

@@ -19,7 +19,7 @@ export const reviewPatternHelp = `  --allow 'shop/web -> payments/gateway:8080' 
   --except, which writes no rule, and --allow with a narrower pattern. To lift a
   guarantee, delete its lines from portolan-decisions.txt.
   --enforce 'dev/* -> payments/*'  is a guarantee that blocks: no namespace can
-  override its deny policies. --remove PATTERN deletes them, and keeps the rest.
+  override its deny policies. --remove PATTERN deletes only those policies.
   --remove 'shop/web -> shop/db:5432'  deletes the rules that allow it
   --allow 'shop/* -> shop/*:*'  lets the pods of a namespace call each other
   --group 'search/cluster=main'  or 'storage/*'  writes each rule of one of

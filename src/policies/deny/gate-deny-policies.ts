@@ -43,7 +43,7 @@ export function onlyDenies(policy: ClusterWidePolicy): boolean {
 }
 
 /** False only if the two are certain to share no connection. */
-function mayOverlap(first: Access, second: Access): boolean {
+export function mayOverlap(first: Access, second: Access): boolean {
   return (
     first.ports.some((port) => second.ports.some((other) => portsMayOverlap(port, other))) &&
     endsMayOverlap(first.client, second.client) &&

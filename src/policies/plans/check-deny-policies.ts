@@ -11,21 +11,24 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import type { ClusterWidePolicy } from '#objects/model/deny-marks'
 import { keyOf, refOf } from '#objects/model/meta'
 import { policyMapsOf } from '#objects/model/policy-kinds'
+import { type AccessEnd, accessIn, blocksOf } from '#policies/access/access'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles, draftOfGuarantee, findGuarantee } from '#policies/assessment/enforced-guarantees'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
-import { exceptionsTo, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { accessOfDenyRule } from '#policies/deny/deny-rule'
 import type { DenyDraft } from '#policies/deny/draft-deny-rules'
-import { gateDenyPolicies } from '#policies/deny/gate-deny-policies'
+import { gateDenyPolicies, mayOverlap } from '#policies/deny/gate-deny-policies'
 import { selectsPod } from '#policies/deny/spare-platform'
 import { meaningOf } from '#policies/files/deployed-state'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
+import { accessOfPattern } from '#policies/items/pattern-access'
 import { isCurrent, isDeclared, type Need, needTitle } from '#policies/needs/need'
 import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
+import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
 import { findExample } from '#policies/reach/find-example'
 import { populationOf } from '#policies/reach/population'
@@ -42,7 +45,12 @@ export function checkDenyPolicies(
   for (const [pattern, policies] of denyPoliciesInFiles(after.workspace)) {
     const old = denyPoliciesInFiles(given.workspace).get(pattern) ?? []
     const guarantee = findGuarantee(after, pattern)
-    if (guarantee === undefined || old.map(meaningOf).join() === policies.map(meaningOf).join()) continue
+    if (guarantee === undefined) continue
+    const isChanged = old.map(meaningOf).join() !== policies.map(meaningOf).join()
+    const isNew = ({ id }: StatedPattern): boolean => !given.decisions.patterns.some((one) => one.id === id)
+    for (const allowed of patternsWith(after, 'allow'))
+      if (isChanged || isNew(allowed)) rejectCutPattern(after, guarantee, policies, allowed)
+    if (!isChanged) continue
     const draft = draftOfGuarantee(after, guarantee)
     if (draft.kind === 'unenforceable') throw cannotEnforce(pattern, draft.reason)
     rejectExcess(pattern, policies, draft)
@@ -54,6 +62,28 @@ export function checkDenyPolicies(
     rejectCutWebhook(after, pattern, draft)
     rejectStoppedNeeds(given, after, pattern, policies)
   }
+}
+
+/** An allowed pattern is tested with the pods that have the fewest labels, which a deny rule for other labels would not match. */
+function rejectCutPattern(
+  after: ClusterAssessment,
+  guarantee: StatedPattern,
+  policies: readonly ClusterWidePolicy[],
+  allowed: StatedPattern,
+): void {
+  const exceptions = exceptionsTo(after, guarantee)
+  if (exceptions.some(({ pattern }) => isWithinPattern(after.inventory, allowed.pattern, pattern))) return
+  const comparable = (ends: readonly AccessEnd[]): readonly AccessEnd[] =>
+    ends.flatMap((end): readonly AccessEnd[] =>
+      end.kind === 'pods' ? [end] : blocksOf(end).map(({ cidr, except }) => ({ kind: 'range', cidr, except })),
+    )
+  const stated = accessOfPattern(after, allowed.pattern).flatMap((set) =>
+    accessIn({ ...set, clients: comparable(set.clients), servers: comparable(set.servers) }),
+  )
+  if (!deniedAccessOf(policies).some((denied) => stated.some((access) => mayOverlap(denied, access)))) return
+  throw badRequest(
+    `no file was changed, because the deny policies of '${guarantee.text}' would stop a part of the allowed pattern '${allowed.text}'; narrow that pattern, or make it an exception with --except`,
+  )
 }
 
 function rejectExcess(pattern: string, policies: readonly ClusterWidePolicy[], { whole, spared }: DenyDraft): void {
