@@ -127,6 +127,29 @@ test('the denial of a waiting name keeps its addresses after its flows have left
   expect(read('policies/portolan-decisions.txt')).toMatch(/^deny .* files.example.net:443 \(at 198.41.0.4\)/m)
 })
 
+test('--allow usual skips a call that was denied while its Service was not in the input', async () => {
+  const service =
+    '---\n{apiVersion: v1, kind: Service, metadata: {namespace: bus, name: queue}, spec: {selector: {app: queue}, ports: [{port: 8080}]}}\n'
+  const { review, record, read, write } = statedCluster(sketch)
+  const declare = () =>
+    write(
+      'cluster.yaml',
+      read('cluster.yaml').replace('image: x', 'image: x, env: [{name: BUS_URL, value: "http://queue.bus.svc:8080"}]'),
+    )
+  const itemFor = async (server: string) =>
+    (await review('--start', 'all')).items.find(({ title }) => title === `shop/web → ${server}:8080`)
+  declare()
+  await review('--start', 'all', '--deny', (await itemFor('any pod in bus')).id)
+  record({
+    workloads: [...sketch.workloads, 'bus/queue'],
+    calls: [...sketch.calls, ['shop/web', 'bus/queue', 8080]],
+    objects: service,
+  })
+  declare()
+  await review('--start', 'all', '--allow', 'usual')
+  expect(await itemFor('bus/queue')).toMatchObject({ code: 'connection-denied', isUsual: false })
+})
+
 test('the decisions of two branches about different clients merge', async () => {
   const { review, path, copyPolicies, read } = await closedShop()
   copyPolicies('base')

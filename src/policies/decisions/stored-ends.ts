@@ -3,6 +3,7 @@
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import { type AccessEnd, namespaceOfEnd } from '#policies/access/access'
 import { type AccessLine, namespacesOfLine, type StoredAccess } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
@@ -96,6 +97,26 @@ export function hasTakenOver(deciding: Deciding, decided: StoredConnection, side
   return (
     isSuccessorAt(deciding, decided, side, need[side]) &&
     !linesWithId(deciding.decisions, idOfNeed(need)).some(({ verb }) => verb === 'allow')
+  )
+}
+
+/**
+ * True if the client was denied this port of the server's whole namespace, as for a Service that the input lacked.
+ * The need can be the call that the user meant, or another one, so only its own id may allow it.
+ */
+export function isInDeniedNamespace({ decisions }: Pick<Deciding, 'decisions'>, need: Need): boolean {
+  const { source, target, port, protocol } = need
+  const isWholeNamespace = (end: AccessEnd): boolean =>
+    end.kind === 'pods' && selectsAll(end.pods) && namespaceOfEnd(end) === target.owner?.namespace
+  return (
+    target.owner !== undefined &&
+    decisions.denials.some(
+      (denial) =>
+        denial.port === port &&
+        denial.protocol === protocol &&
+        denial.source === source.title &&
+        storedEndsOf(decisions, denial, 'target').some(isWholeNamespace),
+    )
   )
 }
 

@@ -7,6 +7,7 @@ import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/pl
 import { classifyAddress } from '#flows/address'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { formerProxyNeeds, idOfInternetOffer, itemId } from '#policies/decisions/ids'
+import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
 import { isClusterDns, isDnsOfEveryone } from '#policies/needs/dns-needs'
@@ -69,7 +70,9 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
 export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
   const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
-  const takenBy = bulkWordOf(group, traits)
+  const takenBy = group.needs.some((need) => isInDeniedNamespace(assessed, need))
+    ? undefined
+    : bulkWordOf(group, traits)
   const item: Item<ConnectionDenied> = {
     ...idsOf(assessed, group, takenBy),
     kind: 'denied',
