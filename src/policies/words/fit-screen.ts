@@ -8,16 +8,16 @@ const screenLines = 40
 /** `items` are shown in full, and the next ones by their titles. `entries` are the lines of each list. */
 type Limits = { readonly items: number; readonly entries: number }
 
-/** From the least to the most that is left out. */
-const steps: readonly Limits[] = [
+/** From the least to the most that is left out. A step then `drops` whole blocks of these kinds, starting at the end. */
+const steps: readonly (Limits & { readonly drops?: readonly Block['kind'][] })[] = [
   { items: 6, entries: 20 },
   { items: 4, entries: 10 },
   { items: 3, entries: 6 },
-  { items: 2, entries: 6 },
-  { items: 2, entries: 4 },
-  { items: 1, entries: 4 },
-  { items: 1, entries: 2 },
-  { items: 1, entries: 1 },
+  { items: 3, entries: 3, drops: ['table'] },
+  { items: 2, entries: 3, drops: ['table'] },
+  { items: 1, entries: 3, drops: ['table'] },
+  { items: 1, entries: 1, drops: ['table', 'field'] },
+  { items: 0, entries: 1, drops: ['table', 'field'] },
 ]
 
 /** `measure` counts the lines that some blocks take, after wrapping. The verdicts, the clusters and the commands always stay. */
@@ -30,11 +30,11 @@ export function fitScreen(blocks: readonly Block[], measure: (blocks: readonly B
 
 /** Yields layouts that leave out more and more. The items decide the status, so they outlast the summary. */
 function* shorterLayouts(blocks: readonly Block[]): Generator<readonly Block[]> {
-  for (const limits of steps) yield [...shorten(blocks, limits), footer([])]
-  for (const items of [1, 0]) {
-    let kept = shorten(blocks, { items, entries: 1 })
+  for (const { drops = [], ...limits } of steps) {
+    let kept = shorten(blocks, limits)
+    yield [...kept, footer([])]
     const omitted: string[] = []
-    for (const kind of ['table', 'field'])
+    for (const kind of drops)
       for (let at = kept.length - 1; at > 0; at--) {
         const [previous, block] = [kept[at - 1], kept[at]]
         if (block?.kind !== kind || (block.kind === 'field' && block.isEssential)) continue

@@ -35,6 +35,19 @@ async function afterRename(name: string) {
   return { ...cluster, listed, item: listed.items.find(({ code }) => code === 'workload-replaced') }
 }
 
+test('a successor without flows is one question too, if the Service of the former workload selects it', async () => {
+  const { record, review } = await closedShop()
+  const objects =
+    '---\n{apiVersion: v1, kind: Service, metadata: {namespace: shop, name: api}, spec: {selector: {app: sales}, ports: [{port: 8080}]}}\n'
+  record({ workloads: [...others, 'shop/sales'], ended: ['shop/api'], calls, objects })
+  expect((await review()).items).toContainEqual(
+    expect.objectContaining({
+      code: 'workload-replaced',
+      title: 'Deployment shop/sales may replace Deployment shop/api',
+    }),
+  )
+})
+
 test.each(['shop/sales', 'store/api'])('%s is one question, whose proposal passes on every decision', async (name) => {
   const { review, evaluate, listed, item } = await afterRename(name)
   expect(listed.codes).not.toContain('connection-denied')

@@ -1,6 +1,7 @@
 /** `workload-replaced`: a new workload may be an old one under another name, or in another namespace. Only the user knows. */
 
 import { groupBy } from '#base/group-by'
+import { keyOf, labelsMatchSelector } from '#objects/model/meta'
 import { printAccessSet } from '#policies/access/access-text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
@@ -29,7 +30,7 @@ import {
 } from '#policies/items/replacements'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import { isGone } from '#policies/needs/lifetime'
-import { isPrediction, needTitle } from '#policies/needs/need'
+import { calledServicesOf, isPrediction, needTitle } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
 import { deniedItem } from './connection-denied'
 
@@ -81,15 +82,30 @@ export function joinReplacements<Situation extends AnySituation>(
 
 const hasOneName = ({ former, successor }: Replacement): boolean => former.name === successor.name
 
-/** True if the two have one name, or if most connections of the successor are those of the former workload. */
+/** True if the two have one name or one Service, or if most connections of the successor are those of the former workload. */
 function isAlike(assessment: ClusterAssessment, replacement: Replacement): boolean {
   const { former, successor } = replacement
-  if (hasOneName(replacement)) return true
+  if (hasOneName(replacement) || takesOverService(assessment, replacement)) return true
   const own = needsOfOwner(assessment, successor).filter(({ group }) => !group?.isStandard)
   const counterparts = new Set(
     needsOfOwner(assessment, former).map((need) => counterpartOf(assessment, replacement, need)),
   )
   return own.filter((need) => counterparts.has(need)).length * 2 > own.length
+}
+
+/** True if a Service of the former workload now selects the successor, which need not have a flow yet. */
+function takesOverService(assessment: ClusterAssessment, { former, successor }: Replacement): boolean {
+  const { labels } = assessment.endpointOf(successor).of
+  const called = needsOfOwner(assessment, former)
+    .filter(({ target }) => target.owner?.key === former.key)
+    .flatMap(calledServicesOf)
+  // The flows of a server name no Service, and it usually has one under its own name.
+  return [...new Set([...called, keyOf(former)])]
+    .flatMap((name) => assessment.context.cluster.services.get(name ?? '') ?? [])
+    .some(
+      ({ meta, selector }) =>
+        meta.namespace === successor.namespace && selector !== undefined && labelsMatchSelector(selector, labels),
+    )
 }
 
 function itemsCoveredBy(
