@@ -85,6 +85,16 @@ spec: {source: {repoURL: 'https://charts.example.com', chart: wiki, targetRevisi
   expect((await compare()).text).toMatch(/portolan policy review \S+head -A --base \S+base --download/)
 })
 
+test('a workload does not count as removed if a chart that was not read can have taken it over', async () => {
+  const release = `---
+{apiVersion: argoproj.io/v1alpha1, kind: Application, metadata: {name: wiki, namespace: argocd}, spec: {source: {repoURL: 'https://charts.example.com', chart: wiki, targetRevision: 2.0.0}, destination: {namespace: shop}}}
+`
+  const closed = deployment('shop/web') + defaultDeny
+  const { text } = await repository(closed + release, closed + deployment('shop/wiki')).compare()
+  expect(text).toContain('changed, and not read: Application argocd/wiki')
+  expect(text).not.toMatch(/removes these workloads|lose access/)
+})
+
 test.each([
   ['no policy limits its client', defaultDeny, false],
   ['a policy limits the egress of its client', policy('out', 'podSelector: {}, policyTypes: [Egress]'), true],

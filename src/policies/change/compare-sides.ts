@@ -196,7 +196,9 @@ function retiredWorkloads(
     )
   const kept = new Set(workloadsOf(head.deployed).map(({ namespace, name }) => `${namespace}/${name}`))
   const failed = changedSources.filter(({ failure }) => failure !== undefined)
-  const doubted = new Set([...newDoubts, ...failed].map(({ namespace }) => namespace))
+  // Only the former version of a chart may be at hand.
+  const unread = changedSources.filter(({ name }) => !base.unread.some((source) => source.name === name))
+  const doubted = new Set([...newDoubts, ...failed, ...unread].map(({ namespace }) => namespace))
   const removed = [...workloadsOf(base.deployed), ...ofReleases].filter(
     ({ namespace, name }) => !kept.has(`${namespace}/${name}`) && !doubted.has(namespace),
   )
