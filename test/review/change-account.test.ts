@@ -3,6 +3,7 @@ import { cpSync, rmSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { gitOpsChange } from '../support/gitops-change'
 import { copyOfCase } from '../support/review-copy'
+import { deployment, statedCluster } from '../support/stated-cluster'
 
 const root = 'clusters/prod/root.yaml'
 const app = 'apps/shop/app.yaml'
@@ -48,7 +49,10 @@ describe('a change to what a deployer takes', () => {
     const { edit, review } = gitOpsChange('argo')
     edit(root, replace('kubernetes.default.svc', 'other.example.com'))
     const { code, account } = await review()
-    expect([code, account]).toMatchObject([3, expect.arrayContaining([expect.objectContaining({ details: ['destination.server'] })])])
+    expect([code, account]).toMatchObject([
+      3,
+      expect.arrayContaining([expect.objectContaining({ details: ['destination.server'] })]),
+    ])
   })
 
   test('follows only the sources of an Application that has several', async () => {
@@ -229,6 +233,20 @@ describe('a route whose controller is not in the repository', () => {
     for (const file of ['all.yaml', 'outside.yaml'])
       edit(`change/${file}`, (text) => text.replaceAll(/(?<=name(?:space)?: )ingress-nginx(?=\})/g, 'edge'))
     expect(await judge()).toMatchObject({ code: 1 })
+  })
+
+  test('is refused if one document of the file is broken', async () => {
+    const { run, write } = statedCluster({ workloads: [], calls: [] })
+    write('repo/web.yaml', deployment('shop/web'))
+    write('repo/.portolan.yaml', 'alsoDeployed: [outside/proxy.yaml]\n')
+    write(
+      'repo/outside/proxy.yaml',
+      `${deployment('edge/a')}${deployment('edge/b').replace('  selector', '\tselector')}`,
+    )
+    expect(await run('policy', 'review', './repo')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('cannot be read'),
+    })
   })
 
   test('is refused if the file is missing', async () => {

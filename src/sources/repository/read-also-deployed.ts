@@ -36,7 +36,9 @@ async function readListedFile(directory: string, name: string, options: ReadOpti
     badArgument(escapeControlCharacters(`${pathIn(directory, settingsFileName)}: alsoDeployed has ${name}, ${problem}`))
   if (!createBoundary(directory).contains(file) || !isFile(file)) throw refusal('which is not a file in that directory')
   const text = requireTextContent(await readTreeFile(file, options, progressFromOptions(options)))
-  const { value, refusal: error } = parseManifestText(text, file)
+  const { value, findings, refusal: ofFile } = parseManifestText(text, file)
+  // Without one of its documents, the file could lack the very peer that it is for.
+  const error = ofFile ?? findings.find(({ severity }) => severity === 'error')
   if (error !== undefined) throw refusal(`which cannot be read: ${error.message}`)
   if (!value.some(({ kind }) => usedKind.test(kind))) throw refusal('which has no workload, Service or Namespace')
   return value
