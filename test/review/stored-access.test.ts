@@ -150,6 +150,32 @@ test('--allow usual skips a call that was denied while its Service was not in th
   expect(await itemFor('bus/queue')).toMatchObject({ code: 'connection-denied', isUsual: false })
 })
 
+test('the denial of the public clients promises no block while a rule admits one of them', async () => {
+  const { review, read, write } = statedCluster(sketch)
+  const inbound = JSON.parse(read('flows.jsonl').split('\n')[1])
+  const visits = [1, 2, 3, 4, 5, 6, 7, 8, 9].map((day) => {
+    const time = `2026-11-0${day}T05:00:00Z`
+    return JSON.stringify({
+      ...inbound,
+      firstSeen: time,
+      lastSeen: time,
+      peer: { kind: null, address: `8${day}.2.69.1`, port: 0 },
+    })
+  })
+  write('flows.jsonl', `${read('flows.jsonl')}${visits.join('\n')}\n`)
+  const effect = async () => {
+    const { items } = await review('--start', 'all')
+    return items.find(({ title }) => title.startsWith('public clients')).choices.find(({ verb }) => verb === 'deny')
+      .effect.kind
+  }
+  expect(await effect()).toBe('block-connections')
+  write(
+    'policies/shop/partner.yaml',
+    '{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: partner}, spec: {podSelector: {}, ingress: [{from: [{ipBlock: {cidr: 81.2.0.0/16}}]}]}}',
+  )
+  expect(await effect()).toBe('mark-unwanted')
+})
+
 test('the decisions of two branches about different clients merge', async () => {
   const { review, path, copyPolicies, read } = await closedShop()
   copyPolicies('base')
