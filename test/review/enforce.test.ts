@@ -376,3 +376,14 @@ spec:
     })
   })
 })
+
+test('a range with the address of a Service is refused where the plugin sees that address', async () => {
+  const service =
+    '---\n{apiVersion: v1, kind: Service, metadata: {namespace: payments, name: api}, spec: {clusterIP: 172.20.0.9, selector: {app: api}, ports: [{port: 8080}]}}\n'
+  const { review, denyFiles } = denyCluster(eks() + service)
+  expect(await review('--enforce', 'shop/* -> 172.16.0.0/12')).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('the address of Service payments/api'),
+  })
+  expect(denyFiles()).toEqual([])
+})

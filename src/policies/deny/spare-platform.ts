@@ -22,6 +22,8 @@ export type Enforcing = {
   readonly kind: DenyKind
   readonly pattern: Pattern
   readonly rules: readonly DenyRule[]
+  /** Set if the plugin filters a call before its Service's address is translated. */
+  readonly seesClusterIps: boolean
 }
 
 /** Returns why the rules must not be written, if there is a reason. */
@@ -30,6 +32,7 @@ export function findPlatformRisk(enforcing: Enforcing): string | undefined {
     findOutsideClient(enforcing) ??
     findPlatformAddress(enforcing) ??
     findNodeResolver(enforcing) ??
+    findClusterIp(enforcing) ??
     findPublicPod(enforcing) ??
     findTunnel(enforcing)
   )
@@ -76,6 +79,18 @@ function findNodeResolver({ cluster, rules }: Enforcing): string | undefined {
       direction === 'egress' && hasAddress(peer, address) && ports.get('UDP')?.some((one) => hasPort(one, dnsPort)),
   )
   return isDenied ? `${resolver.title} answers on ${address}; name the other ports, as in ${address}:80` : undefined
+}
+
+/** A record has the backend of a call, so it does not show that a range would stop the call at its Service. */
+function findClusterIp({ cluster, rules, seesClusterIps }: Enforcing): string | undefined {
+  const peers = seesClusterIps ? rules.flatMap(({ direction, peer }) => (direction === 'egress' ? peer : [])) : []
+  const service = [...cluster.services.values()].find(({ clusterIPs }) =>
+    clusterIPs.some((address) => peers.some((peer) => hasAddress(peer, address))),
+  )
+  return (
+    service &&
+    `it includes the address of Service ${keyOf(service.meta)}, which this plugin sees in place of the backends; except the network of the Services`
+  )
 }
 
 /** The `networks` of the standard kinds also match pods, and the internet of a pattern does not. */

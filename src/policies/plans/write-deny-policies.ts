@@ -56,7 +56,9 @@ export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: Stat
   const draft = draftOfGuarantee(assessment, guarantee)
   if (draft.kind === 'unenforceable') throw cannotEnforce(text, draft.reason)
   const kind = kindFor(assessment, text)
-  const risk = findPlatformRisk({ cluster: assessment.context.cluster, kind, pattern, rules: draft.rules })
+  const seesClusterIps = assessment.policyIndex.semantics.view?.seesClusterIps === true
+  const { cluster } = assessment.context
+  const risk = findPlatformRisk({ cluster, kind, pattern, rules: draft.rules, seesClusterIps })
   if (risk !== undefined) throw cannotEnforce(text, risk)
 
   return editPolicies(assessment, [chooseHome(assessment, guarantee)], (view, edits) => {
