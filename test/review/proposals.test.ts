@@ -167,6 +167,26 @@ describe('a call that pods make at each start', () => {
     expect(await shop.evaluate('shop/worker-0', 'shop/queue-0:5672')).toBe(1)
   })
 
+  test('is proposed to be blocked if it began with a scan', async () => {
+    const shop = openShop()
+    const flows = shop
+      .read('flows.jsonl')
+      .split('\n')
+      .map((line) => JSON.parse(line))
+    const [first] = flows
+      .filter((flow) => isOfWorker(flow) && flow.direction === 'EGRESS')
+      .sort((a, b) => a.firstSeen.localeCompare(b.firstSeen))
+    const { backend: _, ...call } = first
+    const scan = Array.from({ length: 60 }, (_, at) => ({
+      ...call,
+      hits: 1,
+      decision: 'DROP',
+      peer: { kind: null, address: `10.20.3.${at + 1}`, port: 22 },
+    }))
+    shop.write('flows.jsonl', [...flows, ...scan].map((flow) => JSON.stringify(flow)).join('\n'))
+    expect(suggestionOf(itemAbout(await shop.review(), 'shop/worker → shop/queue')).verb).toBe('deny')
+  })
+
   test('keeps its rule in use while no pod starts', async () => {
     // The second pod of the worker starts on December 12, and runs until the end.
     const shop = openShop((flow) => {

@@ -154,7 +154,8 @@ type Traits = {
   readonly sideEffects: readonly Risk[]
 }
 
-function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStandard }: Grouped): Traits {
+function traitsOf(assessed: Assessed, group: Grouped): Traits {
+  const { needs, widening, isScan = false, isStandard, beganWithScan } = group
   const inspected = isScan ? [] : needs
   const cautions = widening ? [] : distinctValues(inspected.flatMap((need) => cautionsOf(assessed, need)))
   const sideEffects = distinctValues(
@@ -171,16 +172,22 @@ function traitsOf(assessed: Assessed, { needs, widening, isScan = false, isStand
   const units = isWide ? unitsOfRange(needs) : undefined
   const judged = units === undefined ? needs : [...units.keys()]
   const factsOfUnit = (need: Need): Need['facts'] => units?.get(need) ?? need.facts
+  const found = judged.flatMap((need) => irregularityOf(assessed, need, factsOfUnit(need)) ?? [])
+  // A poisoned release calls at each start too, so a start explains no call that began with a scan.
+  const irregularities = found.map((one) =>
+    beganWithScan && one.code === 'each-start' ? ({ code: 'new', days: one.days } as const) : one,
+  )
+  const isOfBadStart = irregularities.some((one, at) => one !== found[at])
   return {
     canAllow,
     isWide,
     isPinned:
       canAllow && !isScan && !widening && needs.every((need) => isPinnedToPublicAddresses(assessed.context, need)),
     network: canAllow && !isScan && !widening ? networkFor(assessed, needs) : undefined,
-    isUnexplained: isScan || judged.some((need) => isUnexplained(assessed, need, factsOfUnit(need))),
+    isUnexplained: isScan || isOfBadStart || judged.some((need) => isUnexplained(assessed, need, factsOfUnit(need))),
     isDoubtful: cautions.length + sideEffects.length > 0,
     blocked: needs.flatMap((need) => blockedOf(assessed.today, need) ?? []),
-    irregularities: judged.flatMap((need) => irregularityOf(assessed, need, factsOfUnit(need)) ?? []),
+    irregularities,
     cautions,
     sideEffects: [
       ...sideEffects,
