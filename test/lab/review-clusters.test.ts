@@ -235,6 +235,23 @@ describeLab('a repository with two clusters', () => {
       expect(await review()).toMatch(violation)
     })
 
+    test('has nothing of the other, also if the two have no workload in common and no root', async () => {
+      const { commit, path, review, read, write } = twoClusters('Argo CD without a root')
+      const unshared = ['staging/tickets.yaml', 'staging/mail.yaml', 'production/front.yaml']
+      for (const file of unshared) rmSync(path(`repo/clusters/${file}`))
+      for (const overlay of ['front/overlays/production', 'tickets/overlays/staging'])
+        rmSync(path(`repo/apps/${overlay}`), { recursive: true })
+      rmSync(path('base'), { recursive: true })
+      commit()
+      const file = 'repo/apps/front/base/kiosk.yaml'
+      const closed =
+        '{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {name: out}, spec: {podSelector: {}, policyTypes: [Egress]}}'
+      write(file, `${read(file)}---\n${closed}\n`)
+      const statusOf = async (cluster: string) =>
+        (await review(`./repo/clusters/${cluster} --base ./base/clusters/${cluster}`)).status
+      expect([await statusOf('production'), await statusOf('staging')]).toEqual(['ready', 'not-ready'])
+    })
+
     test('stores a guarantee, which holds there and for its overlays, and not in the other cluster', async () => {
       const { review, daily, read } = await closedProduction()
       expect(await daily('production', '--deny', '* -> tickets/db:22')).toMatchObject({ code: 0, status: 'ready' })

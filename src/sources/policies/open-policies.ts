@@ -169,7 +169,8 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])
-  const options = { ...(isWithin(top, meantFor ?? top) && wanted), releases, parse, baseSettings, without, rootName }
+  const reading = { releases, parse, baseSettings, without, rootName, reviewedDirectory: relative(top, given) }
+  const options = { ...(isWithin(top, meantFor ?? top) && wanted), ...reading }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
   const boundary = createBoundary(root)

@@ -83,6 +83,8 @@ type OwnPiece = Piece & { readonly slots: readonly [Slot] }
 export type TraceOptions = ReadOptions & {
   readonly baseSettings?: BaseSettings | undefined
   readonly without?: readonly string[]
+  /** Relative to the repository. */
+  readonly reviewedDirectory?: string
 }
 
 /** `textOf` returns a file as it was when it was first read, and nothing for one that is absent or outside the repository. */

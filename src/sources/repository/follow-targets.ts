@@ -21,7 +21,7 @@ import {
 import { matchesGlob } from './glob'
 import { withoutHarmlessFields } from './harmless-fields'
 import { networkValues } from './network-values'
-import { splitDeployers } from './split-deployers'
+import { splitAtCluster, splitDeployers } from './split-deployers'
 import { type GitOpsTarget, gitOpsTargetsOf, type ObjectsOfKind, ownerName } from './targets'
 
 export type RepositoryParts = {
@@ -42,6 +42,8 @@ export type RepositoryParts = {
   readonly helmfileTargets: ReadonlyMap<RawObject, GitOpsTarget>
   /** Set if only the cluster with this directory is read. */
   readonly entryDirectory: string | undefined
+  /** Set if the whole repository is read for the cluster with this directory. */
+  readonly reviewedDirectory: string | undefined
   /** False for a path outside that directory. */
   readonly isInEntry: (name: string) => boolean
   /** Whether the settings allow a file or directory as an entry point. */
@@ -218,13 +220,18 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
     targetsIn(deployer).flatMap((target) =>
       partsAt(parts, target).flatMap((part) => (isDeployed(parts, target, part) ? { target, part } : [])),
     )
+  const membersOf = (unit: Unit): readonly Unit[] => {
+    const names = new Set(filesOf(unit))
+    return regular.filter(({ name }) => names.has(name))
+  }
   for (const combined of combineFiles(
     regular.filter((one) => !roots.includes(one)),
     parts.entryDirectory,
   )) {
-    const names = new Set(filesOf(combined))
-    const members = regular.filter(({ name }) => names.has(name))
-    for (const entry of splitDeployers(combined, members, deployedBy)) await follow(entry, filesOf(entry))
+    const entries = splitDeployers(combined, membersOf(combined), deployedBy).flatMap((entry) =>
+      splitAtCluster(entry, membersOf(entry), parts.reviewedDirectory, deployedBy),
+    )
+    for (const entry of entries) await follow(entry, filesOf(entry))
   }
   for (const [directory, own] of groupBy(files.filter(isApart), ({ name }) => sidelineOf(name)))
     for (const entry of combineFiles(own, directory)) await follow(entry, filesOf(entry))

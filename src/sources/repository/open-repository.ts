@@ -30,7 +30,7 @@ export type BaseSettings = { readonly directory: string; readonly settings: Sett
 
 export async function openRepository(
   path: string,
-  options: ReadOptions,
+  options: ReadOptions & { readonly reviewedDirectory?: string | undefined },
   base?: BaseSettings,
 ): Promise<RepositoryReader> {
   const settings = base?.settings ?? (await readSettings(path))
@@ -43,6 +43,7 @@ export async function openRepository(
     return readRepository(layout, {
       options,
       entryDirectory,
+      reviewedDirectory: options.reviewedDirectory,
       progress: progressFromOptions(options),
       charts: options.charts,
       download: options.download ? { allowedHosts, timeoutSeconds, silentHosts } : undefined,

@@ -33,6 +33,8 @@ type Reader = ManifestReader &
     readonly rootName?: string
     /** The directory of one cluster, relative to the repository. Only what it deploys is read. */
     readonly entryDirectory?: string | undefined
+    /** The same for a review, which also reads the other clusters, to know the files that they share. */
+    readonly reviewedDirectory?: string | undefined
   }
 
 export async function readRepository(layout: RepositoryLayout, given: Reader): Promise<TracedRepository> {
@@ -108,6 +110,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
     isDirectory: (path) => isDirectory(path, layout),
     isInEntry,
     entryDirectory,
+    reviewedDirectory: given.reviewedDirectory,
     isSelected: (name) => isInEntry(name) && (settings.paths.length === 0 || isAtOrBelow(settings.paths, name)),
     settingsIn: (path) => {
       const file = pathIn(directory, path, settingsFileName)

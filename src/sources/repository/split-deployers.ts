@@ -29,6 +29,23 @@ export function splitDeployers(combined: Unit, files: readonly Unit[], deployedB
   return [...groups].flatMap(([name = combined.name, own]) => combineUnits(own, name))
 }
 
+/**
+ * Splits a unit of plain files at the directory that the user has named as a cluster, if the files on both sides of it are deployers.
+ * Two clusters need not have a workload in common.
+ */
+export function splitAtCluster(
+  combined: Unit,
+  files: readonly Unit[],
+  directory: string | undefined,
+  deployedBy: DeployedParts,
+): readonly Unit[] {
+  const inside = directory ? files.filter(({ name }) => name.startsWith(`${directory}/`)) : []
+  const outside = files.filter((file) => !inside.includes(file))
+  const areClusters = [inside, outside].every((own) => own.some((file) => deployedBy(file).length > 0))
+  if (directory === undefined || !areClusters) return [combined]
+  return [...combineUnits(inside, directory), ...combineUnits(outside, combined.name)]
+}
+
 function workloadsBelow(file: Unit, deployedBy: DeployedParts): readonly string[] {
   const workloads: string[] = []
   const reached = new Set<UnitOrSkipped>([file])
