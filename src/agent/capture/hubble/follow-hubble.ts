@@ -1,6 +1,7 @@
 /** Keeps one stream of Hubble open: reconnects with backoff, and asks for the nodes' status to notice a stream that hangs. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { errorMessageOf } from '#base/failure'
+import type { Instant } from '#flows/instant'
 import {
   connectObserver,
   type FlowRequest,
@@ -10,10 +11,11 @@ import {
 } from '#sources/hubble/observer-client'
 
 export type StreamHandler = {
+  readonly now: () => Instant
   readonly request: () => FlowRequest
   /** Throwing in this or the next ends the connection, with the error as the reason. */
   readonly message: (bytes: Buffer) => void
-  readonly status: (nodes: readonly HubbleNodeStatus[]) => void
+  readonly status: (nodes: readonly HubbleNodeStatus[], requestedAt: Instant) => void
   readonly ended: (reason: string) => void
 }
 
@@ -63,11 +65,12 @@ async function readOnce(
   async function poll({ readNodes }: ObserverClient): Promise<void> {
     while (!signal.aborted) {
       const countBefore = messageCount
+      const requestedAt = handler.now()
       const nodes = await readNodes().catch((error) => {
         // One node that hangs delays Relay's answer, while the others still deliver.
         if (messageCount === countBefore) throw error
       })
-      if (nodes !== undefined && !signal.aborted) handler.status(nodes)
+      if (nodes !== undefined && !signal.aborted) handler.status(nodes, requestedAt)
       await sleep(statusIntervalMs, undefined, { signal })
     }
   }

@@ -132,7 +132,7 @@ export function openHubbleStream(options: Options): HubbleStream {
     }
   }
 
-  function takeStatus(statuses: readonly HubbleNodeStatus[]): void {
+  function takeStatus(statuses: readonly HubbleNodeStatus[], requestedAt: Instant): void {
     const known = [...nodes.values()].map(({ name, addresses }) => ({ name, addresses: addresses() }))
     const own = findOwnCluster(statuses, known)
     const byName = new Map(statuses.filter(({ cluster }) => isOwnCluster(own, cluster)).map((one) => [one.name, one]))
@@ -149,7 +149,8 @@ export function openHubbleStream(options: Options): HubbleStream {
         'it is the Hubble of one node; add --node, or use the address of Hubble Relay',
       )
     releaseHeld()
-    for (const { name, progress } of nodes.values()) progress.noteStatus(byName.get(isRelay ? name : undefined), now())
+    for (const { name, progress } of nodes.values())
+      progress.noteStatus(byName.get(isRelay ? name : undefined), now(), requestedAt)
     const stalled = [...nodes.values()].find(({ progress }) => progress.isStalled(now()))
     if (stalled !== undefined)
       throw new Failure('input.unreadable', `the stream stayed silent while node ${stalled.name} had events`)
@@ -171,7 +172,8 @@ export function openHubbleStream(options: Options): HubbleStream {
   function follow(): Promise<void> {
     const since = (): Instant => Math.min(now(), ...[...nodes.values()].map(({ progress }) => progress.position()))
     const request = () => ({ since: since() - overlapMicros, isMasked })
-    return followHubble(options, { request, message: takeMessage, status: takeStatus, ended: takeEnd }, stopping.signal)
+    const handler = { now, request, message: takeMessage, status: takeStatus, ended: takeEnd }
+    return followHubble(options, handler, stopping.signal)
   }
 
   const timer = setInterval(() => {

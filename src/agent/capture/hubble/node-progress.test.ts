@@ -81,3 +81,14 @@ test('a status that overtakes the report of a failure does not shorten its gap',
   progress.accept(50e6, 50e6)
   expect(gaps).toEqual([{ from: 10e6, until: 50e6 }])
 })
+
+test('a status that arrives late shows an idle node only up to its request', () => {
+  const { read, poll, progress, gaps } = setUp()
+  read(101)
+  poll(102)
+  progress.noteStatus({ isConnected: true, seenEvents: 9, uptimeMicros: 103e6 }, 120e6, 103e6)
+  poll(125, 125, 40)
+  progress.interrupt(190e6)
+  read(180)
+  expect(gaps).toEqual([[101, 180]])
+})

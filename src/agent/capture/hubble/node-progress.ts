@@ -13,7 +13,8 @@ export type NodeProgress = {
   readonly interrupt: (at: Instant) => void
   /** Returns false for a replayed report. */
   readonly noteLoss: (period: Period) => boolean
-  readonly noteStatus: (status: HubbleNodeStatus | undefined, now: Instant) => void
+  /** The node counted its events at some time from `requestedAt` to `now`, because Relay waits for its slowest node. */
+  readonly noteStatus: (status: HubbleNodeStatus | undefined, now: Instant, requestedAt?: Instant) => void
   /** The node has events, according to its own count, and the open stream has long delivered none. */
   readonly isStalled: (now: Instant) => boolean
   /** The time of the latest event, or the start. */
@@ -95,7 +96,7 @@ export function trackNodeProgress({ start, isNewNode, onGap }: Options): NodePro
     return true
   }
 
-  function noteStatus(status: HubbleNodeStatus | undefined, now: Instant): void {
+  function noteStatus(status: HubbleNodeStatus | undefined, now: Instant, requestedAt: Instant = now): void {
     if (status?.isConnected !== true) {
       // The status call to a busy node can fail while its stream works.
       if (!hasEvent || now - position > silenceMicros) interrupt(now)
@@ -109,7 +110,8 @@ export function trackNodeProgress({ start, isNewNode, onGap }: Options): NodePro
     if (seenEvents - silence.seenEvents > 1) silence.busySince ??= now
     if (silence.busySince !== undefined) return
     if (interruptedAt !== undefined && now - silence.since >= silenceMicros) resume(now, silence.since)
-    if (interruptedAt === undefined && now - silence.since >= deliveryMicros) idleThrough = now - deliveryMicros
+    if (interruptedAt === undefined && requestedAt - silence.since >= deliveryMicros)
+      idleThrough = requestedAt - deliveryMicros
   }
 
   return {
