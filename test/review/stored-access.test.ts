@@ -1,6 +1,6 @@
 /** `portolan-access.txt`: what a write stores, and what the review does with rules that differ from it. */
 import { spawnSync } from 'node:child_process'
-import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs'
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
 import { accessCase, titlesOf } from '../support/access-cases'
 import { type ClusterSketch, statedCluster } from '../support/stated-cluster'
@@ -56,6 +56,16 @@ test('a command that decides nothing writes nothing, and the first write adopts 
   expect(read('portolan-access.txt')).toMatch(/^wait 7197ffa5 shop\/app=web -> shop\/app=db on 5432 .* owner="front"/m)
   expect(read('shop.db-deployment.networkpolicy.yaml')).toBe(policy)
   expect(titlesOf(await review(), 'rule-exceeds')).toEqual([])
+})
+
+test('the stored access is updated where it is, also if its namespace now decides in another directory', async () => {
+  const { review, path, read } = await closedShop()
+  mkdirSync(path('policies/shop'))
+  for (const name of readdirSync(path('policies')).filter((one) => /\.yaml$|access/.test(one)))
+    renameSync(path(`policies/${name}`), path(`policies/shop/${name}`))
+  await review('--allow', 'shop/web -> shop/mail:25')
+  expect(readdirSync(path('policies'))).toEqual(['portolan-decisions.txt', 'shop'])
+  expect(read('policies/shop/portolan-access.txt')).toContain('shop/app=web -> shop/app=mail on 25')
 })
 
 describe('a rule that a person widens', () => {

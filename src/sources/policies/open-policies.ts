@@ -210,12 +210,15 @@ function readView(
   const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
   const hasOneCluster =
     !isShared(repository.directory) && !found.foreignDirectories.some((one) => isWithin(repository.directory, one))
-  const withRoot = (decisions: NamespaceInput['decisions']): Pick<NamespaceInput, 'decisions' | 'rootDecisions'> => ({
+  const withOtherFiles = (
+    decisions: NamespaceInput['decisions'],
+  ): Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'> => ({
     decisions,
     rootDecisions: hasOneCluster ? opened.decisions.atRoot() : undefined,
+    allDecisions: opened.decisions.all(found.foreignDirectories),
   })
   if ('rendering' in found) {
-    const stored = withRoot(opened.decisions.nearest({ places: found.places, limit: repository.root, isShared }))
+    const stored = withOtherFiles(opened.decisions.nearest({ places: found.places, limit: repository.root, isShared }))
     const { files, homes } = found.rendering
     const holding = repository.entryPoints
       .filter(({ isRelated, isSample }) => isRelated && !isSample)
@@ -228,7 +231,6 @@ function readView(
       misnamedDecisions: [...new Set([...common.misnamedDecisions, ...inherited.misnamed])],
       files,
       ...stored,
-      allDecisions: opened.decisions.all(found.foreignDirectories),
       pieces: found.pieces,
       deployer: found.deployer,
       rendering: { ...found.rendering, parse },
@@ -241,13 +243,12 @@ function readView(
   const input = { ...common, ...plain, directory: given, rendering: { ...found, ...scope, parse } }
   const { home, fallbacks } = placesOfDecisions(scope.namespace, input)
   const inDirectory = (folder: string): string => join(given, folder)
-  const stored = withRoot(
+  const stored = withOtherFiles(
     opened.decisions.nearest({ places: [inDirectory(home)], limit: given, fallbacks: fallbacks.map(inDirectory) }),
   )
   return {
     ...input,
     ...stored,
-    allDecisions: opened.decisions.all(found.foreignDirectories),
     pieces: [],
     isOutside: obstacle !== undefined,
     pathOf: (key) => decisionsAtKey(stored, key)?.path ?? join(given, key),
