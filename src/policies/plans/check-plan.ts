@@ -6,8 +6,10 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
+import { linesOfWait } from '#policies/decisions/stored-ends'
 import { describeSelected } from '#policies/items/describe-selector'
 import type { Item, RulePart } from '#policies/items/item'
 import { selectedWith } from '#policies/items/rule-ends'
@@ -151,6 +153,12 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   const gainsGroupRule = sharesRuleWith(allowing, (call) => call)
   // A removed rule can have a range with other ports.
   const losesGroupRule = sharesRuleWith(removed, ({ endsKey }) => endsKey)
+  // The rule of a member's wait admits its whole group. A call that nobody has allowed becomes a question without it.
+  const blocksWaitOfGroup = removed.some(({ id }) =>
+    linesOfWait(before.decisions, id).some(({ groups }) => groups?.length),
+  )
+  const losesWaitOfGroup = (need: Need): boolean =>
+    blocksWaitOfGroup && need.groupCall !== undefined && allowedLinesOfNeed(before, need).length === 0
   // A rule for the recorded addresses is not meant to admit the predicted ones.
   const isExact = ({ key }: Need): boolean => items.has(key) && items.get(key)?.widening === undefined
   const obstacleOf = (assessed: Pick<Assessed, 'namespace' | 'verdictOf'>, need: Need): Obstacle | undefined =>
@@ -174,6 +182,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         closesAll ||
         closed.has(key) ||
         losesGroupRule(need) ||
+        losesWaitOfGroup(need) ||
         losesWideRule(need) ||
         losesAnnouncedRule(need) ||
         isDecided(before, need) ||
