@@ -6,7 +6,7 @@ import { withKeys } from '#policies/access/access-of'
 import { isSelectableKey } from '#policies/access/platform-access'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
-import { selectorOfLabels } from '#policies/record/required-labels'
+import { anyValue } from '#policies/record/required-labels'
 import { ownersMatching, type PodInventory, type PodSelection, selectionOf } from '#policies/record/select-pods'
 
 /**
@@ -38,6 +38,11 @@ function selectsUnnamedOwner(inventory: PodInventory, { owner, selector, others 
   return ownersMatching(inventory, owner.namespace, selector).some((one) => one !== owner && !others.includes(one))
 }
 
+/** The rules get their selectors from `selectorOfLabels`. This does not call it, so that a fault there cannot approve itself. */
 export function endOfLabeledPods({ namespace, labels }: LabeledPods): SelectedPods {
-  return podsIn(namespace, selectorOfLabels(labels))
+  const openKeys = Object.keys(labels).filter((key) => labels[key] === anyValue)
+  return podsIn(namespace, {
+    matchLabels: Object.fromEntries(Object.entries(labels).filter(([key]) => !openKeys.includes(key))),
+    matchExpressions: openKeys.map((key) => ({ key, operator: 'Exists', values: [] })),
+  })
 }
