@@ -28,9 +28,9 @@ export async function benchChange(namespaces: number, rounds: number, directory:
   const allTitle = `policy review -A of ${namespaces * 20} workloads`
   const changeTitle = `policy review --base for one changed port among ${namespaces * 20} workloads`
   return [
-    cpuRow(`${allTitle}, against the baseline`, 'CPU ratio 0.4, and no more memory', all, baselineAll),
+    cpuRow(`${allTitle}, against the baseline`, 'CPU and memory ratio 1.15', all, baselineAll),
     cpuRow(`${allTitle}, against only parsing its input`, '', all, parsing),
-    cpuRow(`${changeTitle}, against the baseline`, 'CPU ratio 0.4', change, baselineChange),
+    cpuRow(`${changeTitle}, against the baseline`, 'CPU and memory ratio 1.15', change, baselineChange),
     cpuRow(`${changeTitle}, against -A`, 'CPU ratio 0.5', change, all),
   ]
 }

@@ -1,6 +1,7 @@
 /** Prints rules in few lines, for a person who reviews them. */
 
 import { Document, isCollection, isPair, isScalar, type ToStringOptions, visit } from 'yaml'
+import { cacheRecent } from '#base/cache-recent'
 import { groupBy } from '#base/group-by'
 import { isRecord } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
@@ -17,22 +18,17 @@ export function printCompact(value: unknown, depth: number, style: ToStringOptio
   const document = new Document(value, yamlOptions)
   visit(document, {
     Collection(_, node, path) {
+      // It is on the line of its parent.
+      if (path.some(isOnOneLine)) return
       const parent = path.at(-1)
       const key = isPair(parent) && isScalar(parent.key) ? parent.key.value : undefined
       const isPeerList = typeof key === 'string' && peerList.test(key)
-      // The selectors of one peer stay on separate lines, because a reader must see that both apply.
-      const isPeer = key === undefined && /Selector"|ipBlock"/.test(JSON.stringify(node))
-      node.flow =
-        depth === 0 ||
-        (path.filter(isCollection).length >= depth &&
-          !isPeerList &&
-          !isPeer &&
-          JSON.stringify(node).length <= maxLength)
+      const canBeShort = !isPeerList && path.filter(isCollection).length >= depth
+      node.flow = depth === 0 || (canBeShort && fitsOneLine(JSON.stringify(node), key !== undefined))
     },
     Scalar(_, node, path) {
       // kubectl's parser rejects a plain value such as ::/0 in a flow collection.
-      if (/[:?]/.test(String(node.value)) && path.some((one) => isCollection(one) && one.flow))
-        node.type = 'QUOTE_SINGLE'
+      if (/[:?]/.test(String(node.value)) && path.some(isOnOneLine)) node.type = 'QUOTE_SINGLE'
     },
   })
   return document.toString({
@@ -42,6 +38,26 @@ export function printCompact(value: unknown, depth: number, style: ToStringOptio
     ...style,
     directives: false,
   })
+}
+
+const isOnOneLine = (node: unknown): boolean => isCollection(node) && node.flow === true
+
+function fitsOneLine(json: string, hasKey: boolean): boolean {
+  // The selectors of one peer stay on separate lines, because a reader must see that both apply.
+  const isPeer = !hasKey && /Selector"|ipBlock"/.test(json)
+  return !isPeer && json.length <= maxLength
+}
+
+/** Prints as `printCompact` does, but only once what many policies have, such as the rule for DNS. */
+export function printCompactOnce(value: object, depth: number): string {
+  return hasComments(value) ? printCompact(value, depth) : printFromJson(JSON.stringify([value, depth]))
+}
+
+const printFromJson = cacheRecent(1000, (json: string) => printCompact(...(JSON.parse(json) as [object, number])))
+
+/** Only the nodes of `joinPeers` have comments, which their JSON lacks. */
+function hasComments(value: unknown): boolean {
+  return isCollection(value) || (typeof value === 'object' && value !== null && Object.values(value).some(hasComments))
 }
 
 /**

@@ -18,7 +18,7 @@ import type { LabelSelector } from '#objects/model/selector'
 import { takenBaselines } from '#policies/assessment/baselines'
 import type { NamespaceFiles, NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, defaultDenyName, hasDefaultDeny, isEditable } from '#policies/assessment/namespace-view'
-import { joinPeers, printCompact, withoutRepetition } from '#policies/files/compact-yaml'
+import { joinPeers, printCompactOnce, withoutRepetition } from '#policies/files/compact-yaml'
 import { additionAnnotation } from '#policies/files/deployed-state'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import { type PodOwner, printOwner } from '#policies/record/pod-owners'
@@ -228,7 +228,7 @@ export function createPolicy(
       ...(ingress && closed.includes('ingress') && { ingress: joinPeers(ingress).map(withOwnLastLine) }),
       ...(egress && closed.includes('egress') && { egress: joinPeers(egress).map(withOwnLastLine) }),
     },
-    printCompact,
+    printCompactOnce,
   )
   // Helm runs the actions in a comment too.
   edits.set(fileOf(name), [text.replaceAll(/\{(?=\{)/g, '{ ')])
