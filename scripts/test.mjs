@@ -244,7 +244,7 @@ function readCounts(path, code) {
 
 function describeFailure({ name, message, assertionResults }) {
   const test = assertionResults.find(({ status }) => status === 'failed')
-  return `${relative(root, name)} ${test?.title ?? ''}\n${(test?.failureMessages[0] ?? message).slice(0, 600)}`
+  return `${relative(root, name)} ${test?.title ?? ''}\n${(test?.failureMessages[0] ?? message).slice(0, 2000)}`
 }
 
 function noteSkipped({ name, status, assertionResults }) {

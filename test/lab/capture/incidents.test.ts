@@ -1,7 +1,7 @@
 /** Everyday incidents with real packets, next to healthy traffic that looks like them. All run at once, each on its own port. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { CheckResult } from '#diagnosis/checks/check-cluster'
 import type { TopRecord } from '#wire/top-record'
 import { runWords } from '../../support/run-words'
@@ -282,9 +282,11 @@ describeLab('incidents after the handshake', () => {
   ])('explain follows the URL /%s to the listeners and the responses of the pods', async (name, code, expected) => {
     async function explain() {
       const result = await live('explain', `http://shop.example/${name}`)
-      return [result.code, (result.out + result.err).replace(/\s+/g, ' ')]
+      const text = (result.out + result.err).replace(/\s+/g, ' ')
+      // The summary of a run has only the message of a failure, and not its diff.
+      expect([result.code, text], text).toEqual([code, expect.stringMatching(expected)])
     }
-    await expect.poll(explain, { interval: 3000 }).toEqual([code, expect.stringMatching(expected)])
+    await vi.waitFor(explain, { timeout: 150_000, interval: 3000 })
   })
 
   test('top lists the same incidents, and none of the healthy traffic', async () => {
