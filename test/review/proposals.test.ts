@@ -245,6 +245,41 @@ describe('an outside server', () => {
     expect((await cluster.close('--allow', `shop/web -> ${range}:443`)).status).toBe(status)
   })
 
+  const inOneRange = (client: string, days = [1, 2, 3, 4, 5, 6, 7, 8, 9]) =>
+    days.map((day): Call => [client, `52.95.169.${day * 9} posters.example.com`, 443, [day]])
+
+  test.each([[['shop/web']], [['shop/web', 'shop/api', 'shop/mail']]])(
+    'whose addresses change within one range is proposed the internet, and offered that range: %j',
+    async (clients) => {
+      const sketch = { workloads: clients, calls: clients.flatMap((client) => inOneRange(client)) }
+      const [proposed, narrow] = [statedCluster(sketch), statedCluster(sketch)]
+      const review = await proposed.review('--start', 'all')
+      expect((await proposed.close(...proposalsOf(review))).status).toBe('ready')
+      expect(await proposed.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(0)
+      const [range] = itemAbout(review, 'posters').choices
+      expect(risksOf(range)).toEqual(['may-leave-range'])
+      expect((await narrow.close(...range.args)).status).toBe('ready')
+      expect(await narrow.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(1)
+    },
+  )
+
+  test.each(['--allow', '--ask'])('within one range loses the internet if it is blocked after %s', async (flag) => {
+    const cluster = statedCluster({ workloads, calls: inOneRange('shop/web') })
+    const { id } = itemAbout(await cluster.review('--start', 'all'), 'posters').choices[1]
+    await cluster.close(flag, id)
+    expect(await cluster.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(0)
+    expect((await cluster.review('--deny', id)).status).toBe('ready')
+    expect(await cluster.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(1)
+  })
+
+  test('within one range loses the internet by the id of its stored access', async () => {
+    const cluster = statedCluster({ workloads, calls: inOneRange('shop/web') })
+    await cluster.close(...proposalsOf(await cluster.review('--start', 'all')))
+    const [, id] = /^allow (\w+) .* -> internet/m.exec(cluster.read('policies/shop/portolan-access.txt'))
+    expect(await cluster.review('--deny', id)).toMatchObject({ status: 'ready', items: [] })
+    expect(await cluster.evaluate('shop/deployment/web', '3.5.216.40:443')).toBe(1)
+  })
+
   function declaring(url: string) {
     const objects = deployment('shop/maps').replace('image: x', `image: x, env: [{name: API_URL, value: "${url}"}]`)
     return statedCluster({ workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 8080]], objects })

@@ -90,6 +90,7 @@ export type Risk =
       readonly kind:
         | 'address-can-change'
         | 'address-will-change'
+        | 'may-leave-range'
         | 'port-can-change'
         | 'moved-to-internet'
         | 'next-member-fails'

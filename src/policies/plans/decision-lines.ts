@@ -114,7 +114,7 @@ function acceptancesOf(after: Pick<ClusterAssessment, 'verdictOf'>, item: Listed
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
     // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
-    if (item.alternative?.widening === theInternet && item.kind !== 'unseen')
+    if (item.alternative?.widening === theInternet && item.widening === undefined && item.kind !== 'unseen')
       return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
     // The choice for a name without a known address says that a private one would fail.
     const isDoubtAccepted = item.kind === 'unseen' || (item.widening === theInternet && isGuessed(need))

@@ -6,7 +6,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
+import { idOfAccess, idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
 import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
 import { baselineItems } from '#policies/items/codes/baseline-offered'
@@ -186,14 +186,28 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
     const allowed = allowedNeedsOf(view)
     if (need !== undefined && !allowed.includes(need)) return undefined
     const groups = isAlone ? [] : allowedOffersOf(view)
-    const item =
+    const found =
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
-      (need && itemOfAllowedNeed(view, need))
+      (need ? itemOfAllowedNeed(view, need) : itemOfStoredRange(view, id))
+    const item = found && withStoredInternet(view, found)
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
+}
+
+/** Returns the item whose range has this id in the stored access. */
+function itemOfStoredRange(view: Assessed, id: string): Item | undefined {
+  const needs = allowedNeedsOf(view).filter((need) => idOfAccess(need, need.group?.widening) === id)
+  return deniedItems(view, needs)[0]
+}
+
+/** Returns the item of a range as one for the internet, if the user has chosen that in its place. */
+function withStoredInternet(view: Assessed, item: Item): Item {
+  if (item.widening?.peer?.kind !== 'ranges' || item.widening.ports !== undefined) return item
+  const hasInternet = (need: Need): boolean => storedWideningOf(need, allowedLinesOfNeed(view, need)) === theInternet
+  return item.connections.every(hasInternet) ? { ...item, widening: theInternet } : item
 }
 
 /** Returns the item of one need. If it has a rule for its network, or is the only user of one for the internet, the item is about that whole rule. */

@@ -151,7 +151,9 @@ export function outlastingChoiceOf({
   choices,
   facts: [, ...facts],
 }: ReviewItem<AnySituation>): ReviewChoice | undefined {
-  const hasSeveralAddresses = facts.some((fact) => fact.kind === 'server-addresses' && fact.count > 1)
+  const hasSeveralAddresses =
+    facts.some((fact) => fact.kind === 'server-addresses' && fact.count > 1) ||
+    choices.some(({ risks }) => risks.some(({ kind }) => kind === 'may-leave-range'))
   return choices
     .filter((choice) => choice.verb === 'allow' && canBeProposed(choice))
     .find((choice) => isNetworkChoice(choice) || (hasSeveralAddresses && choice.effect.kind === 'allow-internet'))

@@ -132,6 +132,8 @@ export function wordRisk(risk: Risk): string {
   switch (risk.kind) {
     case 'address-can-change':
       return 'The call fails when the server gets another address.'
+    case 'may-leave-range':
+      return 'The call fails when the provider serves the name from another of its ranges.'
     case 'address-will-change':
       return "The server kept getting new addresses during the record, so expect the call to fail soon. A pattern with its provider's range lasts."
     case 'cuts-others':

@@ -90,9 +90,15 @@ export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionD
     isDecidedByNeed: true,
   }
   const risks = risksOfEveryRule(traits)
-  if (traits.canAllow && traits.isWide)
-    return { ...item, furtherOffers: [...recordedOffers(assessed, item, risks), ...everyAddressOffers(item, risks)] }
   const risksOf = (wider: Widening): readonly Risk[] => [...risks, ...unusualAdmitted(assessed, needs, wider)]
+  if (traits.canAllow && traits.isWide)
+    return {
+      ...item,
+      ...(isRangeOfPublicNames(assessed.context, group) && {
+        alternative: internetChoiceOf(item, risksOf(theInternet)),
+      }),
+      furtherOffers: [...recordedOffers(assessed, item, risks), ...everyAddressOffers(item, risks)],
+    }
   if (traits.network)
     return { ...item, alternative: networkChoiceOf(item, traits.network, risksOf(traits.network.widening)) }
   return traits.isPinned ? { ...item, alternative: internetChoiceOf(item, risksOf(theInternet)) } : item
@@ -223,6 +229,13 @@ export function isPinnedToPublicAddresses(context: Context, need: Need): boolean
   return addresses.length > 0 && !isPing(need) && addresses.every((address) => classifyAddress(address) === 'internet')
 }
 
+/** True for a range that was fitted to the recorded addresses of public names. Their provider can have other ranges. */
+function isRangeOfPublicNames(context: Context, { needs, widening }: Pick<Grouped, 'needs' | 'widening'>): boolean {
+  if (widening?.peer?.kind !== 'ranges' || widening.peer === theInternet.peer || widening.ports !== undefined)
+    return false
+  return needs.every((need) => need.target.kind === 'name' && isPinnedToPublicAddresses(context, need))
+}
+
 function bulkWordOf({ needs, isStandard }: Grouped, traits: Traits): Item['takenBy'] {
   if (!traits.canAllow || traits.isWide || traits.isDoubtful) return undefined
   if (!isStandard && (traits.blocked.length > 0 || needs.some((need) => mostlyFails([need])))) return undefined
@@ -308,6 +321,7 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
     ...sideEffects,
     ...privateClientRisks(assessed, widening),
     ...(widening === theInternet && needs.some(isGuessed) ? [{ kind: 'may-be-private' } as const] : []),
+    ...(isRangeOfPublicNames(assessed.context, { needs, widening }) ? [{ kind: 'may-leave-range' } as const] : []),
     ...unusualAdmitted(assessed, needs, widening),
   ]
   return widening.peer === theInternet.peer && widening.ports === undefined

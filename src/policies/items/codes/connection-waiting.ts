@@ -19,6 +19,7 @@ import {
   waitOf,
 } from '#policies/decisions/waits'
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
+import { theInternet } from '#policies/needs/address-ranges'
 import { isGone } from '#policies/needs/lifetime'
 import { type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
@@ -164,7 +165,10 @@ function waitingItem(
 function wideningOfWait(need: Need | undefined, stored: readonly AccessLine[]): Widening | undefined {
   const ports = portRangeOf(stored)
   const ofPorts = ports && { text: `the ports ${printPortRange(ports, '-')}`, ports }
-  return need?.group?.widening ?? ofPorts ?? (need && storedWideningOf(need, stored))
+  const ofAddresses = need && storedWideningOf(need, stored)
+  // The user can have chosen the internet in place of the range that the record suggests.
+  if (ofAddresses === theInternet && ofPorts === undefined) return ofAddresses
+  return need?.group?.widening ?? ofPorts ?? ofAddresses
 }
 
 function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned: boolean): readonly Risk[] {

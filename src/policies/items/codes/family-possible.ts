@@ -107,7 +107,7 @@ function joinedItem(assessment: ClusterAssessment, members: JoinedItems): Listed
   const internet = members.flatMap(({ alternative, namespace }) =>
     alternative?.widening === theInternet ? { ...alternative, namespace } : [],
   )
-  const internetRisks = risks.filter(({ kind }) => kind !== 'address-can-change')
+  const internetRisks = risks.filter(({ kind }) => kind !== 'address-can-change' && kind !== 'may-leave-range')
   const alternative =
     internet.length > 0
       ? { ...internetChoiceOf(item, internetRisks), members: internet }

@@ -8,7 +8,7 @@ import { portTitle } from '#policies/needs/need'
 import { distinctValues } from '../facts'
 import { irregularityOf } from '../irregularity'
 import type { ListedItem } from '../item'
-import { type AnySituation, type Item, verbsOf } from '../item'
+import { type AnySituation, type Item, verbsOf, withOnlyId } from '../item'
 import {
   idOfAllOffers,
   type JoinedItems,
@@ -41,8 +41,6 @@ export function joinSharedServers<Situation extends AnySituation>(
 
 function sharedServerItem(members: JoinedItems, server: string | undefined): ListedItem<OutsideServer> {
   const fields = joinedFields(members)
-  const allowing = members.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'allow'))
-  const risks = distinctValues(allowing.flatMap((own) => own.risks))
   const item: ListedItem<OutsideServer> = {
     ...fields,
     id: itemId('denied', fields.namespace, members.map(({ id, connectionId = id }) => connectionId).join()),
@@ -51,9 +49,23 @@ function sharedServerItem(members: JoinedItems, server: string | undefined): Lis
     title: `${listEnds(fields.connections, 'source')} → ${server}`,
     situation: { kind: 'outside-server' },
     facts: joinedFacts(members),
-    choices: [...allowing.slice(0, 1).map((own) => ({ ...own, risks })), joinedDenial(members, members.length, false)],
+    choices: [...allowingAll(members), joinedDenial(members, members.length, false)],
   }
-  return { ...item, furtherOffers: joinedAddressOffers(item, members) }
+  const wider = members.flatMap(({ alternative, namespace }) => (alternative ? { ...alternative, namespace } : []))
+  return {
+    ...item,
+    ...(wider.length === members.length && {
+      alternative: { ...item, ...withOnlyId(idOfAllOffers(wider)), members: wider, choices: allowingAll(wider) },
+    }),
+    furtherOffers: joinedAddressOffers(item, members),
+  }
+}
+
+/** Returns the choice that takes each of these equal offers, with the risks of all. */
+function allowingAll(offers: readonly Item[]): Item['choices'] {
+  const allowing = offers.flatMap(({ choices }) => choices.filter(({ verb }) => verb === 'allow'))
+  const risks = distinctValues(allowing.flatMap((own) => own.risks))
+  return allowing.slice(0, 1).map((own) => ({ ...own, risks }))
 }
 
 /** Returns the DNS name and port of the item's only server. Undefined if the item needs a closer look than its range. */

@@ -40,6 +40,8 @@ const choosers: Readonly<Record<AnswerKind, (item: QuestionItem) => ReviewChoice
 
 const hasRisk = ({ risks }: ReviewChoice, kind: Risk['kind']): boolean => risks.some((risk) => risk.kind === kind)
 
+const risksOfMoving = ['address-can-change', 'address-will-change', 'may-leave-range'] as const
+
 /** Returns the narrowest choice that keeps the item working: the internet for a public name, the network of a private one, or else its own rule. */
 export function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
   const allowing = item.choices.filter(({ verb }) => verb === 'allow')
@@ -52,9 +54,7 @@ export function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
   const isPublicName =
     item.connections.every(({ destinationKind }) => destinationKind === 'name') &&
     allowing.some(({ effect }) => effect.kind === 'allow-internet')
-  const lasting = safe.filter(
-    (choice) => !isPublicName || !(hasRisk(choice, 'address-can-change') || hasRisk(choice, 'address-will-change')),
-  )
+  const lasting = safe.filter((choice) => !isPublicName || !risksOfMoving.some((kind) => hasRisk(choice, kind)))
   return lasting[0] ?? narrowest
 }
 
