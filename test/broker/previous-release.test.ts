@@ -35,13 +35,15 @@ const sixth: Release = { version: '0.6.0', now: '2026-12-29T21:20:00', spooledFl
 const seventh: Release = { version: '0.7.0', now: '2026-12-30T12:03:00', spooledFlows: 4 }
 const eighth: Release = { version: '0.8.0', now: '2026-12-31T11:56:00', spooledFlows: 19 }
 const ninth: Release = { version: '0.9.0', now: '2027-01-01T06:08:00', spooledFlows: 25 }
+const tenth: Release = { version: '0.10.0', now: '2027-01-02T14:42:00', spooledFlows: 24 }
+const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth]
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2027-01-01T22:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2027-01-02T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -98,7 +100,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth, sixth, seventh, eighth, ninth])(
+test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -107,7 +109,7 @@ test.each([first, second, third, fourth, sixth, seventh, eighth, ninth])(
   },
 )
 
-describe.each([first, second, third, fourth, fifth, sixth, seventh, eighth, ninth])('release $version', (release) => {
+describe.each(releases)('release $version', (release) => {
   describePostgres('on PostgreSQL', () => {
     test('its database opens with all its data, and accepts the reports of its agent', async () => {
       const broker = await openDump(release)
@@ -191,7 +193,7 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth, sixth, seventh, eighth, ninth])(
+test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
@@ -209,6 +211,7 @@ test.each([
   { ...seventh, services: 2, pods: 2, api: '10.244.1.2' },
   { ...eighth, services: 2, pods: 5, api: '10.244.1.2' },
   { ...ninth, services: 3, pods: 5, api: '10.244.1.2' },
+  { ...tenth, services: 3, pods: 5, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])

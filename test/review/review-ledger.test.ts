@@ -173,7 +173,7 @@ test('the audit denies a pod’s call to its own Service, and does not pass a ca
   expect((await countsOf('lab/hostnet')).unknowns).toContainEqual(expect.objectContaining({ reason: 'next-pod' }))
 })
 
-test.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0'])(
+test.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
   'the files and the decisions of %s stay READY, and its denials still hold',
   async (version) => {
     const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
