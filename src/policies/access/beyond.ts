@@ -1,12 +1,12 @@
 /** Compares access by its selectors, ranges and ports. The result holds for every possible pod, so it needs no samples. */
 
 import { memoize } from '#base/memoize'
-import type { Prefix } from '#base/prefix'
+import { containsPrefix, type Prefix, prefixesOverlap } from '#base/prefix'
 import { subtractPrefixes } from '#base/subtract-prefixes'
 import { coversSelector } from '#network/policy/lint/covers'
 import { matchesName } from '#objects/model/name-policy'
 import { joinRanges } from '#policies/patterns/port-sets'
-import { type Access, type AccessEnd, type AccessPort, blocksOf } from './access'
+import { type Access, type AccessEnd, type AccessPort, type AddressBlock, blocksOf } from './access'
 import { indexAccess } from './index-access'
 
 /** Returns those of `inner` that `outer` is not certain to contain. Several of `outer` can share its ports, or its addresses. */
@@ -84,8 +84,19 @@ const prefixesOf = memoize((end: AccessEnd): readonly Prefix[] =>
 )
 
 function containsAddresses(outer: readonly AccessEnd[], inner: AccessEnd): boolean {
-  const known = outer.flatMap((end) => prefixesOf(end))
+  const [blocks, wanted] = [outer.flatMap(blocksOf), blocksOf(inner)]
+  // The usual cases need no subtraction, which is slow for the internet.
+  if (wanted.every((block) => blocks.some((other) => containsBlock(other, block)))) return true
+  const overlaps = ({ cidr }: AddressBlock): boolean => wanted.some((block) => prefixesOverlap(cidr, block.cidr))
+  const known = outer.filter((end) => blocksOf(end).some(overlaps)).flatMap((end) => prefixesOf(end))
   return prefixesOf(inner).every((prefix) => subtractPrefixes(prefix, known).length === 0)
+}
+
+/** True if `outer` has the CIDR of `inner`, and each of its exceptions is outside that CIDR or inside an exception of `inner`. */
+function containsBlock(outer: AddressBlock, inner: AddressBlock): boolean {
+  const isLeftOutToo = (hole: Prefix): boolean =>
+    !prefixesOverlap(hole, inner.cidr) || inner.except.some((range) => containsPrefix(range, hole))
+  return containsPrefix(outer.cidr, inner.cidr) && outer.except.every(isLeftOutToo)
 }
 
 export function containsPorts(outer: readonly AccessPort[], inner: readonly AccessPort[]): boolean {

@@ -38,6 +38,7 @@ export function withdrawnAcceptances(
   after: ClusterAssessment,
   namespaces: Iterable<string>,
 ): readonly DecisionId[] {
+  if (before.decisions.acceptances.size === 0) return []
   return [...namespaces].flatMap((namespace) => {
     const remaining = new Set(openItems(viewOf(after, namespace), directions).map(({ id }) => id))
     return openItems(viewOf(before, namespace), directions).flatMap(({ id }) =>
