@@ -1,8 +1,9 @@
 /** The peers and ports that the policies of one side of a change allow, in a form that can be compared with the other. */
 
 import { printRef } from '#base/finding'
+import { ciliumPeerOf } from '#network/cilium/policy/compile/rule'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
-import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
 import { type PeerOnPort, splitRules } from '#network/policy/rules/split-rules'
 import { accessIn, allPorts } from '#policies/access/access'
 import { beyond } from '#policies/access/beyond'
@@ -15,6 +16,11 @@ import { portMatchTitle, selectorText } from '#policies/items/rule-titles'
 
 export function allowedPartsOf(policies: readonly CompiledPolicy[]): readonly PeerOnPort[] {
   return policies.flatMap(splitRules).filter(({ rule }) => rule.action === 'allow')
+}
+
+/** True for a selector of pods, also in Cilium's form. */
+export function selectsByLabels(peer: PeerMatch | undefined): peer is PeerMatch {
+  return peer?.kind === 'pods' || (peer?.kind === 'own' && ciliumPeerOf(peer)?.kind === 'endpoints')
 }
 
 /** Returns a key that is equal for two versions of a policy if they allow the same, wherever the rule is. */

@@ -3,7 +3,7 @@
 import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
-import type { CompiledPolicy, SubjectMatch } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
@@ -14,7 +14,7 @@ import { keyOfPart } from '#policies/items/rule-parts'
 import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { isDeclaredCall, isOwnPublicUrl } from '#policies/review/judge-unrecorded'
-import { allowedPartsOf, keyOfAllowed } from './allowed-parts'
+import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import type { Change } from './assess-change'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
 import { closedDirections } from './isolation'
@@ -122,9 +122,12 @@ function mayConcernUnreadPods(
 ): boolean {
   const { semantics } = view.policyIndex
   const known = [...view.inventory.byKey.values()].map((owner) => view.endpointOf(owner).of)
-  const namesKnownPods = (match: SubjectMatch): boolean =>
-    known.some((pod) => semantics.matchSubject(match, pod)) && !semantics.matchSubject(match, view.unlabeledPod.of)
-  return !namesKnownPods(policy.subject) || (peer?.kind === 'pods' && !namesKnownPods(peer))
+  const namesKnownPods = (matches: (pod: (typeof known)[number]) => boolean): boolean =>
+    known.some(matches) && !matches(view.unlabeledPod.of)
+  return (
+    !namesKnownPods((pod) => semantics.matchSubject(policy.subject, pod)) ||
+    (selectsByLabels(peer) && !namesKnownPods((pod) => semantics.matchPeer(peer, pod) === 'yes'))
+  )
 }
 
 /** The policies that can undo an isolation: those whose subject loses it, and those that open every port of every pod. */

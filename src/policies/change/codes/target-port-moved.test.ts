@@ -24,3 +24,21 @@ test.each([[[]], [['db']], [['api']]])(
 test('a target port that moves with the rules of both ends is no item', async () => {
   expect(await codesAfterMove(['db', 'api'])).toEqual([])
 })
+
+test('the egress rule of a CiliumNetworkPolicy must move too', async () => {
+  const { edit, reviewUnrecorded } = gitOpsChange('flux')
+  const client = `apiVersion: cilium.io/v2
+kind: CiliumNetworkPolicy
+metadata: {name: api-deployment, namespace: shop}
+spec:
+  endpointSelector: {matchLabels: {app: api}}
+  egress: [{toEndpoints: [{matchLabels: {app: db}}], toPorts: [{ports: [{port: '5432', protocol: TCP}]}]}]
+`
+  for (const side of ['base', 'head']) {
+    edit('policies/shop/shop.api-deployment.networkpolicy.yaml', () => client, side)
+    edit('apps/shop/app.yaml', (text) => text.replace('postgres://db:5432', 'none'), side)
+  }
+  edit('apps/shop/app.yaml', (text) => text.replaceAll(/(container|target)Port: 5432/g, '$1Port: 6432'))
+  const { items } = await reviewUnrecorded()
+  expect(items[0].facts[0].policies).toContain('CiliumNetworkPolicy shop/api-deployment')
+})

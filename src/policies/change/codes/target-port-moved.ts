@@ -78,6 +78,7 @@ function rulesToward({ inventory, policyIndex, endpointOf }: Assessed, workload:
   return allowedPartsOf(policies).filter(({ policy, peer }) =>
     policy.direction === 'ingress'
       ? semantics.matchSubject(policy.subject, pod)
-      : peer?.kind === 'pods' && semantics.matchSubject(peer, pod),
+      : (peer?.kind === 'pods' || (peer?.kind === 'own' && peer.entity === undefined)) &&
+        semantics.matchPeer(peer, pod) === 'yes',
   )
 }
