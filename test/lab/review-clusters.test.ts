@@ -59,6 +59,12 @@ describeLab('a repository with two clusters', () => {
     },
   )
 
+  test('the record of the other cluster is refused', async () => {
+    const { review } = twoClusters('Flux with suffixes and a kustomization')
+    const { code, err } = await review(`./repo/clusters/staging -A --start all --allow usual ${recordOf('production')}`)
+    expect([code, err]).toEqual([2, expect.stringMatching(/has the namespaces of \S*clusters\/production/)])
+  })
+
   test.each(Object.keys(layouts))('%s: both clusters close, and neither changes the other', async (layout) => {
     const { close, daily, review, run } = twoClusters(layout)
     expect(await close('staging')).toMatchObject({

@@ -10,6 +10,7 @@ import { choicesOf, type GivenDecision, printDecisionFlags } from '#query/review
 import { inputFindings } from '#query/review/review-files'
 import { openOtherCluster } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
+import { rejectOtherRecord } from '#sources/policies/reject-other-record'
 import { openAnswerStore } from '#sources/policies/saved-answers'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
@@ -57,6 +58,7 @@ export async function openReviewer(
 ): Promise<{ readonly decide: Decide; readonly findings: readonly Finding[] }> {
   const { namespace } = flags
   if (namespace !== undefined) store?.filesOf(namespace)
+  else if (store !== undefined) rejectOtherRecord(store.repository)
   const { charts, download } = flags
   const like =
     flags.like === undefined || store === undefined
