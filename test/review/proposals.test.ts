@@ -1,5 +1,6 @@
 /** A user who takes every proposal gets rules that outlast a move of their servers, and few connections that wait. */
 import { describe, expect, test } from 'vitest'
+import { eks } from '../support/deny-cluster'
 import { openRecording } from '../support/recorded-cases'
 import { type Call, deployment, statedCluster } from '../support/stated-cluster'
 
@@ -44,6 +45,13 @@ describe('a private server that can move', () => {
     ['shop/web', '10.20.1.15 orders.db.example.com', 5432],
     ['billing/ledger', '10.20.2.8 ledger.db.example.com', 5432],
   ]
+
+  test('has no unused rule where its network is written as many blocks', async () => {
+    const cluster = statedCluster({ workloads, calls, objects: eks() })
+    const { codes } = await cluster.close(...proposalsOf(await cluster.review('--start', 'all')))
+    expect(cluster.read('policies/shop/shop.web-deployment.networkpolicy.yaml')).toContain('10.20.128.0/17')
+    expect(codes).not.toContain('rule-unused')
+  })
 
   test('leaves out the other servers on its port, and the id of the choice undoes the rule', async () => {
     const cluster = statedCluster({ workloads, calls })

@@ -1,6 +1,8 @@
 /** Finds what was allowed under an id, and the rules that were written for it. */
 
 import { memoize } from '#base/memoize'
+import { printPrefix } from '#base/prefix'
+import { subtractPrefixes } from '#base/subtract-prefixes'
 import { type Access, accessIn, rangeEnds } from '#policies/access/access'
 import { type AccessLine, allowedBy, namespacesOfLine } from '#policies/access/access-line'
 import { accessOf, type EditablePolicy, type RuleAccess } from '#policies/access/access-of'
@@ -95,6 +97,17 @@ export function isStillDecided({ patterns, groups, byId }: Decisions, line: Acce
 /** Returns a function that leaves out the access which the user has allowed. */
 export const beyondStored = memoize((decisions: Decisions) =>
   compareWith(allowedBy(decisions.access.lines.filter((line) => isStillDecided(decisions, line)))),
+)
+
+/** Returns the CIDRs that make up each allowed range with exceptions. */
+export const blocksOfStoredRanges = memoize(({ access }: Decisions): readonly ReadonlySet<string>[] =>
+  allowedBy(access.lines)
+    .flatMap(({ client, server }) => [client, server])
+    .flatMap((end) =>
+      end.kind === 'range' && end.except.length > 0
+        ? new Set(subtractPrefixes(end.cidr, end.except).map(printPrefix))
+        : [],
+    ),
 )
 
 /** True if the files have a rule for any of this access, at either end. */

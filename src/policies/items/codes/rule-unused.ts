@@ -3,7 +3,7 @@
 import { printRef } from '#base/finding'
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import { addressBitsOf, containsIp, parsePrefixOrIp } from '#base/prefix'
+import { addressBitsOf, containsIp, parsePrefixOrIp, printPrefix } from '#base/prefix'
 import { printDay } from '#flows/instant'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
 import { textOfPeer } from '#network/policy/evaluate/peer-text'
@@ -15,6 +15,7 @@ import { takenBaselines } from '#policies/assessment/baselines'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, isEditable, ownDirections } from '#policies/assessment/namespace-view'
 import { servingRulesOf } from '#policies/assessment/stated-cuts'
+import { blocksOfStoredRanges } from '#policies/assessment/written-rules'
 import type { Decisions } from '#policies/decisions/decisions'
 import { digestOf, itemId } from '#policies/decisions/ids'
 import { isGone } from '#policies/needs/lifetime'
@@ -241,6 +242,7 @@ function idleParts(examined: Examined): readonly IdlePart[] {
       isIdle(peer) &&
       isAppliedFor(peer, ports) &&
       !mayWake(examined, peer) &&
+      !isPartOfUsedRange(examined, peer) &&
       // A rule for the internet has a range for each IP family, or many ranges, of which most are idle.
       (!isPartOfInternet(peer) || peers.every(isIdle)),
   )
@@ -280,6 +282,18 @@ function idlePart(
     part: { policy, path },
     end: examineEnds(view, policy, peers),
   }
+}
+
+/** A range with exceptions can be written as many blocks, as on EKS. They are one decision, which is in use if any of them is. */
+function isPartOfUsedRange({ view, usage, policy, rule }: Examined, peer: PeerOrAll): boolean {
+  const prefix = prefixOf(peer)
+  if (prefix === undefined || rule.peers === 'any') return false
+  const used = rule.peers.flatMap(
+    (other) => (usage.used.has(keyOfPart({ policy, path: other.path })) && prefixOf(other)) || [],
+  )
+  return blocksOfStoredRanges(view.decisions).some(
+    (blocks) => blocks.has(printPrefix(prefix)) && used.some((other) => blocks.has(printPrefix(other))),
+  )
 }
 
 /** Whether a peer without traffic can still need the rule. */
