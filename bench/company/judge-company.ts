@@ -86,7 +86,7 @@ async function measure(company: Company, directory: string, input: readonly stri
       printCalls(cutLater.filter((call) => !hasOneAddress(call))),
       'none',
     ],
-    ['those to a public name with one recorded address', printCalls(cutLater.filter(hasOneAddress)), ''],
+    ['further cut calls, to a public name with one recorded address', printCalls(cutLater.filter(hasOneAddress)), ''],
     [
       'connections that wait for their owners',
       String(countWaits(join(directory, 'proposed'))),

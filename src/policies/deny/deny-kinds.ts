@@ -76,7 +76,7 @@ export function chooseDenyKind(cluster: Cluster, purpose: 'guarantee' | 'isolati
       answer: 'unknown',
       reason:
         enforcement.condition ??
-        'the input does not show a network plugin with deny rules; add the cluster with --context or --from',
+        'the input does not show a network plugin with deny rules; add the cluster with --context or --from, including the DaemonSet of its plugin',
     }
   const choices = enforcement.agents.map((row) => chooseForAgent(cluster, row, purpose))
   return choices.find(({ answer }) => answer === 'yes') ?? choices[0] ?? lacksDenyRules(enforcement.by.join(' and '))

@@ -116,6 +116,7 @@ function wordHeadline(
   ].filter((text) => text !== false)
   const problems = items.length === 0 ? [] : [`${counted(items.length, 'item')} to decide.`]
   if (effects.length + problems.length > 0) return [...problems, ...effects, ...wordCautions(summary, access)]
+  if (summary.accepted.length > 0) return [`The change accepts ${counted(summary.accepted.length, 'risk')}.`]
   if (policies.length > 0)
     return [
       `The change to ${joinWithLimit(policies, 3)} affects no connection between known workloads or addresses.`,
