@@ -12,6 +12,7 @@ import {
   usual,
   workloads,
 } from '../support/after-staging'
+import { cilium } from '../support/deny-cluster'
 import { type Call, statedCluster } from '../support/stated-cluster'
 
 function proposalOf({ questions }, wanted: string): string[] {
@@ -117,6 +118,20 @@ describe('an unexplained call that the other cluster has not allowed', () => {
     expect(questions[0]).toMatchObject({ topic: 'unexplained', items: expect.arrayContaining([id]) })
     expect(choices.find(({ isSuggested }) => isSuggested).verb).toBe('ask')
   })
+})
+
+test('the database of the other cluster is offered only to a client without one of its own', async () => {
+  const callingOnly = (...servers: string[]) => ({
+    workloads,
+    objects: cilium(),
+    calls: [...usual, ...servers.map((server): Call => ['shop/api', server, 5432])],
+  })
+  const staging = statedCluster(callingOnly('10.70.0.5 staging.db.example.com'))
+  await staging.close()
+  const codesWith = async (...servers: string[]) =>
+    (await statedCluster(callingOnly(...servers)).review('--start', 'all', '--like', staging.path('policies'))).codes
+  expect(await codesWith()).toContain('access-elsewhere')
+  expect(await codesWith('10.80.0.5 live.db.example.com')).not.toContain('access-elsewhere')
 })
 
 test('a usual call that the other cluster has not allowed is named', async () => {

@@ -62,13 +62,12 @@ export function isOnlyElsewhere(assessment: ClusterAssessment, other: OtherClust
   const { pattern, item } = offer
   const isOneConnection = podEndsOf(pattern).every(({ kind }) => kind === 'workload')
   const needs = isOneConnection ? (clusterNeeds.byNamespace.get(item.namespace) ?? []) : []
-  // A provider often has another name in each cluster, such as that of its sandbox.
-  const onItsPort: Pattern = { ...pattern, server: { kind: 'internet' } }
+  // A provider often has another name in each cluster, such as that of its sandbox. So has a managed database.
   const hasOwnProvider = (need: Need): boolean =>
     pattern.server.kind === 'name' &&
     need.target.kind === 'name' &&
     !isAllowedThere(other, need) &&
-    overlapsNeed(assessment, onItsPort, need)
+    overlapsNeed(assessment, { ...pattern, server: { kind: 'name', name: need.target.title } }, need)
   return (
     !needs.some((need) => overlapsNeed(assessment, pattern, need) || hasOwnProvider(need)) &&
     !patternsWith(assessment, 'allow').some((stated) => isWithinPattern(inventory, pattern, stated.pattern)) &&
