@@ -348,5 +348,29 @@ function layOutNextSteps(items: readonly ChangeItem[], { command, base }: Change
     ...(acceptable.length < items.length && { intro: `Only for ${joinWithLimit(acceptable, 5)}:` }),
     commands: [`${command}${shellCommand` --base ${base}`} --allow ID --reason TEXT`],
   }
-  return [...(needsEdit ? [deciding] : []), ...(acceptable.length > 0 ? [accepting] : [])]
+  return [
+    ...layOutReplacements(items, command),
+    ...(needsEdit ? [deciding] : []),
+    ...(acceptable.length > 0 ? [accepting] : []),
+  ]
+}
+
+/** One answer settles all the items of a renamed workload, so it comes before theirs. Several possible successors need their item. */
+function layOutReplacements(items: readonly ChangeItem[], command: string): readonly Block[] {
+  const certain = items.flatMap(({ facts: [situation] }) =>
+    situation.kind === 'client-replaced' && situation.replacements.length === 1 ? situation.replacements : [],
+  )
+  if (certain.length === 0) return []
+  const successors = joinWithLimit(
+    certain.map(({ successor }) => successor),
+    3,
+  )
+  return [
+    {
+      kind: 'commands',
+      label: 'If renamed',
+      intro: `This gives ${successors} the access and the decisions of what the change removes:`,
+      commands: [command + certain.map(({ id }) => ` --allow ${id}`).join('')],
+    },
+  ]
 }

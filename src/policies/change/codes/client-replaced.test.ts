@@ -26,3 +26,14 @@ test('without a record, a renamed workload names the stored access that it would
     [{ facts: [{ lost: ['shop/web → shop/api:8080'] }] }],
   ])
 })
+
+test('the first screen has the one command that passes the access on to a renamed workload', async () => {
+  const shop = statedCluster({ workloads: ['shop/web', 'shop/api'], calls: [['shop/web', 'shop/api', 8080]] })
+  await shop.close()
+  shop.write('policies/workloads.yaml', deployment('shop/web') + deployment('shop/api'))
+  shop.copyPolicies('base')
+  shop.write('policies/workloads.yaml', deployment('shop/web') + deployment('shop/sales'))
+  const [, id] = /^If renamed .*? --allow (\w+)$/ms.exec((await shop.print('--base', './base')).out)
+  await shop.review('--allow', id)
+  expect(await shop.review('--base', './base')).toMatchObject({ code: 0, codes: [] })
+})
