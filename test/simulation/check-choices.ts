@@ -250,4 +250,7 @@ function remember(session: Session, { item, choice }: Decision): void {
   if (verb === 'deny' && effect.kind !== 'block-declared') session.denied = [...session.denied, ...item.connections]
   if (verb === 'allow' || verb === 'ask')
     session.denied = session.denied.filter(({ id }) => !item.connections.some((listed) => listed.id === id))
+  // The denial of all public clients has another id than the one client that the user then accepts.
+  const accepted = verb === 'allow' && item.code === 'connection-admitted' ? session.attempts.filter(isListed) : []
+  session.denied = session.denied.filter((listed) => !accepted.some((attempt) => isNamedBy(listed, attempt)))
 }

@@ -2,10 +2,9 @@
 
 import { groupBy } from '#base/group-by'
 import { anyClient, hasWorked, type Need, portTitle, publicClients, theApiServer } from '#policies/needs/need'
-import { blocking } from '../choices'
 import { evidenceFacts } from '../facts'
 import { type AnySituation, type ListedItem, verbsOf } from '../item'
-import { type JoinedItems, joinedFields, joinItems } from '../join-items'
+import { type JoinedItems, joinedDenial, joinedFields, joinItems } from '../join-items'
 
 /** `members` are the declaration and the recorded clients. The id of each decides it alone, and `--allow usual` takes the usual ones. */
 export type EntranceDeclared = {
@@ -66,6 +65,9 @@ function entranceItem(members: JoinedItems): ListedItem<EntranceDeclared> | unde
       members: members.map(({ id, title, takenBy }) => ({ id, title, isUsual: takenBy === 'usual' })),
     },
     facts: evidenceFacts(fields.connections),
-    choices: [...declaration.choices.filter(({ verb }) => verb === 'allow'), blocking(1, false)],
+    choices: [
+      ...declaration.choices.filter(({ verb }) => verb === 'allow'),
+      { ...joinedDenial(members, 1, false), isSuggested: false },
+    ],
   }
 }
