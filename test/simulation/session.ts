@@ -108,11 +108,11 @@ export class Session {
   }
 
   /** The verdicts of the files together with the default denies, which the first decision writes. */
-  closedAccess(): Allows {
+  closedAccess(policies = this.policies()): Allows {
     const denies = Object.keys(this.world.namespaces)
       .filter((name) => name !== 'kube-system')
       .map(defaultDenyOf)
-    return evaluatorOf(this.world.platform, [...this.policies(), ...denies])
+    return evaluatorOf(this.world.platform, [...policies, ...denies])
   }
 
   /** The verdicts that the latest review speaks of: with each default deny that it says it assumes. */

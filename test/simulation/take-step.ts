@@ -162,6 +162,10 @@ async function removeGroup(session: Session, random: Random): Promise<void> {
   const pods = random.pickFrom(groupsOf(session.review))
   if (pods === undefined) return
   const before = session.closedAccess()
+  // A call that the user's own policies allow does not depend on the group.
+  const byHand = session.closedAccess(
+    session.policies().filter(({ metadata }) => metadata.labels?.['app.kubernetes.io/managed-by'] !== 'portolan'),
+  )
   const undecided = session.review.items.filter(({ code }) => code === 'connection-undecided')
   const refusal = await session.decide('--remove', pods)
   if (refusal !== undefined) throw new Violation('ungrouping-refused', refusal)
@@ -173,7 +177,9 @@ async function removeGroup(session: Session, random: Random): Promise<void> {
   refute(
     'ungrouping-allows-undecided',
     pods,
-    session.attempts.find((one) => after(one) && !isStated(one) && unlisted.some((listed) => isNamedBy(listed, one))),
+    session.attempts.find(
+      (one) => after(one) && !byHand(one) && !isStated(one) && unlisted.some((listed) => isNamedBy(listed, one)),
+    ),
   )
   refute(
     'ungrouping-opens',
