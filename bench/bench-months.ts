@@ -69,14 +69,15 @@ function itemsOf({ namespaces = [] }) {
   return namespaces.filter(({ status }) => status !== 'not-started').flatMap(({ items }) => items)
 }
 
-/** An item's second id is its rule that lasts. */
-function lastingIdOf({ choices }): string {
-  return choices.findLast(({ verb }) => verb === 'allow').id
+/** Allows an item with its rule that lasts: the last choice that lists no recorded addresses. Some items have no choice. */
+function allowLasting({ choices }): readonly string[] {
+  const lasting = choices.findLast(({ verb, effect }) => verb === 'allow' && effect.kind !== 'allow-addresses')
+  return lasting === undefined ? [] : [`--allow ${lasting.id}`]
 }
 
 function decisionsFor(item): readonly string[] {
   if (item.title.includes(debugServer)) return [`--deny ${item.id}`]
-  return item.title.includes(relabeledJob) ? [`--allow ${lastingIdOf(item)}`] : []
+  return item.title.includes(relabeledJob) ? allowLasting(item) : []
 }
 
 /** The offer of a rule that lasts can appear only once the exact rule is written. */
@@ -85,7 +86,7 @@ async function close(cluster, say: Say): Promise<void> {
   for (let round = 0; round < 2; round++) {
     const items = itemsOf(review)
     say(`${items.length} decisions:\n${items.map(describeItem).join('\n')}`)
-    review = await cluster.review([start, ...items.map((item) => `--allow ${lastingIdOf(item)}`)].join(' '))
+    review = await cluster.review([start, ...items.flatMap(allowLasting)].join(' '))
   }
   if (review.exit !== 0) say(`not ready: ${review.errors}`)
 }
