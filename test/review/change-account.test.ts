@@ -1,5 +1,5 @@
 /** `policy review --base` accounts for every file that differs, and passes only what it has understood. */
-import { cpSync, rmSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { gitOpsChange } from '../support/gitops-change'
 import { copyOfCase } from '../support/review-copy'
@@ -104,8 +104,6 @@ describe('a port that moves with its rules', () => {
 describe('a harmless change', () => {
   const role =
     'apiVersion: rbac.authorization.k8s.io/v1\nkind: Role\nmetadata: {name: r, namespace: shop}\nrules: [{resources: [pods]}]'
-  const certificate =
-    'apiVersion: cert-manager.io/v1\nkind: Certificate\nmetadata: {name: c, namespace: shop}\nspec: {dnsNames: [a.example.com]}'
 
   test.each([
     ['a document', 'README.md', () => 'Hello', 'not-deployed'],
@@ -119,7 +117,6 @@ describe('a harmless change', () => {
       'harmless-fields',
     ],
     ['a Role', app, append(role), 'harmless-kind'],
-    ['a custom resource without pods', app, append(certificate), 'no-pods-or-ports'],
   ])('affects no access: %s', async (_, file, change, cause) => {
     const { edit, review, print } = gitOpsChange('flux')
     edit(file, change)
@@ -158,31 +155,6 @@ function changeOf(name: string) {
   const edit = (file: string, change: (text: string) => string): void => copy.write(file, change(copy.read(file)))
   return { ...copy, edit, judge: () => copy.review('./change --base ./base') }
 }
-
-describe('a new object of an operator', () => {
-  const policy = `apiVersion: networking.k8s.io/v1
-kind: NetworkPolicy
-metadata: {name: db, namespace: shop}
-spec: {podSelector: {matchLabels: {cnpg.io/cluster: db}}, ingress: [{from: [{podSelector: {}}], ports: [{port: 5432}]}]}`
-
-  test('is not understood in a closed namespace', async () => {
-    const { code, items } = await changeOf('operator').judge()
-    expect([code, items.map(({ facts }) => facts[0].cause)]).toEqual([3, expect.arrayContaining(['may-create-pods'])])
-  })
-
-  test('is understood once a policy is for its pods', async () => {
-    const { edit, judge } = changeOf('operator')
-    edit('change/all.yaml', append(policy))
-    expect(causesOf(await judge())).toContain('pods-have-rules')
-  })
-
-  test('is harmless if only its size changes', async () => {
-    const { edit, judge, path } = changeOf('operator')
-    cpSync(path('change'), path('base'), { recursive: true })
-    edit('change/all.yaml', replace('instances: 2', 'instances: 3'))
-    expect(await judge()).toMatchObject({ code: 0, account: [{ outcome: 'harmless' }] })
-  })
-})
 
 test.each([
   ['a cut in a file with an encrypted Secret', 'encrypted', 1],

@@ -21,6 +21,7 @@ import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { objectNotes } from '#policies/review/review-notes'
 import { wordLeftOver } from '#policies/words/account-words'
 import { accountForChange, type ChangedFiles, readChangedFiles } from '#sources/policies/account/account-for-change'
+import { operatorResourcesOf } from '#sources/policies/account/operator-resources'
 import { entriesOutside } from '#sources/policies/compare-clusters'
 import { clustersOf } from '#sources/policies/find-clusters'
 import { type GroupedRepository, namespacesOfRepository } from '#sources/policies/group-pieces'
@@ -218,10 +219,12 @@ function filesOfBase(base: PolicyStore, candidate: number): SideFiles {
   return { ...files, inputOf }
 }
 
-function filesOf({ candidateOf, repository: { root, textOf } }: PolicyStore, candidate: number): SideFiles {
+function filesOf({ candidateOf, repository }: PolicyStore, candidate: number): SideFiles {
+  const { root, textOf, isOwnCluster } = repository
   return {
     inputOf: (namespace) => candidateOf(namespace, candidate),
     prefixes: [join(resolve(root), '/'), join(root, '/')],
     textOf: (path) => textOf(join(root, path)),
+    operatorResources: isOwnCluster ? operatorResourcesOf(repository) : [],
   }
 }

@@ -10,8 +10,6 @@ export const outcomesOfCauses = {
   'same-objects': 'harmless',
   'harmless-kind': 'harmless',
   'harmless-fields': 'harmless',
-  'no-pods-or-ports': 'harmless',
-  'pods-have-rules': 'harmless',
   'not-deployed': 'harmless',
   'other-namespace': 'harmless',
   /** It has an item or a warning as a source that was not read. */
@@ -25,6 +23,9 @@ export const outcomesOfCauses = {
   'deployed-apart': 'not-understood',
   'may-create-pods': 'not-understood',
   'unevaluated-object': 'not-understood',
+  'no-pods-or-ports': 'not-understood',
+  'pods-have-rules': 'not-understood',
+  'pod-annotations': 'not-understood',
 } as const
 
 export type AccountCause = keyof typeof outcomesOfCauses
@@ -38,7 +39,7 @@ export type AccountEntry = {
   readonly cause: AccountCause
   /** The changed fields or the deployers that the cause is about. */
   readonly details: readonly string[]
-  /** The namespaces in which something that was not understood can take effect. It is empty if they are unknown. */
+  /** The namespaces in which something that was not understood can take effect. It is empty if they are unknown, or if the entry stops no change. */
   readonly namespaces: readonly string[]
   /** An acceptance covers only this version. */
   readonly digest: string
@@ -55,6 +56,11 @@ export function accountEntry(
 
 export function isLeftOver({ outcome }: AccountEntry): boolean {
   return outcome === 'not-understood'
+}
+
+/** Nothing suggests that such an object needs a new rule, so the review names it and does not stop. */
+export function isOnlyNamed({ cause }: AccountEntry): boolean {
+  return cause === 'no-pods-or-ports' || cause === 'pods-have-rules' || cause === 'pod-annotations'
 }
 
 /** Without a record, nothing shows that a policy or a workload which was left out is for another cluster. */

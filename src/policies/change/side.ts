@@ -2,6 +2,7 @@
 
 import { sortedJson } from '#base/json'
 import { QueryError } from '#diagnosis/context/query-error'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import { type Cluster, emptyCluster } from '#objects/model/cluster'
 import {
   appliedInput,
@@ -25,6 +26,8 @@ export type SideFiles = {
   readonly prefixes: readonly string[]
   /** Reads any file of the repository, by its path without a prefix. */
   readonly textOf?: (path: string) => string | undefined
+  /** The custom resources whose pods the input may lack. */
+  readonly operatorResources?: readonly RawObject[]
 }
 
 export type NamespaceDoubt = { readonly namespace: string; readonly message: string }
@@ -46,11 +49,15 @@ export type ChangeSide = {
   /** The path of a decision's file in the repository. */
   readonly fileOf: (decision: StoredDecision) => string
   readonly textOf: SideFiles['textOf']
+  readonly operatorResources: readonly RawObject[]
   readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
   readonly doubts: readonly NamespaceDoubt[]
 }
 
-export function sideOf({ inputOf, prefixes, textOf }: SideFiles, namespaces: readonly string[]): ChangeSide {
+export function sideOf(
+  { inputOf, prefixes, textOf, operatorResources = [] }: SideFiles,
+  namespaces: readonly string[],
+): ChangeSide {
   const workspace = new Map(namespaces.map((name) => [name, inputOf(name)]))
   const parsed = [...workspace].map(([namespace, input]) => ({ namespace, ...parseInput(namespace, input) }))
   const joined = policyKinds.map((kind) => [
@@ -70,6 +77,7 @@ export function sideOf({ inputOf, prefixes, textOf }: SideFiles, namespaces: rea
     decisions: decisionsOfWorkspace(workspace),
     fileOf: ({ place }) => withoutPrefix(place.replace(/:\d+$/, '')),
     textOf,
+    operatorResources,
     unread: parsed.flatMap(({ namespace, sources }) =>
       (sources.unread ?? []).map((source) => ({ ...source, namespace })),
     ),

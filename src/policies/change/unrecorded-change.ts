@@ -1,6 +1,7 @@
 /** What a change must answer for if the review has no record. */
 
 import { type Finding, printRef } from '#base/finding'
+import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
 import { joinWithLimit } from '#base/text'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
@@ -8,6 +9,7 @@ import type { PeerOnPort } from '#network/policy/rules/split-rules'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { policiesByName } from '#policies/files/deployed-state'
 import { hasRecordedRule } from '#policies/files/older-rules'
+import { keyOfObject } from '#policies/files/policy-manifest'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
@@ -16,6 +18,7 @@ import { wideRulesOf } from '#policies/items/wide-rules'
 import { isDeclaredCall, isOwnPublicUrl } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import type { Change } from './assess-change'
+import { changedRules } from './changed-rules'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
 import { closedDirections } from './isolation'
 import { riskItem } from './risk-item'
@@ -81,20 +84,26 @@ export function unjudgedPolicyItems(change: Change, namespace: string): readonly
   const [before, after] = [viewOf(change.before.lasting, namespace), viewOf(change.after.lasting, namespace)]
   const lacksWorkloads = [before, after].every(({ inventory }) => !inventory.byLabel.has(namespace))
   const hasUnreadPods = lacksWorkloads || change.head.unread.some((source) => source.namespace === namespace)
+  const resources = keptOperatorResources(change, namespace)
+  const needsProof = (policy: string): boolean =>
+    hasUnreadPods ? change.policies.has(policy) : resources.length > 0 && closingPoliciesOf(change).has(policy)
   const kept = new Set(allowedPartsOf(after.policies).map((part) => keyOfAllowed(after, part)))
   const lost = allowedPartsOf(before.policies).filter((part) => !kept.has(keyOfAllowed(before, part)))
   const ofUnread = [
     ...lost.filter((part) => lacksWorkloads || mayConcernUnreadPods(before, part)).map(({ policy }) => policy),
     ...restrictingPolicies(before, after).filter((policy) => mayConcernUnreadPods(after, { policy })),
     ...(lacksWorkloads ? liftingPolicies(before, after) : []),
-  ].filter(({ source }) => hasUnreadPods && change.policies.has(printRef(source.object)))
+  ].filter(({ source }) => needsProof(printRef(source.object)))
   const ofRecord = isWrittenFromRecord(change.base) ? lost.map(({ policy }) => policy) : []
   const names = [...new Set([...ofUnread, ...ofRecord].map(({ source }) => printRef(source.object)))]
   if (names.length === 0) return []
+  const absence = hasUnreadPods
+    ? `a source of ${namespace} was not read; add --download, --charts, --context or --from`
+    : `${joinWithLimit(resources, 3)} may have pods that are not in the input; add --context or --from`
   const gap = lacksWorkloads
     ? `the input has no workload in ${namespace}; add --context or --from`
     : ofUnread.length > 0
-      ? `a source of ${namespace} was not read; add --download, --charts, --context or --from`
+      ? absence
       : 'the base has rules that were written from a record; add --broker or --flows'
   return riskItem<AccessLostUnrecorded>(after, {
     kind: 'unseen',
@@ -104,6 +113,20 @@ export function unjudgedPolicyItems(change: Change, namespace: string): readonly
     situation: { kind: 'access-lost-unrecorded', hasFlows: false, silent: [], unknown: [], gaps: [gap] },
   })
 }
+
+/** A resource that the change adds or deletes has no pods that could lose access. */
+function keptOperatorResources({ base, head }: Change, namespace: string): readonly string[] {
+  const namesOf = ({ operatorResources }: ChangeSide): readonly string[] =>
+    operatorResources.filter(({ value }) => recordOf(value.metadata).namespace === namespace).map(keyOfObject)
+  const former = new Set(namesOf(base))
+  return [...new Set(namesOf(head))].filter((name) => former.has(name))
+}
+
+/** A rule that is only widened closes nothing. */
+const closingPoliciesOf = memoize(
+  (change: Change): ReadonlySet<string> =>
+    new Set(changedRules(change).flatMap(({ effect, policy }) => (effect === 'closes' ? policy : []))),
+)
 
 function onlyRenames({ base, head }: Change, namespace: string): boolean {
   const effectsOf = ({ policies }: ChangeSide): string =>

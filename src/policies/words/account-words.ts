@@ -2,7 +2,7 @@
 
 import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
-import { type AccountCause, type AccountEntry, isLeftOver } from '#policies/change/account'
+import { type AccountCause, type AccountEntry, isLeftOver, isOnlyNamed } from '#policies/change/account'
 import type { ChangeNotUnderstood } from '#policies/change/codes/change-not-understood'
 import type { Block, FactLine } from './layout'
 
@@ -13,8 +13,9 @@ const reasons: Readonly<Record<AccountCause, string>> = {
   'same-objects': 'its objects stay the same',
   'harmless-kind': 'this kind of object has no effect on connections',
   'harmless-fields': 'the changed fields have no effect on connections',
-  'no-pods-or-ports': 'no changed field describes a new pod, a label of a pod or a port',
-  'pods-have-rules': 'it may create pods, and a policy selects them',
+  'no-pods-or-ports': 'the review does not evaluate this kind, and recognized no new pod, pod label or port',
+  'pods-have-rules': 'a policy selects its pods, but the connections that they need are unknown',
+  'pod-annotations': 'the workload was evaluated, except for pod annotations that another program may act on',
   'not-deployed': 'nothing that was read deploys it',
   'other-namespace': 'it is for another namespace',
   'unread-source': 'it could not be rendered or parsed',
@@ -25,7 +26,7 @@ const reasons: Readonly<Record<AccountCause, string>> = {
   'deployer-fields': 'it changes what is deployed, in a way that Portolan does not follow',
   'foreign-source': 'it deploys files that are not in this repository',
   'deployed-apart': 'a merge does not deploy it together with the rest of the change',
-  'may-create-pods': 'an operator may create pods for it, and no policy is for them',
+  'may-create-pods': 'an operator may create pods for it, and no policy is known to select them',
   'unevaluated-object': 'the review does not evaluate this kind, which can lead to new connections',
 }
 
@@ -37,7 +38,8 @@ const fixes: Partial<Record<AccountCause, string>> = {
   'deployer-fields': 'render what it deploys in both versions, and review the results',
   'foreign-source': 'render what it deploys, and review the result',
   'deployed-apart': 'merge the new rules first, and the rest once the cluster has them',
-  'may-create-pods': 'add the rules of those pods, or start a trial of the namespace',
+  'may-create-pods':
+    'add the rules of those pods, or start a trial of the namespace. If they have rules, accept this item',
 }
 
 function wordReason({ cause, details }: Pick<AccountEntry, 'cause' | 'details'>): string {
@@ -59,11 +61,25 @@ export function wordNotUnderstood(situation: ChangeNotUnderstood): {
   }
 }
 
+/** Names the objects whose effect depends on an operator or a webhook. `stopped` has the files that an item names. */
+export function wordUnjudged(account: readonly AccountEntry[], stopped: readonly string[]): readonly string[] {
+  const lacksItem = ({ cause, file }: AccountEntry): boolean =>
+    (cause === 'may-create-pods' || cause === 'unevaluated-object') && !stopped.includes(file)
+  const names = account
+    .filter((entry) => isOnlyNamed(entry) || lacksItem(entry))
+    .map(
+      ({ cause, object, file }) => `${cause === 'pod-annotations' ? 'the pod annotations of ' : ''}${object ?? file}`,
+    )
+  return names.length === 0 ? [] : [`Portolan did not judge ${joinWithLimit([...new Set(names)], 3)}.`]
+}
+
 /** Returns one warning for each cause. A source that was not read has a warning of its own. */
 export function wordLeftOver(
   account: readonly AccountEntry[],
 ): readonly { readonly message: string; readonly hint?: string }[] {
-  const leftOver = account.filter((entry) => isLeftOver(entry) && entry.cause !== 'unread-source')
+  const leftOver = account.filter(
+    (entry) => isLeftOver(entry) && !isOnlyNamed(entry) && entry.cause !== 'unread-source',
+  )
   return [...groupBy(leftOver, ({ cause }) => cause)].map(([cause, entries]) => {
     const names = joinWithLimit([...new Set(entries.map(({ file }) => file))], 5)
     const start = cause === 'other-deployment' ? 'changed but not judged' : 'changed, and not read'

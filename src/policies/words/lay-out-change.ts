@@ -9,7 +9,7 @@ import { type FoldedAccess, foldAccess } from '#policies/change/fold-access'
 import type { ChangedDecision, ChangeItem, ChangeReview } from '#policies/change/review-change'
 import type { ChangeSummary } from '#policies/change/summarize-change'
 import type { DenialResult } from '#policies/review/checked-denials'
-import { layOutAccount } from './account-words'
+import { layOutAccount, wordUnjudged } from './account-words'
 import { wordUnprovenDenials } from './denial-words'
 import { layOutDownload } from './download-words'
 import { wordPlaces } from './item-words'
@@ -52,12 +52,15 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
   const access = foldAccess(change.access)
   const cuts = items.filter(({ kind }) => kind === 'denied')
   const hasGain = exposure && JSON.stringify(exposure.applied) !== JSON.stringify(exposure.files)
+  const stopped = items.flatMap(({ facts: [fact] }) => (fact.kind === 'change-not-understood' ? fact.file : []))
+  const unjudged = wordUnjudged(change.account, stopped)
   return [
     verdictBlock(status, [
       ...(isUnrecorded ? ['No traffic was checked.'] : []),
       ...wordCuts(cuts),
       ...wordWeakenedGuarantees(change.summary.patterns),
-      ...wordHeadline(change, access),
+      ...wordHeadline(change, access, unjudged.length > 0),
+      ...unjudged,
     ]),
     ...field('Wrote', wordWritten(layout.written)),
     ...layOutProblems(cuts, layout.isWide),
@@ -96,6 +99,7 @@ function wordCuts(cuts: readonly ChangeItem[]): readonly string[] {
 function wordHeadline(
   { items, trials, policies, findings, summary, account, meshObjects, rules = [] }: ChangeReview,
   access: readonly FoldedAccess[],
+  hasUnjudged: boolean,
 ): readonly string[] {
   const count = (change: FoldedAccess['change']): number => access.filter((row) => row.change === change).length
   const pairs = (change: FoldedAccess['change'], one: string, many: string): string | false =>
@@ -124,6 +128,7 @@ function wordHeadline(
     ]
   if (summary.answered.length > 0)
     return [`The change ends the wait of ${counted(summary.answered.length, 'connection')}, and removes no rule.`]
+  if (hasUnjudged) return account.some(needsRecord) ? ['A changed file was not judged.'] : []
   if (account.some(needsRecord)) return ['A changed file was not judged, and the rest of the change affects no access.']
   const isComplete = findings.length === 0 && !account.some(isLeftOver)
   return [isComplete ? 'The change affects no access.' : 'What was read of the change affects no access.']

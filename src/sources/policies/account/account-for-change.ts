@@ -16,11 +16,13 @@ import { isTemplate } from '../../repository/apply-gitops'
 import { readTemplateFiles } from '../../repository/template-files'
 import { isDeployed } from '../deployed-objects'
 import { type GroupedRepository, isUnplaced } from '../group-pieces'
+import { changedPodAnnotations } from './changed-pod-annotations'
 import { differingFiles, relatedPiecesOf } from './differing-files'
 import { differingObjects, type ObjectDifference } from './differing-objects'
 import { findHeldBack, isOfDeployer, judgeDeployer, type Sides } from './judge-deployers'
 import { judgeFile } from './judge-files'
 import { judgeOtherKind } from './judge-other-kinds'
+import { operatorResourcesOf } from './operator-resources'
 
 /** `names` are the files that differ, and `templates` those with policies or workloads that no renderer reads. */
 export type ChangedFiles = { readonly names: readonly string[]; readonly templates: ReadonlySet<string> }
@@ -78,9 +80,7 @@ function createObjectJudge(
     isNetworkPolicy(object) || isDeployed(object)
   const held = findHeldBack(differences.filter(isEvaluated))
   const policies = relatedPiecesOf(sides[1]).flatMap(({ objects }) => objects.filter(isNetworkPolicy))
-  const changedPolicies = differences.flatMap(({ after }) =>
-    after && isNetworkPolicy(after.object) ? after.object : [],
-  )
+  const resources = operatorResourcesOf(sides[1])
   const isJudged = judged === undefined ? () => true : createJudgedTest(judged, differences)
   return (difference) => {
     const { object } = difference.latest
@@ -88,12 +88,14 @@ function createObjectJudge(
     const home = isUnplaced(object) ? undefined : namespaceOf(object)
     if (namespace !== undefined && (home ?? namespace) !== namespace) return { cause: 'other-namespace' }
     if (templateGaps(object).length > 0) return { cause: 'template' }
-    if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, changedPolicies })
+    if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, resources })
     if (isNetworkPolicy(object) && isTemplate(object)) return { cause: 'unread-source' }
     if (!isJudged(difference)) return { cause: 'other-deployment' }
     const hold = held.get(difference)
-    if (hold === undefined) return { cause: 'object' }
-    return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }
+    if (hold !== undefined)
+      return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }
+    const details = changedPodAnnotations(difference)
+    return { cause: details.length === 0 ? 'object' : 'pod-annotations', details }
   }
 }
 
