@@ -58,6 +58,19 @@ ${deployment('shop/cart').replace('image: x', "image: x, env: [{name: PAY_URL, v
   )
 })
 
+test.each(['Fail', 'Ignore'])('it warns of a webhook only if that is required: %s', async (policy) => {
+  const webhook = `---
+{apiVersion: v1, kind: Service, metadata: {namespace: payments, name: api}, spec: {selector: {app: api}, ports: [{port: 443}]}}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingWebhookConfiguration
+metadata: {name: guard}
+webhooks: [{name: guard.example.com, failurePolicy: ${policy}, rules: [{operations: [CREATE], resources: [pods]}], clientConfig: {service: {namespace: payments, name: api}}}]
+`
+  const { notes } = await isolating(calico() + webhook).isolate('payments/api')
+  expect(/guard.example.com, with failurePolicy: Fail.*CREATE pods/.test(notes)).toBe(policy === 'Fail')
+})
+
 test('it names a policy that can allow a connection first', async () => {
   const first = `---
 apiVersion: policy.networking.k8s.io/v1alpha1

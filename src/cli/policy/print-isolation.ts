@@ -26,6 +26,7 @@ export function printIsolationNotes(plan: IsolationPlan, gaps: readonly Gap[], o
       alsoSelected.map((other) => `Those labels also cut off ${describeSubject(other)}.`),
     ),
     printField(style, 'Will fail', describeCallers(plan, options)),
+    printField(style, 'Warning', describeRequiredCalls(plan, options)),
     printField(style, 'Not cut', describeLimits(plan, options)),
     printField(style, 'Unknown', [
       ...(doubt === undefined ? [] : [`${doubt}.`]),
@@ -47,6 +48,13 @@ function describeCallers(plan: IsolationPlan, options: NoteStyle): readonly stri
     stopsProbes && 'The probes of the kubelet in ambient mode, so the containers can be restarted.',
   ]
   return sentences.filter((sentence) => sentence !== false)
+}
+
+function describeRequiredCalls({ requiredCalls }: IsolationPlan, options: NoteStyle): readonly string[] {
+  return requiredCalls.map(({ webhook, requests }) => {
+    const served = webhook === undefined ? 'an API extension' : `the webhook ${webhook}, with failurePolicy: Fail`
+    return `These pods serve ${served}. While it does not answer, these API requests fail: ${printList(requests, options)}.`
+  })
 }
 
 function describeLimits({ denyKind, earlierPolicies }: IsolationPlan, options: NoteStyle): readonly string[] {

@@ -13,6 +13,8 @@ import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import { keyOf } from '#objects/model/meta'
+import type { ApiServerCall } from '#objects/model/platform-object'
+import { platformObjectsOf } from '#objects/model/platform-object'
 import type { Pod } from '#objects/model/pod'
 import { type LabelSelector, matchesSelector } from '#objects/model/selector'
 import { type ClusterAssessment, createAssessor } from '#policies/assessment/assess-cluster'
@@ -46,6 +48,8 @@ export type IsolationPlan = {
   /** The other workloads that a rule admits. It is empty if no policy limits the clients. */
   readonly admitted: readonly string[]
   readonly services: readonly string[]
+  /** The webhooks and aggregated APIs behind those Services whose failure the API server does not ignore. */
+  readonly requiredCalls: readonly ApiServerCall[]
   /** The policies that can allow or pass a connection before the isolation sees it. */
   readonly earlierPolicies: readonly string[]
   /** In Istio's ambient mode, a probe comes from an address outside the cluster. */
@@ -87,6 +91,7 @@ export function planIsolation(context: Context, text: string, now: Instant): Iso
       assessment.verdictOf(need).kind !== 'denied' &&
       need.uses.some(({ isProbe }) => !isProbe),
   )
+  const services = [...new Set(selected.flatMap((one) => servicesOf(cluster, one)).map(({ meta }) => keyOf(meta)))]
   const callers = new Set(calls.map(({ source }) => source.owner))
   return {
     kind: 'policies',
@@ -100,7 +105,10 @@ export function planIsolation(context: Context, text: string, now: Instant): Iso
       .filter((owner) => !callers.has(owner))
       .map((owner) => `${owner.namespace}/${owner.name}`)
       .sort(compareText),
-    services: [...new Set(selected.flatMap((one) => servicesOf(cluster, one)).map(({ meta }) => keyOf(meta)))],
+    services,
+    requiredCalls: platformObjectsOf(cluster, 'api-extension')
+      .flatMap((extension) => extension.calls)
+      .filter((call) => call.isRequired && services.includes(keyOf(call))),
     earlierPolicies: findEarlierPolicies(assessment.policyIndex, denyKind, pods),
     stopsProbes: denyKind.form === 'cilium' && pods.some((pod) => membershipOf(cluster, pod) === 'ambient'),
     doubt: downAgentOf(cluster)?.reason,
