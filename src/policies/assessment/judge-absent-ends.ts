@@ -139,7 +139,7 @@ function search(population: Population, call: Call): ChanceWithExamples {
 
 const sides = ['source', 'target'] as const
 
-function mayPass(policyIndex: PolicyIndex, pair: EndpointPair): boolean {
+export function mayPass(policyIndex: PolicyIndex, pair: EndpointPair): boolean {
   const hops = hopsOfPair(policyIndex, pair)
   return directions.every((direction) => decideHop(policyIndex, direction, hops[direction]) !== 'denied')
 }

@@ -11,6 +11,9 @@ import { type Access, type AccessEnd, type AccessPort, allPorts, type SelectedPo
 import { intersectPods, subtractPods } from '#policies/access/subtract-pods'
 import { everyPort, intersectPorts, subtractPorts } from '#policies/patterns/port-sets'
 
+/** It leaves room for earlier policies, and is below the limit of OVN-Kubernetes, which is 99. */
+export const guaranteePriority = 10
+
 export type DenyPeer = SelectedPods | { readonly kind: 'addresses'; readonly prefixes: readonly Prefix[] }
 
 /** The subject is the end whose policy has the rule. */

@@ -1,21 +1,22 @@
 /** Refuses the deny policies of a command unless they deny exactly their guarantee, and stop nothing that is undecided. */
 
 import { printRef } from '#base/finding'
-import { isGlob, matchesGlob } from '#base/glob'
 import { pluralize } from '#base/text'
 import { omitPolicies } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest } from '#diagnosis/context/query-error'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
-import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
-import type { ClusterWidePolicy } from '#objects/model/deny-marks'
+import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { keyOf, refOf } from '#objects/model/meta'
-import { policyMapsOf } from '#objects/model/policy-kinds'
-import { type AccessEnd, accessIn, blocksOf } from '#policies/access/access'
+import { isFromManifest } from '#objects/model/pod'
+import { type AccessEnd, accessIn, blocksOf, namespaceNameLabel } from '#policies/access/access'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
-import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import { denyPoliciesInFiles, draftOfGuarantee, findGuarantee } from '#policies/assessment/enforced-guarantees'
+import { earlierPoliciesOf, findDenyLeak, indexWithOnly, type NamedPolicies } from '#policies/assessment/find-deny-leak'
+import { mayPass } from '#policies/assessment/judge-absent-ends'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
@@ -27,13 +28,13 @@ import { meaningOf } from '#policies/files/deployed-state'
 import { describeExample } from '#policies/items/codes/guarantee-violated'
 import { accessOfPattern } from '#policies/items/pattern-access'
 import { isCurrent, isDeclared, type Need, needTitle } from '#policies/needs/need'
-import { isPods, type Pattern, type PatternEnd } from '#policies/patterns/pattern'
 import { isWithinPattern } from '#policies/patterns/pattern-scope'
 import { intersectPorts, singlePort } from '#policies/patterns/port-sets'
-import { findExample } from '#policies/reach/find-example'
+import { newPod } from '#policies/reach/candidate-pods'
 import { populationOf } from '#policies/reach/population'
-import { judgeNeed } from '#policies/standing/judge-need'
+import { judgeNeed, type NeedVerdict } from '#policies/standing/judge-need'
 import { createJudging } from '#policies/standing/judging'
+import { createLedger } from '#policies/standing/ledger'
 import { cannotEnforce } from './write-deny-policies'
 
 /** `namespace` is set if only that one is reviewed. */
@@ -101,58 +102,24 @@ function rejectExcess(pattern: string, policies: readonly ClusterWidePolicy[], {
   )
 }
 
-/** Returns the cluster's policies without those that are not `isKept`. */
-function policiesWith({ context }: ClusterAssessment, isKept: (name: string) => boolean): PolicyIndex {
-  const all = policyMapsOf(context.cluster).flatMap((policies) => [...policies.values()])
-  const omitted = all.filter(({ meta }) => !isKept(printRef(refOf(meta))))
-  return preparedPoliciesOf({ ...context, cluster: omitPolicies(context.cluster, omitted) }).base
-}
-
-function namesOf(policies: readonly Pick<ClusterWidePolicy, 'meta'>[]): ReadonlySet<string> {
-  return new Set(policies.map(({ meta }) => printRef(refOf(meta))))
-}
-
 /** The guarantee must hold without any policy that a team can change. Only a policy that comes earlier can defeat it. */
 function rejectLeak(after: ClusterAssessment, guarantee: StatedPattern, policies: readonly ClusterWidePolicy[]): void {
-  const { tierPolicies, calicoPolicies } = after.context.cluster
-  const earlier = [
-    ...[...tierPolicies.values()].filter(({ tier }) => tier === 'admin'),
-    ...[...calicoPolicies.values()].filter(({ tier = 'default' }) => tier !== 'default'),
-  ]
-  const exceptions = exceptionsTo(after, guarantee).map(({ pattern }) => pattern)
-  const leakUnder = (names: ReadonlySet<string>): string | undefined => {
-    const population = populationOf({ ...after, policyIndex: policiesWith(after, (name) => names.has(name)) })
-    for (const pattern of withPresentNamespaces(guarantee.pattern, [...population.namespaces])) {
-      const found = findExample(population, { pattern, exceptions })
-      if (found.kind === 'none') continue
-      if (found.example === undefined) return 'some of its connections may still work'
-      const { client, server, ports } = describeExample(found.example)
-      return `${client} ${found.kind === 'allowed' ? 'would' : 'may'} still reach ${server} on ${ports}`
-    }
-    return undefined
+  const leakUnder = (kept: NamedPolicies): string | undefined => {
+    const found = findDenyLeak(after, guarantee, kept)
+    if (found.kind === 'none') return undefined
+    if (found.example === undefined) return 'some of its connections may still work'
+    const { client, server, ports } = describeExample(found.example)
+    return `${client} ${found.kind === 'allowed' ? 'would' : 'may'} still reach ${server} on ${ports}`
   }
-  const alone = leakUnder(namesOf(policies))
+  const alone = leakUnder(policies)
   if (alone !== undefined) throw cannotEnforce(guarantee.text, `under its deny policies, ${alone}`)
-  const rivals = earlier.filter(({ ingress, egress }) =>
-    [...ingress, ...egress].some(({ action }) => action.toLowerCase() !== 'deny'),
-  )
-  if (rivals.length === 0 || leakUnder(namesOf([...policies, ...earlier])) === undefined) return
+  const { earlier, rivals } = earlierPoliciesOf(after.context.cluster)
+  if (rivals.length === 0 || leakUnder([...policies, ...earlier]) === undefined) return
   for (const rival of rivals) {
-    const leak = leakUnder(namesOf([...policies, rival]))
+    const leak = leakUnder([...policies, rival])
     if (leak !== undefined)
       throw cannotEnforce(guarantee.text, `${printRef(refOf(rival.meta))} is not evaluated after it, so ${leak}`)
   }
-}
-
-/** No selector has a glob, so the policies name the namespaces that match it today. */
-function withPresentNamespaces(pattern: Pattern, namespaces: readonly string[]): readonly Pattern[] {
-  const expand = (end: PatternEnd): readonly PatternEnd[] =>
-    isPods(end) && end.namespace !== '*' && isGlob(end.namespace)
-      ? namespaces.filter((name) => matchesGlob(end.namespace, name)).map((namespace) => ({ ...end, namespace }))
-      : [end]
-  return expand(pattern.client).flatMap((client) =>
-    expand(pattern.server).map((server) => ({ ...pattern, client, server })),
-  )
 }
 
 /** Where the API server calls through a tunnel that ends in a pod, a webhook sees that pod as its client. */
@@ -179,7 +146,42 @@ function rejectCutWebhook({ context, clusterNeeds }: ClusterAssessment, pattern:
     )
 }
 
+function withoutDenyPolicies(assessment: ClusterAssessment): ClusterAssessment {
+  const { context, clusterNeeds } = assessment
+  const cluster = omitPolicies(context.cluster, [...denyPoliciesOf(context.cluster).values()].flat())
+  const policyIndex = preparedPoliciesOf({ ...context, cluster }).base
+  return withStandings({ ...assessment, ...createLedger(assessment, clusterNeeds, policyIndex) })
+}
+
+/** Whether a connection with an absent end becomes denied, or loses every pod with which it could work. */
+function losesLastPeer(before: ClusterAssessment, after: ClusterAssessment, need: Need): boolean {
+  const [old, next] = [before.verdictOf(need), after.verdictOf(need)]
+  if (old.kind === 'denied' || old.possible === undefined) return false
+  return next.kind === 'denied' || (next.possible !== undefined && hasPeer(before, old) && !hasPeer(after, next))
+}
+
+function hasPeer(assessment: ClusterAssessment, { possible }: NeedVerdict): boolean {
+  return (possible?.examples ?? []).some((pair) =>
+    inPresentNamespaces(assessment, pair.source).some((source) => mayPass(assessment.policyIndex, { ...pair, source })),
+  )
+}
+
+/** An example has a made-up namespace with the labels that a rule asks for. If real ones have those, the pod is in one of them. */
+function inPresentNamespaces(assessment: ClusterAssessment, end: AuditEndpoint): readonly AuditEndpoint[] {
+  const population = populationOf(assessment)
+  const wanted = Object.entries(end.of.namespaceLabels).filter(([key]) => key !== namespaceNameLabel)
+  if (wanted.length === 0 || population.namespaces.has(end.namespace)) return [end]
+  const moved = [...population.namespaces].flatMap((namespace) => {
+    const { endpoint, of } = newPod(population, namespace, end.of.labels)
+    return wanted.every(([key, value]) => of.namespaceLabels[key] === value) ? { ...end, namespace, endpoint, of } : []
+  })
+  return moved.length > 0 ? moved : [end]
+}
+
 const maxListedNeeds = 10
+
+const unknownPodNetwork =
+  "the input has no pod addresses, so the denied ranges could include the pod network; add the cluster's pods with --context or --from"
 
 function rejectStoppedNeeds(
   given: ClusterAssessment,
@@ -187,16 +189,13 @@ function rejectStoppedNeeds(
   pattern: string,
   policies: readonly ClusterWidePolicy[],
 ): void {
-  const names = namesOf(policies)
-  const { evaluator } = after
-  const underOwn = createJudging(
-    { ...after, ends: evaluator.ends },
-    policiesWith(after, (name) => names.has(name)),
-  )
-  const underNone = createJudging(
-    { ...after, ends: evaluator.ends },
-    policiesWith(after, () => false),
-  )
+  const sources = { ...after, ends: after.evaluator.ends }
+  const underOwn = createJudging(sources, indexWithOnly(after, policies))
+  const underNone = createJudging(sources, indexWithOnly(after, []))
+  const underOthers = withoutDenyPolicies(after)
+  // The stand-in for an absent pod, such as an ingress controller, is not the pod that the rules admit.
+  const cutsAbsentEnd = (need: Need): boolean =>
+    [given, underOthers].every((other) => losesLastPeer(other, after, need))
   const isDenied = (need: Need): boolean => {
     const { kind, why } = judgeNeed(underOwn, need)
     // The input can leave a connection unknown whatever the policies are.
@@ -207,16 +206,24 @@ function rejectStoppedNeeds(
       const { kind, isPartlyAllowed } = ledger.verdictOf(need)
       return kind !== 'denied' || isPartlyAllowed
     })
-  const stopped = [...after.clusterNeeds.all.values()].filter(
+  const affected = [...after.clusterNeeds.all.values()].filter(
     (need) =>
       (isCurrent(need) || (isDeclared(need) && need.obsolete === undefined)) &&
-      isDenied(need) &&
+      (isDenied(need) || cutsAbsentEnd(need)) &&
       canWork(need) &&
       !isDecided(after, need),
   )
-  if (stopped.length === 0) return
+  if (affected.length === 0) return
+  const isInDoubt = (need: Need): boolean => isDenied(need) && judgeNeed(underOwn, need).kind === 'unknown'
+  const hasPodAddresses = [...after.context.cluster.pods.values()].some(
+    (pod) => !pod.hostNetwork && !isFromManifest(pod) && pod.podIPs.length > 0,
+  )
+  const stopped = affected.filter(
+    (need) => hasPodAddresses || !isInDoubt(need) || need.uses.some(({ pair }) => pair.target.endpoint.kind !== 'pod'),
+  )
+  if (stopped.length === 0) throw cannotEnforce(pattern, unknownPodNetwork)
   const rows = stopped.slice(0, maxListedNeeds).map((need) => {
-    const doubt = judgeNeed(underOwn, need).kind === 'denied' ? '' : ', and its address may be in the denied range'
+    const doubt = isInDoubt(need) ? ', and its address may be in the denied range' : ''
     return `  ${idOfNeed(need)}  ${needTitle(need)} (${isCurrent(need) ? 'recorded' : 'declared'}${doubt})`
   })
   throw badRequest(
@@ -225,6 +232,7 @@ function rejectStoppedNeeds(
       ...rows,
       ...(stopped.length > rows.length ? [`  and ${stopped.length - rows.length} more`] : []),
       'To keep one working, add --except PATTERN after --enforce. To block one, add --deny ID.',
+      ...(affected.length > stopped.length ? [`Also, ${unknownPodNetwork}.`] : []),
     ].join('\n'),
   )
 }

@@ -11,7 +11,7 @@ import { namespacesOfPattern } from '#policies/assessment/judge-guarantees'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { exceptionsTo, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { chooseDenyKind, type DenyKind, denyKinds } from '#policies/deny/deny-kinds'
-import type { DenyRule } from '#policies/deny/deny-rule'
+import { type DenyRule, guaranteePriority } from '#policies/deny/deny-rule'
 import { renderDenySpecs } from '#policies/deny/render-deny-policies'
 import { findPlatformRisk } from '#policies/deny/spare-platform'
 import { splitDocuments } from '#policies/files/parse-policies'
@@ -21,9 +21,6 @@ import { isPods, printEnd } from '#policies/patterns/pattern'
 import type { Edits } from './edit-policy'
 import { type Edited, editPolicies } from './edit-workspace'
 import { unlist } from './list-in-kustomization'
-
-/** It leaves room for earlier policies, and is below the limit of OVN-Kubernetes, which is 99. */
-const priority = 10
 
 export function cannotEnforce(pattern: string, reason: string): Error {
   return badRequest(`no file was changed, because the guarantee '${pattern}' cannot be enforced: ${reason}`)
@@ -53,6 +50,11 @@ export function withChangedExceptions(given: ClusterAssessment, now: ClusterAsse
 
 export function writeDenyPolicies(assessment: ClusterAssessment, guarantee: StatedPattern): Edited {
   const { text, pattern } = guarantee
+  if (assessment.workspace.size === 0)
+    throw cannotEnforce(
+      text,
+      "the input shows no namespace of the cluster; add the cluster's objects with --context or --from",
+    )
   const draft = draftOfGuarantee(assessment, guarantee)
   if (draft.kind === 'unenforceable') throw cannotEnforce(text, draft.reason)
   const kind = kindFor(assessment, text)
@@ -161,7 +163,7 @@ export function printDenyFiles(
     `# Enforces the guarantee: never ${text}\n`,
     '# portolan policy review rewrites this file when the exceptions change, so do not edit it.\n',
   ].join('')
-  return renderDenySpecs(denyKind, rules, priority).map((spec, at) => {
+  return renderDenySpecs(denyKind, rules, guaranteePriority).map((spec, at) => {
     const name = `${nameOf(guarantee)}-${at + 1}`
     const labels = { 'app.kubernetes.io/managed-by': 'portolan', [guaranteeMark]: id }
     const metadata = { name, labels, annotations: { [guaranteeMark]: text } }
