@@ -261,6 +261,7 @@ describe('the limits', () => {
     expect(oneLine((await print('--enforce', 'dev*/* -> payments/*')).out)).toContain("covers only today's namespaces")
     record({ ...denySketch, workloads: [...denySketch.workloads, 'dev2/tool'], objects: calico() })
     expect((await review()).summary.denyPolicies).toMatchObject([{ match: 'outdated' }])
+    expect((await print()).out).toContain('its deny policies do not list dev2')
     expect((await review('--enforce', 'dev*/* -> payments/*')).summary.denyPolicies).toMatchObject([
       { match: 'current' },
     ])

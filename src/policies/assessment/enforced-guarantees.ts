@@ -30,7 +30,8 @@ export function findGuarantee(
 export function draftOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): DenyDraft | Unenforceable {
   const { inventory, policyIndex } = assessment
   const exceptions = exceptionsTo(assessment, guarantee).map(({ pattern }) => pattern)
-  const { namespaces } = populationOf(assessment)
+  // A Namespace that only the files have yet is deployed with these policies.
+  const namespaces = new Set([...populationOf(assessment).namespaces, ...(assessment.laterNamespaces?.keys() ?? [])])
   return draftDenyRules({ inventory, policyIndex, namespaces }, guarantee.pattern, exceptions)
 }
 

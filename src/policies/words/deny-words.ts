@@ -75,26 +75,35 @@ export function layOutDenyApply(apply: DenyApply | undefined): readonly Block[] 
   return blocks
 }
 
-export function wordRemovedDenyPolicies({ policies, guarantee }: DenyPolicyRemoved): {
+export function wordRemovedDenyPolicies({ policies, guarantee, isOutdated, outrankedBy }: DenyPolicyRemoved): {
   readonly facts: readonly FactLine[]
   readonly accepting: string
 } {
   const names = joinWithLimit(policies, 3)
   if (guarantee === null)
     return {
-      facts: [{ label: 'Why', text: `no other cluster-wide policy denies what ${names} did` }],
+      facts: [
+        {
+          label: 'Why',
+          text: `no other cluster-wide policy denies what ${names} did, in the same tier or an earlier one`,
+        },
+      ],
       accepting: 'Go on. The policies of each namespace then decide about those connections.',
     }
+  const enforce = `review without --base, and add ${shellCommand`--enforce ${guarantee}`}`
+  let why = `the change deletes or weakens ${names}, so another policy can then open those connections`
+  let fix = `to restore the rules, ${enforce}`
+  if (isOutdated) {
+    why = 'the guarantee now covers connections that its rules do not deny, such as those of a new namespace'
+    fix = `to update the rules, ${enforce}`
+  } else if (outrankedBy !== undefined) {
+    why = `${joinWithLimit(outrankedBy, 3)} can allow or pass those connections first`
+    fix = `narrow those rules, or order them after ${names}`
+  }
   return {
     facts: [
-      {
-        label: 'Why',
-        text: `the change deletes or weakens ${names}, so any namespace can then open those connections`,
-      },
-      {
-        label: 'Fix',
-        text: `to restore the rules, review without --base, and add ${shellCommand`--enforce ${guarantee}`}`,
-      },
+      { label: 'Why', text: why },
+      { label: 'Fix', text: fix },
     ],
     accepting: 'Go on. Nothing then keeps a NetworkPolicy from allowing those connections.',
   }

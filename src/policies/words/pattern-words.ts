@@ -66,6 +66,7 @@ export function wordViolation(violation: GuaranteeViolated): Words {
       ),
       ...appliedRules.slice(0, 3).map(({ policy, path }) => line('Rule', `${path} of the applied ${policy}`)),
       wordPlaces(places, reason),
+      ...wordUnlistedNamespace(violation),
       ...violation.sameLabels.map((workloads) =>
         line('Fix', `no label tells ${workloads.join(' from ')}, so give one of them a label of its own`),
       ),
@@ -76,6 +77,16 @@ export function wordViolation(violation: GuaranteeViolated): Words {
       ...fixes.map((fix) => line('Fix', fix)),
     ],
   }
+}
+
+function wordUnlistedNamespace({ state, pattern, unlistedNamespace }: GuaranteeViolated): readonly FactLine[] {
+  if (state !== 'files' || unlistedNamespace === undefined) return []
+  if (!unlistedNamespace.exists)
+    return [
+      line('Note', "its deny policies list only today's namespaces, so a new one that matches the glob escapes them"),
+    ]
+  const fix = `its deny policies do not list ${unlistedNamespace.name}, so update them in a review without --base:`
+  return [{ ...line('Fix', fix), command: shellCommand`--enforce ${pattern}` }]
 }
 
 function wordMeshRoute({ port, waypoint }: NonNullable<GuaranteeViolated['mesh']>): readonly string[] {

@@ -28,6 +28,51 @@ test('an edit that makes it deny less fails', async () => {
   expect(await reviewChange()).toMatchObject({ code: 1, codes: ['deny-policy-removed'] })
 })
 
+test.each([
+  ['the Baseline tier', 'tier: Admin', 'tier: Baseline', 1],
+  ['a later priority', 'priority: 10', 'priority: 20', 1],
+  ['an earlier priority', 'priority: 10', 'priority: 5', 0],
+  ['a Pass rule', '  ingress:\n', '  ingress:\n    - {action: Pass, from: [{namespaces: {}}]}\n', 1],
+])('an edit fails only if other policies can then override it: %s', async (_, old, next, code) => {
+  const { reviewChange, read, write, file } = await enforced()
+  write(file, read(file).replace(old, next))
+  expect(await reviewChange()).toMatchObject({ code, codes: code === 0 ? [] : ['deny-policy-removed'] })
+})
+
+test.each([
+  [5, 'dev', ['deny-policy-removed']],
+  [10, 'dev', ['deny-policy-removed']],
+  [11, 'dev', []],
+  [5, 'shop', []],
+])('a new Pass policy with the priority %i for %s gives %j', async (priority, client, codes) => {
+  const { reviewChange, write } = await enforced()
+  const pass = `apiVersion: policy.networking.k8s.io/v1alpha2
+kind: ClusterNetworkPolicy
+metadata: {name: pass}
+spec:
+  tier: Admin
+  priority: ${priority}
+  subject: {namespaces: {}}
+  ingress: [{action: Pass, from: [{namespaces: {matchLabels: {kubernetes.io/metadata.name: ${client}}}}]}]
+`
+  write('policies/pass.yaml', pass)
+  expect((await reviewChange()).codes).toEqual(codes)
+})
+
+test('a new namespace of a glob fails until --enforce is repeated', async () => {
+  const glob = 'dev*/* -> payments/*'
+  const { review, print, write, copyPolicies } = denyCluster()
+  const namespace = (name: string): string => `{apiVersion: v1, kind: Namespace, metadata: {name: ${name}}}\n`
+  expect((await print('--enforce', glob)).out).toContain("its deny policies list only today's namespaces")
+  copyPolicies('base')
+  write('policies/new.yaml', namespace('other'))
+  expect((await review('--base', './base')).code).toBe(0)
+  write('policies/new.yaml', namespace('dev-b'))
+  expect(await review('--base', './base')).toMatchObject({ code: 1, codes: ['deny-policy-removed'] })
+  await review('--enforce', glob)
+  expect(await review('--base', './base')).toMatchObject({ code: 0, codes: [] })
+})
+
 test('the rewrite for an exception passes', async () => {
   const { reviewChange, review } = await enforced()
   await review('--deny', guarantee, '--except', 'dev/tests -> payments/api:8080')

@@ -1,14 +1,20 @@
 /** `guarantee-violated`: the policies allow a connection of a pattern that the user has denied. No decision accepts it. */
 
 import { printRef } from '#base/finding'
+import { isGlob } from '#base/glob'
 import { tunnelPorts } from '#network/istio/membership'
 import { printConnections } from '#network/policy/connection-text'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { denyPoliciesOf } from '#objects/model/deny-marks'
+import { matchesSelector } from '#objects/model/selector'
+import { type Access, namespaceNameLabel } from '#policies/access/access'
+import { deniedAccessOf } from '#policies/access/access-of'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type GuaranteeVerdict, type PolicyState, populationInState } from '#policies/assessment/judge-guarantees'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { isPods, type Pattern } from '#policies/patterns/pattern'
 import { singlePort } from '#policies/patterns/port-sets'
 import type { Example } from '#policies/reach/find-possible'
 import { carryingRoute, memberOfWaypoint } from '#policies/reach/mesh-access'
@@ -35,6 +41,8 @@ export type GuaranteeViolated = {
   readonly unisolated: readonly Direction[]
   /** The namespaces of those ends that `--start` can close. */
   readonly openNamespaces: readonly string[]
+  /** Set if the guarantee has deny policies, and they do not list this namespace of the example, which a glob matches. */
+  readonly unlistedNamespace?: { readonly name: string; readonly exists: boolean }
   /** For each end of the example that no label tells from another workload: the two workloads. */
   readonly sameLabels: readonly (readonly string[])[]
   /** The stated groups of the example's ends, whose shared rule can be the cause. */
@@ -44,7 +52,7 @@ export type GuaranteeViolated = {
 }
 
 export function violatedItem(
-  { id, text, reason, places }: StatedPattern,
+  { id, text, pattern, reason, places }: StatedPattern,
   { state, policyIndex, example }: Extract<GuaranteeVerdict, { kind: 'violated' }>,
   assessment: Pick<ClusterAssessment, 'inventory' | 'judged'>,
 ): Item<GuaranteeViolated> {
@@ -78,6 +86,8 @@ export function violatedItem(
   const parts = distinct(ends.flatMap((end) => end.parts))
   const unisolated = ends.filter((end) => end.parts.length === 0)
   const appliedRules = parts.map(({ policy, path }) => ({ policy: printRef(policy.source.object), path }))
+  const denied = deniedAccessOf(denyPoliciesOf(policyIndex.cluster).get(text) ?? [])
+  const unlisted = findUnlistedNamespace(pattern, denied, example)
   return {
     id,
     kind: 'open',
@@ -93,6 +103,9 @@ export function violatedItem(
       ...(route && { mesh: { port: wirePort, waypoint: relay?.title ?? null } }),
       unisolated: unisolated.map(({ direction }) => direction),
       openNamespaces: [...new Set(unisolated.flatMap(({ namespace }) => namespace ?? []))].filter(canStart),
+      ...(unlisted !== undefined && {
+        unlistedNamespace: { name: unlisted, exists: population.namespaces.has(unlisted) },
+      }),
       sameLabels,
       groups: (inventory.groups ?? [])
         .filter(
@@ -109,6 +122,17 @@ export function violatedItem(
     // A file can have an applied policy in another form, so its lines would mislead.
     parts: state === 'applied' ? [] : parts,
   }
+}
+
+function findUnlistedNamespace(pattern: Pattern, denied: readonly Access[], example: Example): string | undefined {
+  return (['client', 'server'] as const).flatMap((side) => {
+    const [end, name] = [pattern[side], example[side].of.namespace]
+    if (denied.length === 0 || name === undefined || !isPods(end) || !isGlob(end.namespace)) return []
+    const isListed = denied.some(
+      ({ [side]: pods }) => pods.kind === 'pods' && matchesSelector(pods.namespaces, { [namespaceNameLabel]: name }),
+    )
+    return isListed ? [] : name
+  })[0]
 }
 
 export function describeExample({ client, server, ports }: Example): ExampleConnection {
