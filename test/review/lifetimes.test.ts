@@ -1,5 +1,6 @@
 /** A recorded connection stays needed until the objects and the record prove that it has ended. */
 import { describe, expect, test } from 'vitest'
+import { wordOfGroup } from '#policies/plans/choose-groups'
 import { openRecording } from '../support/recorded-cases'
 import { call, payObjects } from '../support/review'
 import { closedReviewer, day } from '../support/routine-review'
@@ -85,4 +86,13 @@ test('a CronJob that is renamed with its labels is offered the calls of the dele
   expect(choices[1].effect).toEqual({ kind: 'allow-former-calls', predecessor: 'pay/settle', servers: ['pay/db:5432'] })
   expect(review.run({ allow: [choices[1].args[1]] }).status).toBe('ready')
   expect(review.text()).toContain('stated: pay/payout -> pay/db:5432')
+})
+
+test('a renamed CronJob is offered the whole group that the deleted one could call', () => {
+  const review = closedReviewer()
+  review.run({ allow: [wordOfGroup('pay/app=db')] })
+  review.setting.objects = payObjects.replaceAll('settle', 'payout')
+  const { choices } = review.run().items.find(({ code }) => code === 'workload-unseen')
+  expect(choices[1].admits).toEqual(['pay/payout -> pay/app=db:5432'])
+  expect(review.run({ allow: [choices[1].args[1]] }).status).toBe('ready')
 })

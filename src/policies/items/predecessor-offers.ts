@@ -3,9 +3,10 @@
 import { groupBy } from '#base/group-by'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { endOfOwner } from '#policies/decisions/pattern-of-need'
+import { endOfOwner, endsOfGroups } from '#policies/decisions/pattern-of-need'
 import { isGone } from '#policies/needs/lifetime'
 import { hasWorked, type Need, portTitle } from '#policies/needs/need'
+import { printGroup } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed } from '#policies/standing/judge-need'
 import { choice } from './choices'
@@ -30,10 +31,16 @@ export function predecessorOffers(view: Assessed, owner: PodOwner, item: Item): 
   return [...byJob].slice(0, maxPredecessors).flatMap(([predecessor, needs]) => {
     const source = endOfOwner(view.inventory, owner)
     const written = needs
-      .map((need) => ({ need, patterns: patternsOfNeed(view, need, need.group?.widening, { source }) }))
+      .map((need) => ({
+        need,
+        patterns: patternsOfNeed(view, need, need.group?.widening, {
+          ...endsOfGroups(view.namedGroupsOf(need)),
+          source,
+        }),
+      }))
       .filter(({ patterns }) => patterns.length > 0)
     if (written.length === 0) return []
-    const servers = [...new Set(written.map(({ need }) => describeServer(need)))].sort()
+    const servers = [...new Set(written.map(({ need }) => describeServer(view, need)))].sort()
     const patterns = distinctValues(written.flatMap((call) => call.patterns))
     const risks = distinctValues([...patterns.flatMap(risksOfPattern), ...(item.choices[0]?.risks ?? [])])
     return patternOffer(
@@ -56,9 +63,10 @@ function isCallOfDeletedJob(view: Assessed, need: Need): boolean {
   )
 }
 
-function describeServer(need: Need): string {
+function describeServer(view: Assessed, need: Need): string {
   const { group, target } = need
-  if (group?.widening === undefined) return target.title + portTitle(need)
+  const { target: pods } = view.namedGroupsOf(need)
+  if (group?.widening === undefined) return (pods ? printGroup(pods) : target.title) + portTitle(need)
   return `${group.name.server ?? target.title}${group.name.ports} (${group.widening.text})`
 }
 
