@@ -12,7 +12,7 @@ import { idOfNeed } from '#policies/decisions/ids'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { parseTitledEnd } from '#policies/decisions/older-titles'
 import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
-import { namespaceAt, ownersAt, successorsAt } from '#policies/decisions/stored-ends'
+import { namespaceAt, ownersAt, storedEndsOf, successorsAt } from '#policies/decisions/stored-ends'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { statedCallOf, withGroupCall } from '#policies/needs/group-calls'
@@ -197,7 +197,12 @@ function declaredEndsAt(assessed: Assessed, denial: Denial, side: Side): readonl
         : [{ kind: 'peer', peer: { kind: 'address', address: printIp(ip) } }]
     }
     case 'name': {
-      const addresses = denial.addresses.length > 0 ? denial.addresses : ['']
+      // A waiting name can have gained addresses since its line was written.
+      const stored = storedEndsOf(assessed.decisions, denial, side).flatMap((one) =>
+        one.kind === 'range' && one.cidr.length === addressBitsOf(one.cidr.ip.family) ? printIp(one.cidr.ip) : [],
+      )
+      const known = [...new Set([...denial.addresses, ...stored])]
+      const addresses = known.length > 0 ? known : ['']
       if (!/^[\w-]+(?:\.[\w-]+)+$/.test(end.name)) return []
       return addresses.map((address) => ({ kind: 'peer', peer: { kind: 'fqdn', name: end.name, address } }))
     }
