@@ -78,18 +78,18 @@ export function containsEnd(outer: AccessEnd, inner: AccessEnd): boolean {
   }
 }
 
-/** The addresses of an end as CIDRs without exceptions. */
-const prefixesOf = memoize((end: AccessEnd): readonly Prefix[] =>
-  blocksOf(end).flatMap(({ cidr, except }) => subtractPrefixes(cidr, except)),
-)
+/** The addresses of a block as CIDRs without exceptions. */
+const prefixesOf = memoize(({ cidr, except }: AddressBlock): readonly Prefix[] => subtractPrefixes(cidr, except))
 
 function containsAddresses(outer: readonly AccessEnd[], inner: AccessEnd): boolean {
-  const [blocks, wanted] = [outer.flatMap(blocksOf), blocksOf(inner)]
-  // The usual cases need no subtraction, which is slow for the internet.
-  if (wanted.every((block) => blocks.some((other) => containsBlock(other, block)))) return true
-  const overlaps = ({ cidr }: AddressBlock): boolean => wanted.some((block) => prefixesOverlap(cidr, block.cidr))
-  const known = outer.filter((end) => blocksOf(end).some(overlaps)).flatMap((end) => prefixesOf(end))
-  return prefixesOf(inner).every((prefix) => subtractPrefixes(prefix, known).length === 0)
+  const blocks = outer.flatMap(blocksOf)
+  return blocksOf(inner).every((wanted) => {
+    const near = blocks.filter(({ cidr }) => prefixesOverlap(cidr, wanted.cidr))
+    // The usual case needs no subtraction, which is slow for the internet.
+    if (near.some((block) => containsBlock(block, wanted))) return true
+    const known = near.flatMap((block) => prefixesOf(block))
+    return prefixesOf(wanted).every((prefix) => subtractPrefixes(prefix, known).length === 0)
+  })
 }
 
 /** True if `outer` has the CIDR of `inner`, and each of its exceptions is outside that CIDR or inside an exception of `inner`. */
