@@ -10,7 +10,7 @@ import { theInternet } from '#policies/needs/address-ranges'
 import { isGuessed } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
 import type { Item, RulePart } from './item'
-import { narrowestOf, prefixOf, rulesToClose } from './rule-parts'
+import { isNodeEntity, narrowestOf, prefixOf, rulesToClose } from './rule-parts'
 
 export function partsOfAllowed(
   view: Judging & EditScope,
@@ -44,9 +44,15 @@ export function rulesOfAllowed(
       ({ cidr, except }) => containsPrefix(cidr, prefix) && !except.some((one) => containsPrefix(one, prefix)),
     )
   }
-  return matched.map((one) =>
-    one.rule.peers === 'any' ? one : { ...one, peers: [...one.peers, ...one.rule.peers.filter(isOfItem)] },
-  )
+  const isForAnyClient = connections.some(({ source }) => source.role === 'any-client')
+  return matched.map((one) => {
+    const { rule, peers } = one
+    if (rule.peers === 'any') return one
+    // A node that forwards an outside client's connection gives it its own address.
+    const takesNodes = isForAnyClient && peers.some((peer) => peer.kind === 'own' && peer.entity === 'world')
+    const further = rule.peers.filter((peer) => isOfItem(peer) || (takesNodes && isNodeEntity(peer)))
+    return { ...one, peers: [...peers, ...further] }
+  })
 }
 
 /** True if a rule for the block has this range. Where a plugin shares an `except` between rules, it has the ranges around that. */

@@ -132,6 +132,10 @@ export function isRarelyRecorded(port: PortMatch): boolean {
   return !hasPortNumbers(port.protocol ?? 'TCP') || (port.kind === 'range' && [dnsPort, 5353].includes(port.range.from))
 }
 
+export function isNodeEntity(peer: PeerMatch): boolean {
+  return peer.kind === 'own' && (peer.entity === 'host' || peer.entity === 'remote-node')
+}
+
 export function prefixOf(peer: PeerMatch | undefined): Prefix | undefined {
   const cilium = peer?.kind === 'own' ? ciliumPeerOf(peer) : undefined
   return peer?.kind === 'addresses' ? peer.cidr : cilium?.kind === 'prefix' ? cilium.prefix : undefined

@@ -31,7 +31,15 @@ import { joinedFields, joinItems } from '../join-items'
 import { unseenOf } from '../listing'
 import { lacksOf } from '../record-lacks'
 import { needsTakenOver } from '../replacements'
-import { allowingRules, isRarelyRecorded, keyOfPart, pathOfRule, peerParts, prefixOf } from '../rule-parts'
+import {
+  allowingRules,
+  isNodeEntity,
+  isRarelyRecorded,
+  keyOfPart,
+  pathOfRule,
+  peerParts,
+  prefixOf,
+} from '../rule-parts'
 import { portMatchTitle, ruleTitle, selectorText, soleTitle, subjectTitle } from '../rule-titles'
 import { wideRulesOf } from '../wide-rules'
 
@@ -365,7 +373,7 @@ const policiesByName = memoize(({ policies }: PolicyIndex) =>
 
 function isNode({ index }: PodInventory, peer: PeerMatch): boolean {
   const prefix = prefixOf(peer)
-  if (prefix === undefined) return peer.kind === 'own' && (peer.entity === 'host' || peer.entity === 'remote-node')
+  if (prefix === undefined) return isNodeEntity(peer)
   return (
     prefix.length === addressBitsOf(prefix.ip.family) &&
     index.nodes
