@@ -11,7 +11,7 @@ import { openItems } from '#policies/items/codes/rule-open'
 import type { Item, ListedItem } from '#policies/items/item'
 import { listItems } from '#policies/items/list-items'
 import { directions } from '#policies/standing/judge-need'
-import { itemsOfOtherMembers } from './allow-again'
+import { itemsOfOtherClients } from './allow-again'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
 import { chooseRules } from './choose-rules'
@@ -134,7 +134,7 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
   const renewed = renewAcceptances(before, reduced, parts.keys())
   const between = renewed.paths.size === 0 ? reduced : assess(renewed.workspace, before.judged)
   const effective = parts.size === 0 ? chosen : withReopened({ ...review, assessment: between }, chosen)
-  const added = [...effective.allow, ...effective.routine, ...itemsOfOtherMembers(before, between, chosen)].filter(
+  const added = [...effective.allow, ...effective.routine, ...itemsOfOtherClients(before, between, chosen)].filter(
     ({ adds }) => adds !== undefined,
   )
   const allowed = new Set(added.flatMap(({ connections }) => connections))

@@ -3,8 +3,9 @@
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { accessIn } from '#policies/access/access'
-import type { AccessLine } from '#policies/access/access-line'
+import { accessIn, accessPort } from '#policies/access/access'
+import { type AccessLine, admitsAnyClient } from '#policies/access/access-line'
+import { containsPorts } from '#policies/access/beyond'
 import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDecided } from '#policies/decisions/decided-needs'
@@ -120,6 +121,13 @@ function sharesRuleWith(items: readonly Item[], keyOf: (call: GroupCall) => unkn
   return ({ groupCall }) => groupCall !== undefined && calls.has(keyOf(groupCall))
 }
 
+/** Whether the rule of a waiting connection can also admit this other one. */
+function mayAdmitBesides(line: AccessLine, need: Need): boolean {
+  const { groups = [], ports } = line
+  if (groups.length > 0 && need.groupCall !== undefined) return true
+  return admitsAnyClient(line) && containsPorts(ports, [accessPort(need.protocol, need.port)])
+}
+
 /**
  * Reports the needs whose verdict the plan changes by accident, or fails to change.
  * Classes cannot tell two names with one address apart, nor a used rule from an idle one.
@@ -153,12 +161,10 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   const gainsGroupRule = sharesRuleWith(allowing, (call) => call)
   // A removed rule can have a range with other ports.
   const losesGroupRule = sharesRuleWith(removed, ({ endsKey }) => endsKey)
-  // The rule of a member's wait admits its whole group. A call that nobody has allowed becomes a question without it.
-  const blocksWaitOfGroup = removed.some(({ id }) =>
-    linesOfWait(before.decisions, id).some(({ groups }) => groups?.length),
-  )
-  const losesWaitOfGroup = (need: Need): boolean =>
-    blocksWaitOfGroup && need.groupCall !== undefined && allowedLinesOfNeed(before, need).length === 0
+  // The rule of a wait can admit a whole group, or every client. A call that nobody has allowed becomes a question without it.
+  const blockedWaits = removed.flatMap(({ id }) => linesOfWait(before.decisions, id))
+  const losesWideWait = (need: Need): boolean =>
+    blockedWaits.some((line) => mayAdmitBesides(line, need)) && allowedLinesOfNeed(before, need).length === 0
   // A rule for the recorded addresses is not meant to admit the predicted ones.
   const isExact = ({ key }: Need): boolean => items.has(key) && items.get(key)?.widening === undefined
   const obstacleOf = (assessed: Pick<Assessed, 'namespace' | 'verdictOf'>, need: Need): Obstacle | undefined =>
@@ -182,7 +188,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         closesAll ||
         closed.has(key) ||
         losesGroupRule(need) ||
-        losesWaitOfGroup(need) ||
+        losesWideWait(need) ||
         losesWideRule(need) ||
         losesAnnouncedRule(need) ||
         isDecided(before, need) ||
