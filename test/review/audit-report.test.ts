@@ -2,6 +2,9 @@
 import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { finishReview } from '../simulation/finish-review'
+import { call, reviewed } from '../simulation/small-shop'
+import { apiServer, nodes } from '../simulation/world'
 import { caseFile, closedCluster, withFiles } from '../support/enforcement-cases'
 
 /** Returns the report without the escapes of Markdown. */
@@ -42,4 +45,35 @@ test('access from a handwritten rule names its policy', async () => {
   expect(await reportOf(cluster)).toMatch(
     /\| shop\/orders \| the internet, every port \|.*admitted by NetworkPolicy shop\//,
   )
+})
+
+test('a rule for a name has one row, and closing every namespace is not a risk', async () => {
+  const pay = { id: 'pay', kind: 'outside', name: 'pay.example.com', addresses: ['151.101.1.10'] }
+  const shop = await reviewed({
+    platform: 'cilium',
+    hosts: [apiServer, nodes, pay],
+    calls: [call('shop/web', 'pay', 443), call('shop/db', 'api-server', 6443)],
+  })
+  await finishReview(shop, 'questions')
+  const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'md')
+  const serversOf = (client) =>
+    [...out.matchAll(new RegExp(`^\\| ${client} \\| (.*?) \\|`, 'gm'))].map(([, server]) => server)
+  expect(serversOf('shop/web')).toEqual(['pay.example.com:443'])
+  expect(serversOf('shop/db')).toContain('api-server:6443')
+  expect(out).toContain('Accepted risks')
+  expect(out).not.toContain('--start all:')
+})
+
+test('the evidence names each enforced kind, because a guarantee can depend on any', async () => {
+  const cluster = closedCluster()
+  const policy = {
+    apiVersion: 'crd.projectcalico.org/v1',
+    kind: 'GlobalNetworkPolicy',
+    metadata: { name: 'other', uid: 'other' },
+    spec: { selector: "app == 'absent'", types: ['Ingress'] },
+  }
+  const report = await reportOf(cluster, '--from', cluster.write('global.json', JSON.stringify(policy)))
+  const [row] = /\| never sandbox.*/.exec(report)
+  expect(row).toContain('Calico enforces NetworkPolicy')
+  expect(row).toContain('GlobalNetworkPolicy')
 })

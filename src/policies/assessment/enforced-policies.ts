@@ -40,7 +40,11 @@ export function enforcementOfClaim(
   )
   if (ignored && !((doubtful ?? enforced) && holdsUnder(effectiveToday(applied)))) return ignored
   if (doubtful && !(enforced && holdsUnder(appliedWithout(applied, ['no', 'unknown'])))) return doubtful
-  return enforced ?? enforcementOf(cluster, { kind: 'NetworkPolicy' })
+  if (enforced === undefined) return enforcementOf(cluster, { kind: 'NetworkPolicy' })
+  if (own.includes(enforced)) return enforced
+  // The claim can depend on any of the enforced kinds.
+  const reasons = new Set(all.flatMap(({ answer, reason }) => (answer === 'yes' ? reason : [])))
+  return { ...enforced, reason: [...reasons].join(', and ') }
 }
 
 const distinctAnswersOf = memoize((cluster: Cluster) => [

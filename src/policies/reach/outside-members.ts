@@ -146,13 +146,14 @@ function sampleAddresses(prefixes: readonly Prefix[]): readonly Ip[] {
 }
 
 export function namesIn(policies: readonly CompiledPolicy[]): readonly string[] {
-  const namesOf = (peer: PeerMatch): readonly string[] => {
-    if (peer.kind === 'names') return peer.names
-    const own = peer.kind === 'own' && peer.detail !== undefined ? ciliumPeerOf(peer) : undefined
-    return own?.kind === 'name' ? [own.fqdn.matchName ?? own.fqdn.matchPattern ?? []].flat() : []
-  }
   return policies
     .flatMap(({ rules }) => rules)
-    .flatMap(({ peers, action }) => (peers === 'any' || action !== 'allow' ? [] : peers.flatMap(namesOf)))
+    .flatMap(({ peers, action }) => (peers === 'any' || action !== 'allow' ? [] : peers.flatMap(namesOfPeer)))
     .map((name) => name.toLowerCase().replace(/\.$/, ''))
+}
+
+export function namesOfPeer(peer: PeerMatch): readonly string[] {
+  if (peer.kind === 'names') return peer.names
+  const own = peer.kind === 'own' && peer.detail !== undefined ? ciliumPeerOf(peer) : undefined
+  return own?.kind === 'name' ? [own.fqdn.matchName ?? own.fqdn.matchPattern ?? []].flat() : []
 }

@@ -30,7 +30,7 @@ import { parsePattern } from '#policies/patterns/parse-pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts } from '#policies/patterns/port-sets'
 import type { PathStep } from '#policies/reach/find-paths'
 import { findPaths, findPathsBesidePods } from '#policies/reach/find-paths'
-import { unknownName } from '#policies/reach/outside-members'
+import { namesOfPeer, unknownName } from '#policies/reach/outside-members'
 import type { Member } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -146,9 +146,11 @@ function admittingPolicies(
     selectRules(policyIndex, 'egress', { subject: client, peer: server, locality: 'apart' }),
     selectRules(policyIndex, 'ingress', { subject: server, peer: client, locality: 'apart' }),
   ].flatMap((selected) => rulesAtPort(selected, at))
-  return [
-    ...new Set(rules.flatMap(({ rule, policy }) => (rule.action === 'allow' ? printRef(policy.source.object) : []))),
-  ]
+  // Any name could resolve to an entity, such as a managed API server. The rule for a name has a row of its own.
+  const isOnlyByChance = ({ peers, isCertain }: (typeof rules)[number]): boolean =>
+    !isCertain && server.kind === 'entity' && peers.length > 0 && peers.every((peer) => namesOfPeer(peer).length > 0)
+  const admitting = rules.filter((one) => one.rule.action === 'allow' && !isOnlyByChance(one))
+  return [...new Set(admitting.map(({ policy }) => printRef(policy.source.object)))]
 }
 
 /** Reads the stored access of its connections, and each line whose selectors have both of its ends. */

@@ -22,7 +22,7 @@ export function layOutReportHead({ reports, hasFiles }: Review, { cluster, commi
   const files =
     commit === undefined
       ? 'unknown, because no Git commit was found for the directory'
-      : `${commit}, with any changes that are not committed`
+      : `${commit} is checked out. The files on disk were reviewed, and were not compared with it.`
   return [
     ...field('Cluster', [cluster]),
     ...field('Commit', hasFiles ? [files] : []),
@@ -121,6 +121,7 @@ export function layOutLimits({ hasFiles, reports }: Review): readonly Block[] {
     'That every node enforces the policies. The state "enforced" comes from the plugin and its settings, and only blocked attempts confirm it.',
     'Anything outside the recorded period or during a gap in it. A breach is noticed only for TCP.',
     'That no path leads through another workload. Guarantees and the table of access cover direct connections.',
+    'Where a DNS name leads. A rule for a name admits every address that the name resolves to.',
     'Anything about pods on the host network, or about a node, which always reaches its own pods.',
     `That nothing else is possible. The table of access covers the ${hasFiles ? 'files' : 'applied policies'}, the running workloads and the closed directions, without calls between replicas.`,
   ]

@@ -6,11 +6,12 @@ import { compareText, joinWithLimit } from '#base/text'
 import type { Period } from '#flows/directory'
 import { printLength } from '#flows/recorded-period'
 import { coveredPart, printCoveredPeriod } from '#policies/coverage/covered-time'
+import { closedCluster } from '#policies/decisions/closed-cluster'
 import { dayMicros } from '#policies/record/traffic'
 import type { ApplyPlan } from '#policies/review/apply-plan'
 import type { Audit } from '#policies/review/audit-review'
 import { rowOfWaiting } from '#policies/review/list-waiting'
-import type { NamespaceReport, StatedDecision } from '#policies/review/report-namespace'
+import type { NamespaceReport } from '#policies/review/report-namespace'
 import { shownReportsOf } from '#policies/review/review-cluster'
 import type { Review } from '#policies/review/summarize-review'
 import { isBlocking, sectionHeadings } from '#wire/review-sections'
@@ -340,10 +341,10 @@ function layOutAudit(review: Review, audit: Audit): readonly Block[] {
           { kind: 'table', columns, rows, isOptional: true },
         ]
   }
-  const decided = (verb: StatedDecision['verb']): readonly (readonly string[])[] =>
-    reports.flatMap(({ decisions }) =>
-      decisions.flatMap((one) => (one.verb === verb ? [[withReason(one.title, one.reason)]] : [])),
-    )
+  const acceptedRisks = reports
+    .flatMap(({ decisions }) => decisions)
+    .filter(({ verb, title }) => verb === 'accept' && title !== closedCluster.subject)
+    .map(({ title, reason }) => [withReason(title, reason)])
   const denied = (isBlocked: boolean): readonly (readonly string[])[] =>
     review.summary.denials
       .filter(({ result }) => (result === 'fails') === isBlocked)
@@ -360,7 +361,7 @@ function layOutAudit(review: Review, audit: Audit): readonly Block[] {
       ['Connection', 'Owner', 'Asked on', 'Due on'],
       review.waiting.map(rowOfWaiting).map(({ title, owner, since, dueOn }) => [title, owner, since, dueOn]),
     ),
-    ...table('Accepted risks', ['Item'], decided('accept')),
+    ...table('Accepted risks', ['Item'], acceptedRisks),
     ...layOutLimits(review),
     ...layOutAccess(audit),
   ]
