@@ -247,6 +247,12 @@ function remember(session: Session, { item, choice }: Decision): void {
   if (item.code === 'baseline-offered' && verb === 'deny') return
   if (verb === 'deny' || (effect.kind === 'accept' && item.code === 'connection-unknown'))
     session.givenUp.push(isListed)
+  const removedOn = session.day
+  // Whoever removes an unused rule although its item names the setting has given up that call, until it is recorded again.
+  if (item.code === 'rule-unused' && verb === 'remove' && item.facts.some(({ kind }) => kind === 'declared'))
+    session.givenUp.push(
+      (connection) => isListed(connection) && !session.attempts.some((one) => one.day > removedOn && isListed(one)),
+    )
   if (verb === 'deny' && effect.kind !== 'block-declared') session.denied = [...session.denied, ...item.connections]
   if (verb === 'allow' || verb === 'ask')
     session.denied = session.denied.filter(({ id }) => !item.connections.some((listed) => listed.id === id))

@@ -1,6 +1,8 @@
 /** The second invariant: READY cuts nothing, each "blocked" fails, and each "holds" has no counterexample. */
 
+import { isDenyKind } from '../policy/deny-evaluator'
 import { statedMatcherOf } from './check-choices'
+import { evaluatorOf } from './evaluator'
 import { callsOfNextMembers } from './groups'
 import { byAnyRoute, packetsOf, proxyConnectionsOf, throughService } from './mesh'
 import { matcherOf } from './patterns'
@@ -46,7 +48,11 @@ export function checkClaims(session: Session): void {
   refute('ready-cuts-next-member', 'READY', callsOfNextMembers(session, (one) => isGivenUp(session, one)).find(isCut))
   refute('ready-cuts-lookup', 'READY', lookupsOf(session.world, session.day).find(isCut))
   refute('ready-cuts-proxy', 'READY', proxyConnectionsOf(world, session.day).find(isCut))
-  const stated = probes.filter(statedMatcherOf(session, (pattern) => matcherOf(pattern, world.platform)))
+  // As the manual says, an enforced guarantee about a range also cuts a stated name that resolves into it.
+  const passesDenyRules = evaluatorOf(world.platform, session.policies().filter(isDenyKind))
+  const stated = probes
+    .filter(statedMatcherOf(session, (pattern) => matcherOf(pattern, world.platform)))
+    .filter((one) => one.server.kind !== 'outside' || one.server.name === undefined || passesDenyRules(one))
   refute(
     'ready-cuts-stated',
     'READY',

@@ -3,6 +3,7 @@ import { analyze } from '#query/library'
 import type { Random } from '../random/random'
 import { deniedConnections } from './check-claims'
 import { byAnyRoute, throughMesh, throughService } from './mesh'
+import { lookupsOf } from './probes'
 import { type Session, Violation } from './session'
 import { type Connection, type End, hasNameRules, podOf } from './world'
 import { objectsOf, printObjects } from './world-objects'
@@ -79,6 +80,9 @@ export async function compareVerdicts(session: Session, random: Random): Promise
   const target = server.workload ? random.pick([server.id, server.address]) : server.address
   await expectStatus('reach', false, 'policy', 'reach', `${client.id} -> ${target}:${port}`)
   if (server.workload?.port !== port) return
+  // A call to a Service starts with a lookup, which fails while the client's own name server has no rule.
+  const ownLookups = lookupsOf(world, day).filter((one) => one.client.id === client.id && one.server.kind === 'outside')
+  if (!ownLookups.every(onWire)) return
   const { namespace, name, servicePort = port } = server.workload
   const out = await expectStatus(
     'explain',

@@ -3,7 +3,7 @@
 import { appendFileSync } from 'node:fs'
 import { type Random, randomOf } from '../random/random'
 import { type Decision, decisionsOf, differenceOf, makeDecisions, statedMatcherOf } from './check-choices'
-import { checkReport, recordedConnections } from './check-claims'
+import { checkReport, forbiddenBy, recordedConnections } from './check-claims'
 import { compareReviews, compareVerdicts } from './check-commands'
 import { forgetFlows, renameWorkloads } from './check-lasting'
 import { enforceGuarantee } from './enforce-guarantee'
@@ -138,7 +138,7 @@ async function statePattern(session: Session, pattern: string): Promise<void> {
   refute('pattern-closes', pattern, closed[0])
 }
 
-/** A random group can be empty or overlap another, but its rules must never be refused. */
+/** A random group can be empty or overlap another, but its rules may be refused only for a guarantee. */
 async function stateGroup(session: Session, random: Random): Promise<void> {
   const { namespace, selector, labels } = random.pickFrom(
     session.world.workloads.filter((one) => one.namespace !== 'kube-system'),
@@ -147,6 +147,13 @@ async function stateGroup(session: Session, random: Random): Promise<void> {
   const before = session.closedAccess()
   const refusal = await session.decide('--group', pods)
   if (refusal?.includes(`--group '${pods}':`)) return
+  const wouldBreakGuarantee = (): boolean =>
+    session.review.summary.patterns.guarantees
+      .flatMap((guarantee) => forbiddenBy(session, guarantee))
+      .some(
+        (probe) => !before(probe) && forEachMember(session, [...groupsOf(session.review), pods], probe).some(before),
+      )
+  if (refusal?.includes('against the guarantee') && wouldBreakGuarantee()) return
   if (refusal !== undefined) throw new Violation('group-refused', refusal)
   const { opened, closed } = differenceOf(session, before, session.closedAccess())
   const isStated = statedMatcherOf(session)
