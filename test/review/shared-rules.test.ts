@@ -4,26 +4,27 @@ import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 
 const fromDb = 'shop/db → shop/web:8080'
 
-/** Returns a shop whose load balancer waits for its owner, and the id of that wait. */
-async function withWaitingEntrance(platform) {
+/** Returns a shop whose load balancer is open to every client, and the id of that decision. */
+async function withEntrance(platform, flag) {
   const shop = await reviewed({
     platform,
     workloads: [{ ...web, entrance: 'load-balancer' }, db],
     calls: [{ ...call('shop/db', 'shop/web', 8080), days: [8] }],
   })
   const [, id] = choiceOf(shop, 'any client → shop/web:8080', 'allow').args
-  expect(await shop.decide('--ask', id)).toBeUndefined()
+  expect(await shop.decide(flag, id)).toBeUndefined()
   return { shop, id }
 }
 
 test.each([
-  ['calico', '--allow', []],
-  ['calico', '--ask', [fromDb]],
-  ['cilium', '--allow', []],
+  ['calico', '--allow', '--allow', []],
+  ['calico', '--ask', '--allow', []],
+  ['calico', '--ask', '--ask', [fromDb]],
+  ['cilium', '--ask', '--allow', []],
 ])(
-  'on %s, blocking the wait of an entrance keeps a client that was decided with %s',
-  async (platform, flag, waiting) => {
-    const { shop, id } = await withWaitingEntrance(platform)
+  'on %s, blocking an entrance after %s keeps a client that was decided with %s',
+  async (platform, first, flag, waiting) => {
+    const { shop, id } = await withEntrance(platform, first)
     expect(await shop.decide(flag, choiceOf(shop, fromDb, 'allow').args[1])).toBeUndefined()
     expect(await shop.decide('--deny', id)).toBeUndefined()
 
@@ -35,8 +36,8 @@ test.each([
   },
 )
 
-test('blocking the wait of an entrance leaves an undecided client as a question', async () => {
-  const { shop, id } = await withWaitingEntrance('calico')
+test.each(['--allow', '--ask'])('blocking an entrance after %s leaves an undecided client as a question', async (flag) => {
+  const { shop, id } = await withEntrance('calico', flag)
   expect(await shop.decide('--deny', id)).toBeUndefined()
   expect(shop.review.status).toBe('not-ready')
   expect(choiceOf(shop, fromDb, 'allow')).toBeDefined()

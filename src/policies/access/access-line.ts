@@ -51,8 +51,3 @@ export function allowedBy(lines: readonly AccessLine[]): readonly Access[] {
 export function namespacesOfLine({ clients, servers }: AccessSet): readonly string[] {
   return [...new Set([...clients, ...servers].flatMap((end) => namespaceOfEnd(end) ?? []))]
 }
-
-/** True for the line of an entrance. Its rule also admits clients that are connections of their own. */
-export function admitsAnyClient({ clients }: AccessLine): boolean {
-  return clients.some((end) => end.kind === 'everyone' || (end.kind === 'entity' && end.name === 'world'))
-}

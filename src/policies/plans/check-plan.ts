@@ -3,9 +3,8 @@
 import { printRef } from '#base/finding'
 import { joinWithLimit } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { accessIn, accessPort } from '#policies/access/access'
-import { type AccessLine, admitsAnyClient } from '#policies/access/access-line'
-import { containsPorts } from '#policies/access/beyond'
+import { accessIn } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
 import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDecided } from '#policies/decisions/decided-needs'
@@ -23,6 +22,7 @@ import { type End, type GroupCall, isRecorded, type Need, needTitle, ownersOf } 
 import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Obstacle } from '#policies/standing/judge-need'
+import { sharesEntranceWith } from './allow-again'
 import { checkEdit } from './check-edit'
 import type { Addition } from './write-rules'
 
@@ -121,13 +121,6 @@ function sharesRuleWith(items: readonly Item[], keyOf: (call: GroupCall) => unkn
   return ({ groupCall }) => groupCall !== undefined && calls.has(keyOf(groupCall))
 }
 
-/** Whether the rule of a waiting connection can also admit this other one. */
-function mayAdmitBesides(line: AccessLine, need: Need): boolean {
-  const { groups = [], ports } = line
-  if (groups.length > 0 && need.groupCall !== undefined) return true
-  return admitsAnyClient(line) && containsPorts(ports, [accessPort(need.protocol, need.port)])
-}
-
 /**
  * Reports the needs whose verdict the plan changes by accident, or fails to change.
  * Classes cannot tell two names with one address apart, nor a used rule from an idle one.
@@ -161,10 +154,15 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   const gainsGroupRule = sharesRuleWith(allowing, (call) => call)
   // A removed rule can have a range with other ports.
   const losesGroupRule = sharesRuleWith(removed, ({ endsKey }) => endsKey)
-  // The rule of a wait can admit a whole group, or every client. A call that nobody has allowed becomes a question without it.
-  const blockedWaits = removed.flatMap(({ id }) => linesOfWait(before.decisions, id))
-  const losesWideWait = (need: Need): boolean =>
-    blockedWaits.some((line) => mayAdmitBesides(line, need)) && allowedLinesOfNeed(before, need).length === 0
+  // The rule of a member's wait admits its whole group. A call that nobody has allowed becomes a question without it.
+  const blocksWaitOfGroup = removed.some(({ id }) =>
+    linesOfWait(before.decisions, id).some(({ groups }) => groups?.length),
+  )
+  // So does one that passed through the rule of an entrance.
+  const losesEntrance = sharesEntranceWith(removed)
+  const becomesQuestion = (need: Need): boolean =>
+    ((blocksWaitOfGroup && need.groupCall !== undefined) || losesEntrance(need)) &&
+    allowedLinesOfNeed(before, need).length === 0
   // A rule for the recorded addresses is not meant to admit the predicted ones.
   const isExact = ({ key }: Need): boolean => items.has(key) && items.get(key)?.widening === undefined
   const obstacleOf = (assessed: Pick<Assessed, 'namespace' | 'verdictOf'>, need: Need): Obstacle | undefined =>
@@ -188,7 +186,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         closesAll ||
         closed.has(key) ||
         losesGroupRule(need) ||
-        losesWideWait(need) ||
+        becomesQuestion(need) ||
         losesWideRule(need) ||
         losesAnnouncedRule(need) ||
         isDecided(before, need) ||
