@@ -19,7 +19,7 @@ import { evaluateDirectionPorts } from './evaluate-pair'
 import { sideOf } from './grants'
 import { possiblePodsOf } from './next-replicas'
 import { type InternetScope, internetMembers, outsideMembers, type Viewpoint, wholeInternet } from './outside-members'
-import { legsOfPattern, oneOfEachEnrollment, portsOnWire } from './pattern-legs'
+import { legsOfPattern, oneOfEachEnrollment, oneServerOfEachRoute, portsOnWire } from './pattern-legs'
 import { type Requirements, requirementsOfSelector, traitsOf, traitsOfNamespace } from './pod-requirements'
 import type { Member, Population } from './population'
 import { loosestOf } from './possible-traits'
@@ -116,7 +116,8 @@ function checksOfLeg(
     const selectorsOf = (role: 'subject' | 'peer'): readonly Requirements[] =>
       grants.map((grant) => grant[role]).filter((demand) => typeof demand !== 'string')
     const future = futurePeers(population, other, selectorsOf('peer'))
-    const present = isPods(other) ? presentPeers(population, other, own) : []
+    const ofRoutes = direction === 'egress' ? oneServerOfEachRoute(population, pattern) : []
+    const present = isPods(other) ? [...new Set([...presentPeers(population, other, own), ...ofRoutes])] : []
     return podsIn(population, own, namespace, selectorsOf('subject')).flatMap(({ owner, member: subject }) =>
       [...future, ...(isPods(other) ? present : membersOf(population, other, { pod: subject.of, direction }))].map(
         (peer) => {

@@ -8,7 +8,7 @@ import { gatewayNameLabel, type Waypoint } from '#network/istio/waypoints'
 import { routesBetween, type WireRoute } from '#network/istio/wire-routes'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import { isPods, type Pattern, type PodsEnd, printPattern } from '#policies/patterns/pattern'
-import { ownersOfEnd } from '#policies/patterns/pattern-scope'
+import { includesEndpoint, ownersOfEnd } from '#policies/patterns/pattern-scope'
 import {
   everyTcpPort,
   intersectPorts,
@@ -88,6 +88,31 @@ export function oneOfEachEnrollment(population: Population, end: PodsEnd): reado
   )
   return [...new Set(new Map(entries).values())]
 }
+
+/**
+ * Returns one present or future server for each set of ports that the pattern's clients need on the wire.
+ * A server behind a waypoint needs none, so it cannot stand for another pod with the same proxy.
+ */
+export function oneServerOfEachRoute(population: Population, pattern: Pattern): readonly Member[] {
+  const { client, server } = pattern
+  if (!isPods(client) || server.kind !== 'labels' || waypointsIn(population).length === 0) return []
+  return getOrAdd(knownServers(population), pattern, () => {
+    const clients = oneOfEachEnrollment(population, client)
+    const owners = ownersOfEnd(population.inventory, server)
+    const namespaces = new Set(owners.map(({ namespace }) => namespace))
+    const servers = [
+      ...[...namespaces].map((namespace) => newPod(population, namespace, server.labels)),
+      ...owners
+        .flatMap(population.podsOf)
+        .filter(({ endpoint }) => includesEndpoint(population.inventory, server, endpoint)),
+    ]
+    const routeOf = (to: Member): string =>
+      JSON.stringify(clients.map((from) => [...portsOnWire(population, from, to, portsOfPattern(pattern))]))
+    return [...new Map(servers.map((one) => [routeOf(one), one])).values()]
+  })
+}
+
+const knownServers = memoize((_population: Population) => new Map<Pattern, readonly Member[]>())
 
 function endOfWaypoint(population: Population, waypoint: Waypoint): PodsEnd {
   const { owner } = memberOfWaypoint(population, waypoint)
