@@ -15,7 +15,7 @@ const systemPackages = [
   'bind9-dnsutils',
   'buildah',
   'busybox-static',
-  'chromium',
+  'chromium-headless-shell',
   'conntrack',
   'containerd',
   'curl',

@@ -3,9 +3,12 @@ import { existsSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 import { type Browser, type BrowserContextOptions, chromium, type Page } from 'playwright-core'
 
+/** The headless shell has the same engine, and opens a page without building a browser window around it. */
+const programs = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+
 export const chromiumPath = (process.env.PATH ?? '')
   .split(delimiter)
-  .flatMap((directory) => ['chromium', 'chromium-browser', 'google-chrome'].map((name) => join(directory, name)))
+  .flatMap((directory) => programs.map((name) => join(directory, name)))
   .find((path) => existsSync(path))
 
 export function launchChromium(): Promise<Browser> {
