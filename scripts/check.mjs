@@ -11,7 +11,8 @@ const steps = [
   { name: 'unused files, exports and packages', command: ['knip'] },
 ]
 
-const packageNames = { biome: '@biomejs/biome', tsc: 'typescript' }
+/** The native compiler checks the types. The package `typescript` stays for the generators, which need its API. */
+const packageNames = { biome: '@biomejs/biome', tsc: 'typescript-native' }
 
 /** Returns the script of a program. On Windows, node_modules/.bin has only shims that need a shell. */
 function scriptOf(program) {
