@@ -13,11 +13,20 @@ const expect = { poll: { timeout: 60_000 } }
 /** These only end a hang, so they leave room for a machine that is many times slower than usual. */
 const [testTimeout, hookTimeout] = [600_000, 600_000]
 
+/**
+ * Node.js parses these certificates at every start, which can take three times as long as the start itself.
+ * Only the test that installs the package needs them, for the registry.
+ */
+const withoutExtraCertificates = {
+  NODE_EXTRA_CA_CERTS: '',
+  PORTOLAN_TEST_CA_CERTS: process.env.NODE_EXTRA_CA_CERTS ?? '',
+}
+
 /** Test files run in parallel. Each one has its own databases, ports, network namespaces and bpffs. */
 export default defineConfig({
   test: {
     // No test may reach the developer's own cluster, and no output may depend on how long a command takes.
-    env: { KUBECONFIG: '/dev/null', PORTOLAN_PROGRESS: '0' },
+    env: { KUBECONFIG: '/dev/null', PORTOLAN_PROGRESS: '0', ...withoutExtraCertificates },
     maxWorkers: Math.min(4, availableParallelism()),
     sequence: { sequencer: LongestFirst },
     projects: [

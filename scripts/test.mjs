@@ -39,7 +39,7 @@ const slowTests = [
   'test/collect/collect.test.ts',
 ]
 /**
- * The other pure tests that only `--system` runs. They use the CPU time that the lab leaves idle.
+ * The other pure tests that only `--system` runs. They use the CPU time that the kernel tests and the lab leave idle.
  * A file that needs a time limit of its own therefore belongs in `slowTests`, which takes it out of these.
  */
 const backgroundTests = ['**/*.property.*', 'test/check/recorded-plugins.test.ts']
@@ -141,10 +141,10 @@ function chosenRuns() {
   const isSystem = flags.has('--system')
   const chosen = isSystem ? [`--exclude=${reviewTest}`, ...filters] : filters
   const runOf = (...projects) => ({ projects, filters: chosen, env: {} })
-  // In a shared run, no worker waits for a project's last file. The kernel tests count packets, and need quiet neighbors.
+  // In a shared run, no worker waits for a project's last file. The kernel tests count packets, so only work of low priority runs beside them.
   const [kernel, shared] = [runOf('kernel'), runOf('browser', 'lab', 'process', 'store')]
   if (!isSystem) return [runOf('pure'), kernel, shared]
-  return filters.length === 0 ? [slowRun(), kernel, backgroundRun(), shared] : [kernel, shared]
+  return filters.length === 0 ? [slowRun(), backgroundRun(), kernel, shared] : [kernel, shared]
 }
 
 /** Returns the `fastV8Flags` that this Node.js accepts. The tests run in threads, which take V8 flags only from their process. */

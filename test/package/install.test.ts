@@ -37,7 +37,8 @@ const whyNoArchive =
     : ''
 
 async function run(cwd: string, command: string, ...args: string[]) {
-  return (await promisify(execFile)(command, args, { cwd, maxBuffer: 1 << 26 })).stdout
+  const env = { ...process.env, NODE_EXTRA_CA_CERTS: process.env.PORTOLAN_TEST_CA_CERTS }
+  return (await promisify(execFile)(command, args, { cwd, env, maxBuffer: 1 << 26 })).stdout
 }
 
 beforeAll(async () => {
@@ -144,7 +145,15 @@ analyze({}).evaluate({ source: 1 })
 `,
   )
   expect(
-    await run(project, resolve('node_modules/.bin/tsc'), '--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'),
+    await run(
+      project,
+      resolve('node_modules/typescript-native/bin/tsc'),
+      '--noEmit',
+      '--strict',
+      '--module',
+      'nodenext',
+      'typed.ts',
+    ),
   ).toBe('')
 })
 
