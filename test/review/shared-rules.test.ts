@@ -36,12 +36,15 @@ test.each([
   },
 )
 
-test.each(['--allow', '--ask'])('blocking an entrance after %s leaves an undecided client as a question', async (flag) => {
-  const { shop, id } = await withEntrance('calico', flag)
-  expect(await shop.decide('--deny', id)).toBeUndefined()
-  expect(shop.review.status).toBe('not-ready')
-  expect(choiceOf(shop, fromDb, 'allow')).toBeDefined()
-})
+test.each(['--allow', '--ask'])(
+  'blocking an entrance after %s leaves an undecided client as a question',
+  async (flag) => {
+    const { shop, id } = await withEntrance('calico', flag)
+    expect(await shop.decide('--deny', id)).toBeUndefined()
+    expect(shop.review.status).toBe('not-ready')
+    expect(choiceOf(shop, fromDb, 'allow')).toBeDefined()
+  },
+)
 
 test.each(['calico', 'cilium'])(
   'on %s, blocking an allowed entrance also stops the clients that a node forwards',
@@ -63,3 +66,30 @@ test.each(['calico', 'cilium'])(
     expect(admittedClients()).toEqual([])
   },
 )
+
+test.each([
+  ['nodes', 'unknown'],
+  ['office', 'unknown'],
+  ['shop/db', 'fails'],
+])('while a rule admits %s, the result of denying any client is %s', async (client, result) => {
+  const shop = await reviewed({
+    workloads: [{ ...web, entrance: 'load-balancer' }, db],
+    calls: [call(client, 'shop/web', 8080)],
+  })
+  await shop.decide('--allow', 'usual')
+  expect(await shop.decide(...choiceOf(shop, 'any client → shop/web:8080', 'deny').args)).toBeUndefined()
+  expect(shop.attempts.every(shop.access())).toBe(true)
+  expect(shop.review.summary.denials).toMatchObject([{ result }])
+})
+
+test('the refusal to block an entrance has the flag that also blocks its allowed outside client', async () => {
+  const shop = await reviewed({
+    workloads: [{ ...web, entrance: 'load-balancer' }, db],
+    calls: [call('office', 'shop/web', 8080)],
+  })
+  const { id } = shop.review.items.flatMap((item) => item.connections).find(({ source }) => source === 'any client')
+  await shop.decide(...choiceOf(shop, 'any client → shop/web:8080', 'allow').args)
+  const [, other] = /add --deny (\w+)/.exec(await shop.decide('--deny', id))
+  expect(await shop.decide('--deny', id, '--deny', other)).toBeUndefined()
+  expect(shop.attempts.filter(shop.access())).toEqual([])
+})

@@ -191,11 +191,12 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         losesAnnouncedRule(need) ||
         isDecided(before, need) ||
         need.follows !== undefined
+      const alternative = losesEntrance(need) ? `add --deny ${idOfNeed(need)}, or ` : ''
       return isSpared
         ? []
         : [
             {
-              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; narrow the rule by hand in ${policiesOf(removed)}`,
+              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; ${alternative}narrow the rule by hand in ${policiesOf(removed)}`,
               items: removed,
               closes: obstacleOf(after, need)?.direction,
             },

@@ -1,6 +1,6 @@
 /** What the policies do to each connection that the user has denied, and whether its client keeps trying. */
 
-import { addToGroup } from '#base/group-by'
+import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { printInstant } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -75,8 +75,27 @@ function resultOfNeed(assessment: ClusterAssessment, need: Need): Result {
   }
   if (kind === 'unknown') return 'unknown'
   if (isPartlyAllowed || assessment.isAdmittedLater(need)) return 'passes'
-  return allowedNamesAt(assessment, need).length > 0 ? 'unknown' : 'fails'
+  return allowedNamesAt(assessment, need).length > 0 || hasOtherWayIn(assessment, need) ? 'unknown' : 'fails'
 }
+
+/**
+ * True if the need stands for many outside clients, and a rule for others can admit some of them.
+ * A node or a load balancer forwards a client's connection with its own address.
+ */
+function hasOtherWayIn(assessment: ClusterAssessment, need: Need): boolean {
+  if (need.source.role !== 'any-client' && need.source.kind !== 'public') return false
+  const others = callsFromOutside(assessment.clusterNeeds).get(keyOfServerPort(need)) ?? []
+  return others.some((other) => assessment.verdictOf(other).kind === 'allowed')
+}
+
+const keyOfServerPort = ({ target, port, protocol }: Need): string => `${target.key} ${port}/${protocol}`
+
+const callsFromOutside = memoize(({ all }: ClusterAssessment['clusterNeeds']) =>
+  groupBy(
+    [...all.values()].filter(({ source, group }) => source.owner === undefined && !group?.isStandard),
+    keyOfServerPort,
+  ),
+)
 
 /** The ids of the denials that name a recorded connection which the policies allow. */
 const passingDenials = memoize((assessment: ClusterAssessment): ReadonlySet<string> => {
