@@ -3,7 +3,7 @@ import { cpSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { finishReview } from '../simulation/finish-review'
-import { call, reviewed } from '../simulation/small-shop'
+import { call, choiceOf, reviewed, web } from '../simulation/small-shop'
 import { apiServer, nodes } from '../simulation/world'
 import { caseFile, closedCluster, withFiles } from '../support/enforcement-cases'
 
@@ -76,4 +76,20 @@ test('the evidence names each enforced kind, because a guarantee can depend on a
   const [row] = /\| never sandbox.*/.exec(report)
   expect(row).toContain('Calico enforces NetworkPolicy')
   expect(row).toContain('GlobalNetworkPolicy')
+})
+
+test('the evidence has the forbidden connections that worked before the policies', async () => {
+  const shop = await reviewed({ calls: [{ ...call('shop/web', 'shop/db', 5432), days: [8] }] })
+  await shop.decide('--deny', 'shop/web -> shop/db')
+  const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'md')
+  expect(out).toMatch(/in the whole period, \d+ such connections succeeded, the last on 2026-10-13/)
+})
+
+test('the row of all private addresses counts a client in any of their ranges', async () => {
+  const hosts = [apiServer, nodes, { id: 'office', kind: 'outside', addresses: ['192.168.5.7'] }]
+  const workloads = [{ ...web, entrance: 'load-balancer' }]
+  const shop = await reviewed({ platform: 'cilium', hosts, workloads, calls: [call('office', 'shop/web', 8080)] })
+  await shop.decide(...choiceOf(shop, 'any client → shop/web:8080', 'allow').args)
+  const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'md')
+  expect(out).toMatch(/\| private addresses \| shop\/web:8080 \| [1-9]\d*, with 192\.168\.5\.7 /)
 })

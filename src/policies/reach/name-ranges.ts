@@ -9,6 +9,9 @@ import { printRange, privateNetworks } from './outside-members'
 /** `ports` are those of the addresses that no narrower range has. They can be empty. */
 export type RangeAccess = { readonly range: Prefix; readonly ports: ConnectionSet }
 
+/** The name of a range that stands for every private network. */
+export const allPrivateNetworks = 'private addresses'
+
 /** Names each range with its exceptions. It leaves out a range whose wider range has the same ports. */
 export function nameRanges(all: readonly RangeAccess[]): ReadonlyMap<RangeAccess, string> {
   const narrowestFirst = all.toSorted((a, b) => b.range.length - a.range.length)
@@ -32,7 +35,7 @@ export function nameRanges(all: readonly RangeAccess[]): ReadonlyMap<RangeAccess
   const [first] = networks
   if (first === undefined || !networks.every((one) => one !== undefined && hasSamePorts(first, one))) return names
   for (const one of all)
-    if (networks.some((network) => network?.range === one.range)) names.set(one, 'private addresses')
+    if (networks.some((network) => network?.range === one.range)) names.set(one, allPrivateNetworks)
   return names
 }
 

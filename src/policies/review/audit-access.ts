@@ -24,12 +24,13 @@ import { selectsPod } from '#policies/assessment/assessed-access'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import type { ClosedDirections } from '#policies/items/list-items'
 import { countUse } from '#policies/needs/count-use'
-import type { Need } from '#policies/needs/need'
+import type { Need, Side } from '#policies/needs/need'
 import { isRecorded } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import { everyPort, intersectPorts, singlePort, subtractPorts } from '#policies/patterns/port-sets'
 import type { PathStep } from '#policies/reach/find-paths'
 import { findPaths, findPathsBesidePods } from '#policies/reach/find-paths'
+import { allPrivateNetworks } from '#policies/reach/name-ranges'
 import { namesOfPeer, unknownName } from '#policies/reach/outside-members'
 import type { Member } from '#policies/reach/population'
 import { populationOf } from '#policies/reach/population'
@@ -79,7 +80,7 @@ function rowsOfStep(assessment: ClusterAssessment, step: PathStep, between: read
   const { source, target } = step.ends
   const side = source.owner === undefined ? 'source' : target.owner === undefined ? 'target' : undefined
   const ofEnds = between.filter(
-    ({ uses }) => side === undefined || uses.some(({ pair }) => standsFor(step.ends[side].member, pair[side])),
+    ({ uses }) => side === undefined || uses.some(({ pair }) => standsFor(step, side, pair[side])),
   )
   const parts = [...splitPorts(step.ports.allowed, ''), ...splitPorts(step.ports.unknown, ' (may be allowed)')]
   return parts.flatMap(({ title, ports, first }) => {
@@ -122,14 +123,21 @@ function splitPorts(ports: PortRanges, suffix: string): readonly PortsOfRow[] {
   )
 }
 
-/** Whether a member that is not a pod includes the end of a connection. */
-function standsFor(member: Member, { endpoint, isOnHost }: Pick<AuditEndpoint, 'endpoint' | 'isOnHost'>): boolean {
+/** Whether the end of a step that is not a pod includes that end of a connection. */
+function standsFor(
+  step: PathStep,
+  side: Side,
+  { endpoint, isOnHost }: Pick<AuditEndpoint, 'endpoint' | 'isOnHost'>,
+): boolean {
+  const { member } = step.ends[side]
   const own = member.endpoint
   if (own.kind === 'node') return isOnHost
   if (endpoint.kind === 'entity')
     return own.kind === 'entity' ? own.name === endpoint.name : member.isInternet === true && endpoint.name === 'world'
   if (own.kind !== 'address' || endpoint.kind !== 'address') return false
   if (member.isInternet) return classifyAddress(printIp(endpoint.ip)) === 'internet'
+  if ((side === 'source' ? step.from : step.to) === allPrivateNetworks)
+    return classifyAddress(printIp(endpoint.ip)) === 'private'
   if (member.range !== undefined) return containsIp(member.range, endpoint.ip)
   return own.dnsName === unknownName
     ? printIp(own.ip) === printIp(endpoint.ip)

@@ -7,6 +7,7 @@ import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import type { DescribedBreach } from '#policies/items/codes/record-contradicts'
 import { describeBreach } from '#policies/items/codes/record-contradicts'
+import { countUse } from '#policies/needs/count-use'
 import { needTitle } from '#policies/needs/need'
 import type { AuditedAccess } from './audit-access'
 import { auditAccess } from './audit-access'
@@ -25,6 +26,8 @@ export type Audit = {
 export type GuaranteeEvidence = {
   readonly attempts: readonly BlockedAttempts[]
   readonly breaches: readonly DescribedBreach[]
+  /** The forbidden connections that have worked in the recorded period, also before the policies were applied. */
+  readonly successes?: { readonly count: number; readonly lastDay: string } | undefined
   /** The days of the successes after the apply that a deleted trial or rule can explain. */
   readonly unexplainedDays: readonly string[]
   /** The last day of each breach that a person has accepted. */
@@ -42,7 +45,9 @@ export function auditReview({ outcome: { assessment }, reports, isCluster, works
       isForbiddenBy(assessment, guarantee, need),
     )
     const titles = new Set(forbidden.map(needTitle))
+    const worked = countUse(forbidden.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => isAllowed) })))
     return {
+      successes: worked && { count: worked.count, lastDay: printDay(worked.lastSeen) },
       attempts: attempts.filter(({ title }) => titles.has(title)),
       breaches: breachesOfGuarantee(assessment, guarantee).map(describeBreach),
       unexplainedDays: [

@@ -49,7 +49,11 @@ export function layOutGuaranteeEvidence(review: Review, { evidence }: Audit): re
     withReason(`never ${guarantee.pattern}`, guarantee.reason),
     guarantee.exceptions.join('; ') || 'none',
     guarantee.state,
-    [`It ${text}`, ...wordEvidence(guarantee, evidence.get(guarantee.pattern))].join('; '),
+    [
+      `It ${text}`,
+      ...wordEvidence(guarantee, evidence.get(guarantee.pattern)),
+      ...wordSuccesses(evidence.get(guarantee.pattern)),
+    ].join('; '),
   ])
   if (rows.length === 0) return []
   return [
@@ -92,6 +96,13 @@ function wordEvidence(
   ]
 }
 
+/** A state is about the present, and the period can begin before the policies were applied. */
+function wordSuccesses(evidence: GuaranteeEvidence | undefined): readonly string[] {
+  if (evidence?.successes === undefined) return []
+  const { count, lastDay } = evidence.successes
+  return [`in the whole period, ${counted(count, 'such connection')} succeeded, the last on ${lastDay}`]
+}
+
 /** The table is last, because a long report cuts it. */
 export function layOutAccess({ access }: Audit): readonly Block[] {
   if (access.length === 0) return []
@@ -119,11 +130,13 @@ export function layOutLimits({ hasFiles, reports }: Review): readonly Block[] {
   if (!reports.some(({ isStarted }) => isStarted)) return []
   const limits = [
     'That every node enforces the policies. The state "enforced" comes from the plugin and its settings, and only blocked attempts confirm it.',
+    'That the policies were applied during the whole period. Each state describes the present.',
+    'That a guarantee covers more than it names. The end * is every pod, and no outside address. A call that a node forwards, as through a NodePort, can have the address of that node.',
     'Anything outside the recorded period or during a gap in it. A breach is noticed only for TCP.',
     'That no path leads through another workload. Guarantees and the table of access cover direct connections.',
     'Where a DNS name leads. A rule for a name admits every address that the name resolves to.',
     'Anything about pods on the host network, or about a node, which always reaches its own pods.',
-    `That nothing else is possible. The table of access covers the ${hasFiles ? 'files' : 'applied policies'}, the running workloads and the closed directions, without calls between replicas.`,
+    `That nothing else is possible. The table of access covers the ${hasFiles ? 'files' : 'applied policies'}, the running workloads and the closed directions, without calls between replicas. One node stands for all nodes with the same access.`,
   ]
   return [
     { kind: 'heading', text: 'What this report does not prove' },
