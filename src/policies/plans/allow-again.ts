@@ -50,6 +50,7 @@ export function sharesEntranceWith(items: readonly Item[]): (need: Need) => bool
   const entrances = items.flatMap(({ connections }) => connections).filter(({ source }) => source.role === 'any-client')
   return (need) =>
     entrances.some(
-      ({ target, port, protocol }) => target.key === need.target.key && port === need.port && protocol === need.protocol,
+      ({ target, port, protocol }) =>
+        target.key === need.target.key && port === need.port && protocol === need.protocol,
     )
 }
