@@ -93,3 +93,27 @@ test('the refusal to block an entrance has the flag that also blocks its allowed
   expect(await shop.decide('--deny', id, '--deny', other)).toBeUndefined()
   expect(shop.attempts.filter(shop.access())).toEqual([])
 })
+
+test('blocking the wait of a group gives no rule to a member that has only passed through it', async () => {
+  const clients = ['a', 'b', 'c'].map((name, at) => ({
+    ...web,
+    name,
+    subnet: 3 + at,
+    selector: { app: 'pool', pool: name },
+  }))
+  const calls = [
+    ...clients.map(({ name }) => call(`shop/${name}`, 'kube-system/kube-dns', 53)),
+    { ...call('shop/a', 'shop/db', 5432), days: [8] },
+    { ...call('shop/b', 'shop/db', 5432), days: [8] },
+    { ...call('shop/c', 'shop/db', 5432), days: [11] },
+  ]
+  const shop = await reviewed({ workloads: [db, ...clients], calls })
+  expect(await shop.decide('--group', 'shop/app=pool')).toBeUndefined()
+  const { choices } = shop.review.items.find(({ connections }) => connections.some(({ port }) => port === 5432))
+  await shop.decide(...choices.find(({ verb }) => verb === 'ask').args)
+  shop.pass(3)
+  expect(shop.attempts.every(shop.access())).toBe(true)
+
+  expect(await shop.decide('--deny', shop.review.waiting[0].id)).toBeUndefined()
+  expect(shop.attempts.filter(({ port }) => port === 5432).filter(shop.access())).toEqual([])
+})

@@ -3,10 +3,12 @@
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { linesOfWait } from '#policies/decisions/stored-ends'
 import { deniedItem } from '#policies/items/codes/connection-denied'
 import { viewOfNeed } from '#policies/items/group-access'
 import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
+import { wasAllowed } from '#policies/items/was-allowed'
 import { statedCallOf } from '#policies/needs/group-calls'
 import type { Need, Widening } from '#policies/needs/need'
 import type { Chosen } from './choose-items'
@@ -33,8 +35,7 @@ export function itemsOfOtherClients(
   { deny, remove }: Chosen,
 ): readonly ListedItem[] {
   const unwanted = new Set([...deny, ...remove].flatMap(({ connections }) => connections))
-  const denied = deny.filter(({ widening }) => widening === undefined).flatMap(({ connections }) => connections)
-  const ofMembers = denied.flatMap((need) => statedCallOf(need)?.needs ?? [])
+  const ofMembers = deny.filter(({ widening }) => widening === undefined).flatMap((item) => wantedOfGroup(before, item))
   const ofEntrances = [...before.clusterNeeds.all.values()]
     .filter(sharesEntranceWith([...deny, ...remove]))
     .filter((need) => need.source.owner !== undefined && allowedLinesOfNeed(before, need).length > 0)
@@ -43,6 +44,15 @@ export function itemsOfOtherClients(
       !unwanted.has(need) && before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind === 'denied',
   )
   return others.flatMap((need) => itemToAllowAgain(after, need, undefined) ?? [])
+}
+
+/** Returns the calls that share a group's rule with the item. A rule that only a wait has written allows none of them for good. */
+function wantedOfGroup(assessment: ClusterAssessment, { id, connections }: ListedItem): readonly Need[] {
+  const needs = [...new Set(connections.flatMap((need) => statedCallOf(need)?.needs ?? []))]
+  const isOnlyWaiting =
+    linesOfWait(assessment.decisions, id).some(({ groups }) => groups?.length) &&
+    needs.flatMap((need) => allowedLinesOfNeed(assessment, need)).every(({ verb }) => verb === 'wait')
+  return isOnlyWaiting ? needs.filter((need) => wasAllowed(assessment, need)) : needs
 }
 
 /** Returns a test for the calls to a port that one of these items opens to every client. They need no ingress rule of their own. */
