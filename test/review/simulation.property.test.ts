@@ -8,7 +8,7 @@ const first = Number(process.env.PORTOLAN_SEED ?? 1)
 const regressions = [382, 516, 883, 938]
 const regressionsWithVariations = [
   131, 171, 192, 354, 387, 471, 510, 596, 652, 742, 853, 955, 1132, 1152, 1186, 1331, 2089, 2100, 2245, 2251, 2291,
-  3184, 3207, 3209, 5001, 5029, 20031, 20050, 41002, 41031, 41126, 42073, 43007,
+  3184, 3207, 3209, 5001, 5029, 20031, 20050, 41002, 41031, 41126, 42073, 43007, 43529,
 ]
 const seeds = [...Array.from({ length: 40 }, (_, at) => first + at), ...regressionsWithVariations]
 

@@ -5,12 +5,13 @@ import { memoize } from '#base/memoize'
 import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
 import { enforcementOf } from '#diagnosis/context/platform/policy-enforcement'
 import { evaluateEndpointPair } from '#network/policy/audit/evaluate-flow'
+import type { EndpointClass } from '#network/policy/evaluate/endpoint'
 import { evaluateDirection } from '#network/policy/evaluate/evaluate-direction'
 import { rulesAtPort } from '#network/policy/evaluate/port-match'
 import { decisionAt } from '#network/policy/evaluate/port-segments'
 import { portTableOf } from '#network/policy/evaluate/port-table'
 import { policiesSelecting, selectRules } from '#network/policy/evaluate/select-rules'
-import type { Direction } from '#network/policy/rules/policy-rule'
+import type { CompiledPolicy, Direction } from '#network/policy/rules/policy-rule'
 import { unappliedPolicies } from '#policies/files/deployed-state'
 import type { Need } from '#policies/needs/need'
 import { directions, hopOf } from '#policies/standing/judge-need'
@@ -28,14 +29,23 @@ export function isDeniedToday({ today }: Pick<ClusterAssessment, 'today'>, need:
 
 type AppliedView = Pick<Assessed, 'unlabeledPod'> & { readonly today: Judging }
 
-/** The directions in which the applied policies, without their trials, isolate a new pod of the namespace. */
+/**
+ * The directions in which the applied policies, without their trials, isolate a new pod of the namespace and each running workload.
+ * A selector with `NotIn` has a pod without labels, and can still leave workloads out.
+ */
 export function closedToday({ today, unlabeledPod }: AppliedView): readonly Direction[] {
-  const { of } = today.classify(unlabeledPod)
-  return directions.filter((direction) =>
-    policiesSelecting(today.policyIndex, direction, of).policies.some(
-      ({ isolates, source }) => isolates && !belongsToTrial(today.policyIndex.cluster, source.object),
-    ),
-  )
+  const { policyIndex, inventory } = today
+  const running = (inventory.byLabel.get(unlabeledPod.namespace) ?? []).filter((owner) => owner.running.size > 0)
+  return directions.filter((direction) => {
+    const isolating = (pod: EndpointClass): readonly CompiledPolicy[] =>
+      policiesSelecting(policyIndex, direction, pod).policies.filter(
+        ({ isolates, source }) => isolates && !belongsToTrial(policyIndex.cluster, source.object),
+      )
+    const general = isolating(today.classify(unlabeledPod).of)
+    const isIsolated = (pod: EndpointClass): boolean =>
+      general.some(({ subject }) => policyIndex.semantics.matchSubject(subject, pod)) || isolating(pod).length > 0
+    return general.length > 0 && running.every((owner) => isIsolated(today.endpointOf(owner).of))
+  })
 }
 
 /**
