@@ -26,7 +26,9 @@ export async function forgetFlows(session: Session): Promise<void> {
 export async function renameWorkloads(session: Session): Promise<void> {
   const { world, day } = session
   const isRenamed = (id: string): boolean =>
-    world.workloads.some((one) => idOf(one) === id && one.kind === 'Deployment' && !one.controller) &&
+    world.workloads.some(
+      (one) => idOf(one) === id && one.kind === 'Deployment' && !one.controller && existsOn(one, day),
+    ) &&
     world.calls.every(({ server }) => server !== id) &&
     world.calls.some(({ client }) => client === id)
   const renamed: World = {

@@ -244,7 +244,7 @@ async function removePattern(session: Session, random: Random): Promise<void> {
     pattern,
     closed.find((probe) => !matches(probe)),
   )
-  if (stored.includes(pattern)) return
+  if (stored.includes(pattern.replace(/\/TCP$/, ''))) return
   refute('removed-connection-works', pattern, [recorded].find(after))
   session.givenUp.push(matches)
 }
