@@ -60,8 +60,8 @@ export async function benchAppliedCost(
     const [megabytes, baselineMegabytes = 0] = [reviewing.peakMegabytes(), baseline?.peakMegabytes()]
     const [own = 0, other = 0] = await Promise.all([reviewing, plain].map((broker) => floodRate(broker, numbers)))
     stopping.abort()
-    for (const events of await polling)
-      if (events.length !== 20) throw new Error(`ten blocked connections have ${events.length} Events instead of 20`)
+    for (const [at, events] of (await polling).entries())
+      checkEvents(at === 0 ? 'this version' : 'the baseline', events)
     const compared = (subject: string, print: (value: number) => string, first: number, second: number): Row => [
       `${title}: ${subject}, against the baseline`,
       print(first),
@@ -87,6 +87,12 @@ export async function benchAppliedCost(
     for (const broker of brokers) await broker.end('SIGKILL')
     await lab.stop()
   }
+}
+
+function checkEvents(broker: string, events: readonly WantedEvent[]): void {
+  if (events.length === 20) return
+  const messages = events.map(({ message }) => message).join('\n')
+  throw new Error(`in ${broker}, ten blocked connections have ${events.length} Events instead of 20:\n${messages}`)
 }
 
 /** Polls as the controller does, and changes a pod each time, so that no review can reuse the objects of the last. */
