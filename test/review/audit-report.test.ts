@@ -17,17 +17,17 @@ test('it starts with each guarantee, its exceptions and its state, and says what
   expect(/^#### (.*)/m.exec(report)?.[1]).toBe('Guarantees and their evidence')
   expect(report).toContain('| never shop/* -> data/* | shop/* -> data/pg:5432 |')
   expect(report).toMatch(
-    /never sandbox.* \| none \| enforced \| .*Calico enforces NetworkPolicy; no recorded attempt confirms it/,
+    /never sandbox.* \| none \| enforced \| .*\n[| ]+Calico enforces NetworkPolicy \|\n[| ]+no recorded attempt confirms it/,
   )
   expect(report).toContain('What this report does not prove')
 })
 
 test('a breach is evidence against its guarantee, and is still named after its acceptance', async () => {
   const [cluster, night] = [closedCluster(), withFiles('one-night.jsonl')]
-  expect(await reportOf(cluster, ...night)).toMatch(/\| refuted \| .*sandbox\/export-0 made 2,000 connections/)
+  expect(await reportOf(cluster, ...night)).toMatch(/\| refuted \| .*\n.*sandbox\/export-0 made 2,000 connections/)
   const { id } = (await cluster.review(...night)).items.find(({ code }) => code === 'record-contradicts')
   expect(await reportOf(cluster, ...night, '--allow', id)).toMatch(
-    /\| enforced \| .*50 attempts were blocked.*breached on 2026-12-31/,
+    /\| enforced \| .*\n.*\n.*50 attempts were blocked.*\n.*breached on 2026-12-31/,
   )
 })
 
@@ -73,7 +73,7 @@ test('the evidence names each enforced kind, because a guarantee can depend on a
     spec: { selector: "app == 'absent'", types: ['Ingress'] },
   }
   const report = await reportOf(cluster, '--from', cluster.write('global.json', JSON.stringify(policy)))
-  const [row] = /\| never sandbox.*/.exec(report)
+  const [row] = /\| never sandbox.*\n.*/.exec(report)
   expect(row).toContain('Calico enforces NetworkPolicy')
   expect(row).toContain('GlobalNetworkPolicy')
 })

@@ -191,16 +191,13 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         losesAnnouncedRule(need) ||
         isDecided(before, need) ||
         need.follows !== undefined
-      const alternative = losesEntrance(need) ? `add --deny ${idOfNeed(need)}, or ` : ''
-      return isSpared
-        ? []
-        : [
-            {
-              effect: `also deny ${title}${need.isIdle ? ', which is rare' : ''}; ${alternative}narrow the rule by hand in ${policiesOf(removed)}`,
-              items: removed,
-              closes: obstacleOf(after, need)?.direction,
-            },
-          ]
+      if (isSpared) return []
+      const lines = [
+        `also deny ${title}${need.isIdle ? ', which is rare' : ''}`,
+        `To keep that connection, narrow the rule by hand in ${policiesOf(removed)}.`,
+        ...(losesEntrance(need) ? [`To block it too, add --deny ${idOfNeed(need)}.`] : []),
+      ]
+      return [{ effect: lines.join('\n'), items: removed, closes: obstacleOf(after, need)?.direction }]
     }
     if (gainsGroupRule(need)) return []
     const near = rules.filter(

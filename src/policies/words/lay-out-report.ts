@@ -45,16 +45,16 @@ export function layOutAttempts({ attempts }: Audit): readonly Block[] {
 }
 
 export function layOutGuaranteeEvidence(review: Review, { evidence }: Audit): readonly Block[] {
-  const rows = wordGuarantees(review).map(({ guarantee, text }) => [
-    withReason(`never ${guarantee.pattern}`, guarantee.reason),
-    guarantee.exceptions.join('; ') || 'none',
-    guarantee.state,
-    [
-      `It ${text}`,
-      ...wordEvidence(guarantee, evidence.get(guarantee.pattern)),
-      ...wordSuccesses(evidence.get(guarantee.pattern)),
-    ].join('; '),
-  ])
+  const rows = wordGuarantees(review).flatMap(({ guarantee, text }) => {
+    const { pattern, reason, exceptions, state } = guarantee
+    const own = evidence.get(pattern)
+    const facts = [...wordEvidence(guarantee, own), ...wordSuccesses(own)]
+    // A cell has only one line, so each further fact gets a row.
+    return [
+      [withReason(`never ${pattern}`, reason), exceptions.join('; ') || 'none', state, `It ${text}`],
+      ...facts.map((fact) => ['', '', '', fact]),
+    ]
+  })
   if (rows.length === 0) return []
   return [
     { kind: 'heading', text: 'Guarantees and their evidence' },
