@@ -40,6 +40,11 @@ export function countUse(needs: readonly Pick<Need, 'facts'>[]): UseCounts | und
   }
 }
 
+/** Like `countUse`, without the attempts that failed. */
+export function countSuccesses(needs: readonly Pick<Need, 'facts'>[]): ReturnType<typeof countUse> {
+  return countUse(needs.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => isAllowed) })))
+}
+
 const minRecoveryMicros = 20 * microsPerSecond
 
 /**
@@ -57,7 +62,7 @@ export function mostlyFails(needs: readonly Pick<Need, 'facts'>[]): boolean {
 
 /** True if the server itself refused each failed attempt, and the client got through afterwards, as when it polls a new pod. */
 function waitsForListener({ facts }: Pick<Need, 'facts'>): boolean {
-  const successes = countUse([{ facts: facts.filter(({ isAllowed }) => isAllowed) }])
+  const successes = countSuccesses([{ facts }])
   if (successes === undefined) return false
   return facts.every(
     ({ isAllowed, mayBeDenied, lastSeen, days }) =>

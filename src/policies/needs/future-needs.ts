@@ -20,6 +20,7 @@ import {
   isDeclared,
   isPing,
   isRecorded,
+  keyOfServerPort,
   type Need,
   type NeedGroup,
   namedEnd,
@@ -171,7 +172,7 @@ function withoutStrays(pool: readonly Need[]): readonly Need[] {
  */
 function joinEarlierVisitors(needs: readonly Need[]): void {
   const visits = needs.filter(({ source, reasons }) => source.kind === 'public' && reasons.size === 0)
-  for (const same of groupBy(visits, ({ target, port, protocol }) => `${target.key} ${port}/${protocol}`).values()) {
+  for (const same of groupBy(visits, keyOfServerPort).values()) {
     const crowd = same.find(({ group }) => group?.widening === everyPublicClient)?.group
     if (crowd !== undefined) for (const need of same) need.group ??= crowd
   }

@@ -306,6 +306,8 @@ export function needTitle(need: NeedEnds): string {
 
 export const isPing = ({ protocol }: Pick<Need, 'protocol'>): boolean => protocol.startsWith('ICMP')
 
+export const keyOfServerPort = ({ target, port, protocol }: Need): string => `${target.key} ${port}/${protocol}`
+
 export const isGuessed = ({ uses }: Need): boolean => uses.some(({ isGuess }) => isGuess)
 
 /** True if the need only stands for the next address or port of a group whose recorded ones keep changing. */

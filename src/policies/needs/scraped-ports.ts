@@ -3,7 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { ownerOfPod, type PodOwners } from '#policies/record/pod-owners'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
-import { hasWorked, type Need } from './need'
+import { hasWorked, keyOfServerPort, type Need } from './need'
 
 /** Leaves out such a port if the record has only its scrapers as clients, and the replicas have another port. */
 export function withoutScrapedPorts(
@@ -19,10 +19,7 @@ export function withoutScrapedPorts(
     serverPortOf,
   )
   if (scrapes.size === 0) return declared
-  const calls = groupBy(
-    [...recorded].filter(isCall),
-    ({ target, port, protocol }) => `${target.key} ${port}/${protocol}`,
-  )
+  const calls = groupBy([...recorded].filter(isCall), keyOfServerPort)
   const isOnlyScraped = (traffic: DeclaredTraffic): boolean => {
     const scrapers = (scrapes.get(serverPortOf(traffic)) ?? []).map(({ source }) => ownerKeyOf(source))
     return calls.get(serverPortOf(traffic))?.every(({ source }) => scrapers.includes(source.key)) === true

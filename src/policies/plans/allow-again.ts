@@ -10,7 +10,7 @@ import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
 import { wasAllowed } from '#policies/items/was-allowed'
 import { statedCallOf } from '#policies/needs/group-calls'
-import type { Need, Widening } from '#policies/needs/need'
+import { keyOfServerPort, type Need, type Widening } from '#policies/needs/need'
 import type { Chosen } from './choose-items'
 
 /** Returns the item that allows one need, unless it has ended, is denied by the user, or has no reviewed end. */
@@ -58,9 +58,6 @@ function wantedOfGroup(assessment: ClusterAssessment, { id, connections }: Liste
 /** Returns a test for the calls to a port that one of these items opens to every client. They need no ingress rule of their own. */
 export function sharesEntranceWith(items: readonly Item[]): (need: Need) => boolean {
   const entrances = items.flatMap(({ connections }) => connections).filter(({ source }) => source.role === 'any-client')
-  return (need) =>
-    entrances.some(
-      ({ target, port, protocol }) =>
-        target.key === need.target.key && port === need.port && protocol === need.protocol,
-    )
+  const ports = new Set(entrances.map(keyOfServerPort))
+  return (need) => ports.has(keyOfServerPort(need))
 }

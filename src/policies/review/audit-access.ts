@@ -23,7 +23,7 @@ import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import type { ClosedDirections } from '#policies/items/list-items'
-import { countUse } from '#policies/needs/count-use'
+import { countSuccesses } from '#policies/needs/count-use'
 import type { Need, Side } from '#policies/needs/need'
 import { isRecorded } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
@@ -88,7 +88,7 @@ function rowsOfStep(assessment: ClusterAssessment, step: PathStep, between: read
     // A node reaches its own pods without a rule, which the report says once.
     if (policies.length === 0 && side !== undefined) return []
     const needs = ofEnds.filter(({ protocol, port }) => intersectPorts(ports, singlePort(protocol, port)).size > 0)
-    const use = countUse(needs.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => isAllowed) })))
+    const use = countSuccesses(needs)
     const { reasons, decidedOn } = decisionsBehind(assessment, step, first, needs)
     const peers = side === undefined ? [] : needs.filter(isRecorded).map((need) => need[side].title)
     return {

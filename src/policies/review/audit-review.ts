@@ -7,7 +7,7 @@ import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import type { DescribedBreach } from '#policies/items/codes/record-contradicts'
 import { describeBreach } from '#policies/items/codes/record-contradicts'
-import { countUse } from '#policies/needs/count-use'
+import { countSuccesses } from '#policies/needs/count-use'
 import { needTitle } from '#policies/needs/need'
 import type { AuditedAccess } from './audit-access'
 import { auditAccess } from './audit-access'
@@ -45,7 +45,7 @@ export function auditReview({ outcome: { assessment }, reports, isCluster, works
       isForbiddenBy(assessment, guarantee, need),
     )
     const titles = new Set(forbidden.map(needTitle))
-    const worked = countUse(forbidden.map(({ facts }) => ({ facts: facts.filter(({ isAllowed }) => isAllowed) })))
+    const worked = countSuccesses(forbidden)
     return {
       successes: worked && { count: worked.count, lastDay: printDay(worked.lastSeen) },
       attempts: attempts.filter(({ title }) => titles.has(title)),

@@ -14,7 +14,7 @@ import { viewOfNeed } from '#policies/items/group-access'
 import { unseenIdOf } from '#policies/items/listing'
 import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { countUse } from '#policies/needs/count-use'
-import { homeOf, isGuessed, type Need } from '#policies/needs/need'
+import { homeOf, isGuessed, keyOfServerPort, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { blockedOf } from '#policies/standing/blocked'
 import { checkedVerdictOf } from './checked-verdict'
@@ -87,8 +87,6 @@ function hasOtherWayIn(assessment: ClusterAssessment, need: Need): boolean {
   const others = callsFromOutside(assessment.clusterNeeds).get(keyOfServerPort(need)) ?? []
   return others.some((other) => assessment.verdictOf(other).kind === 'allowed')
 }
-
-const keyOfServerPort = ({ target, port, protocol }: Need): string => `${target.key} ${port}/${protocol}`
 
 const callsFromOutside = memoize(({ all }: ClusterAssessment['clusterNeeds']) =>
   groupBy(
