@@ -94,7 +94,7 @@ test('a refused decision is asked again, and the others are kept', async () => {
   rmSync(copy.path('closed/policies.yaml'))
   const inputs = ['-n', 'kiln', '--from', copy.path('cluster.yaml'), '--flows', copy.path('range/flows.jsonl')]
   const { out } = await type([copy.path('closed'), ...inputs], '1', '1', '', '2', '')
-  expect(out).toMatch(/^Refused .*Your other decisions are kept/ms)
+  expect(out).toMatch(/^Refused .*^ +To keep that connection, .*[^.]\.\n +Your other decisions are kept\.$/ms)
   expect(out).toMatch(/^Same as .* --allow usual --allow \w{8}$/m)
 })
 

@@ -1,5 +1,6 @@
 /** `policy review -i`: collects decisions, proves them in one batch, and asks again about what they leave or uncover. */
 
+import { printLabeledField } from '#base/terminal'
 import { withoutEqual } from '#base/without-equal'
 import { joinPaths } from '#policies/plans/edit-workspace'
 import { itemsOf, type Question, usualId } from '#policies/review/questions/question'
@@ -12,7 +13,7 @@ import { listSavedAnswers } from '#query/inbox/word-saved-answers'
 import { type GivenDecision, printDecisionFlags, proveBatch } from '#query/review/given-decisions'
 import type { AnswerStore } from '#sources/policies/saved-answers'
 import { isBlocking } from '#wire/review-sections'
-import type { Io } from '../io'
+import { type Io, terminalStyle } from '../io'
 import { askQuestions, type Dialog, say, type Terminal, type TypedDecision } from './ask-questions'
 import { openLineReader } from './line-reader'
 import { printSavedAnswer, resumeAnswers } from './resume-answers'
@@ -157,7 +158,8 @@ async function playRound(
     if (proof.kind === 'proven') return { dialog, reviews: proof.result }
     const { decision, message } = proof
     terminal.io.out('\n')
-    say(terminal.io, `${message}. Your other decisions are kept.`, 'Refused    ')
+    const lines = [...message.split('\n'), 'Your other decisions are kept.']
+    terminal.io.out(`${printLabeledField(terminalStyle(terminal.io), 'Refused    ', lines).join('\n')}\n`)
     const again = await askQuestions(terminal, {
       decisions: dialog.decisions.filter((one) => one !== decision),
       done: Math.max(0, dialog.done - 1),

@@ -85,7 +85,7 @@ export function decideItems(before: Listing, given: Chosen, assess: Assessor, no
       }
     }
     const effects = new Map(
-      excess.toReversed().flatMap(({ effect, items }) => items.map((item) => [item, effect] as const)),
+      excess.toReversed().flatMap((one) => one.items.map((item) => [item, printInOneLine(one)] as const)),
     )
     const blamed = chosen.routine.filter((item) => effects.has(item))
     for (const item of blamed)
@@ -97,9 +97,17 @@ export function decideItems(before: Listing, given: Chosen, assess: Assessor, no
       blamed.length > 0
         ? { ...chosen, routine: chosen.routine.filter((item) => !effects.has(item)) }
         : atOneEnd(chosen, first)
-    if (smaller === undefined) throw badRequest(`no file was changed, because the edit would ${first.effect}`)
+    if (smaller === undefined) {
+      const { effect, remedies = [] } = first
+      throw badRequest([`no file was changed, because the edit would ${effect}`, ...remedies].join('\n'))
+    }
     chosen = smaller
   }
+}
+
+/** The message of a note cannot have a line break. */
+function printInOneLine({ effect, remedies }: Excess): string {
+  return remedies === undefined ? effect : `${effect}. ${remedies.join(' ')}`
 }
 
 type Tried = {

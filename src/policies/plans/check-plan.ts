@@ -46,6 +46,8 @@ export type Plan = {
 /** `effect` completes "the edit would". `items` are the items that can have caused it. */
 export type Excess = {
   readonly effect: string
+  /** What the user can do about it, as whole sentences. */
+  readonly remedies?: readonly string[]
   readonly items: readonly Item[]
   /** The direction in which it closes too much. */
   readonly closes?: Direction | undefined
@@ -97,7 +99,8 @@ function excessOfSharedRules({ removed }: Plan): readonly Excess[] {
   return removed.flatMap((item) =>
     item.parts.flatMap(({ policy, bystanders = [] }) =>
       bystanders.map((peer) => ({
-        effect: `also close that port to ${describeSelected(peer)}, which shares the rule in ${printRef(policy.source.object)}; split the rule by hand`,
+        effect: `also close that port to ${describeSelected(peer)}, which shares the rule in ${printRef(policy.source.object)}`,
+        remedies: ['Split the rule by hand.'],
         items: [item],
         closes: policy.direction,
       })),
@@ -178,7 +181,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     const [title, item] = [needTitle(need), items.get(key)]
     if (item !== undefined)
       return is
-        ? [{ effect: `leave ${title} denied; no allow rule of this namespace can admit it`, items: [item] }]
+        ? [{ effect: `leave ${title} denied, because no allow rule of this namespace can admit it`, items: [item] }]
         : []
     if (was === is || need.obsolete !== undefined || (was && after.verdictOf(need).kind === 'unknown')) return []
     if (is) {
@@ -192,12 +195,12 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         isDecided(before, need) ||
         need.follows !== undefined
       if (isSpared) return []
-      const lines = [
-        `also deny ${title}${need.isIdle ? ', which is rare' : ''}`,
+      const effect = `also deny ${title}${need.isIdle ? ', which is rare' : ''}`
+      const remedies = [
         `To keep that connection, narrow the rule by hand in ${policiesOf(removed)}.`,
         ...(losesEntrance(need) ? [`To block it too, add --deny ${idOfNeed(need)}.`] : []),
       ]
-      return [{ effect: lines.join('\n'), items: removed, closes: obstacleOf(after, need)?.direction }]
+      return [{ effect, remedies, items: removed, closes: obstacleOf(after, need)?.direction }]
     }
     if (gainsGroupRule(need)) return []
     const near = rules.filter(
@@ -221,7 +224,8 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     if (isSuccessor || near.some(isAnnounced) || need.group?.isStandard) return []
     return [
       {
-        effect: `also allow ${title} (${idOfNeed(need)}); allow both, or edit the rule by hand`,
+        effect: `also allow ${title} (${idOfNeed(need)})`,
+        remedies: ['Allow both connections, or edit the rule by hand.'],
         items: blame(before, near, ownersOf(need)),
       },
     ]

@@ -96,7 +96,8 @@ export function RefusalNotices(): ReactNode {
   const [{ refused }, store] = useSession()
   return refused.map((refusal) => (
     <Notice key={refusal.decision.id} tone="bad">
-      <b>{refusal.decision.title}</b> was refused, and your other decisions are kept: {refusal.message}{' '}
+      <b>{refusal.decision.title}</b> was refused, and your other decisions are kept:{' '}
+      <span className="refusal-message">{refusal.message}</span>{' '}
       <button
         type="button"
         className="link"
