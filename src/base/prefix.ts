@@ -1,5 +1,5 @@
 /** IP prefixes (CIDR blocks): parsing, containment, and the text Kubernetes and the kernel print. */
-import { type Family, type Ip, ipToBigint, isSameIp, parseIp, printIp } from './ip'
+import { type Family, type Ip, ipFromBigint, ipToBigint, isSameIp, parseIp, printIp } from './ip'
 
 /** `ip` has no bits set beyond `length`. */
 export type Prefix = { readonly ip: Ip; readonly length: number }
@@ -36,6 +36,10 @@ export function prefixOf(ip: Ip, length: number): Prefix {
 
 export function hostPrefix(ip: Ip): Prefix {
   return { ip, length: addressBitsOf(ip.family) }
+}
+
+export function lastIpOf({ ip, length }: Prefix): Ip {
+  return ipFromBigint(ip.family, ipToBigint(ip) + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n)
 }
 
 export function printPrefix(prefix: Prefix): string {

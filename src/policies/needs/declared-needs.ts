@@ -1,9 +1,9 @@
 /** Adds the declared dependencies to the needs. Only a flow between the same ends confirms one. */
 
 import { groupBy } from '#base/group-by'
-import { ipFromBigint, ipToBigint, printIp } from '#base/ip'
+import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
-import { addressBitsOf, containsIp, parsePrefix, printPrefix } from '#base/prefix'
+import { containsIp, lastIpOf, parsePrefix, printPrefix } from '#base/prefix'
 import { ingressProxyAddress } from '#flows/address'
 import { generatedParts } from '#flows/generated-names'
 import type { PeerIdentity } from '#flows/identify-peer'
@@ -277,10 +277,7 @@ export function declaredPlaces(sources: NeedSources, declared: DeclaredEnd, at: 
     case 'ranges': {
       const end = { ...namedEnd(peer.blocks.map(({ cidr }) => printPrefix(cidr)).join(', '), 'guess'), key: anyClient }
       return peer.blocks
-        .flatMap(({ cidr: { ip, length } }) => [
-          ip,
-          ipFromBigint(ip.family, ipToBigint(ip) + 2n ** BigInt(addressBitsOf(ip.family) - length) - 1n),
-        ])
+        .flatMap(({ cidr }) => [cidr.ip, lastIpOf(cidr)])
         .flatMap((ip) => placesOfIdentity(sources, { kind: 'address', address: printIp(ip) }, at, end))
     }
     case 'anywhere':

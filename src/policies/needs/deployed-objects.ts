@@ -2,18 +2,24 @@
 
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
-import { type Directory, joinWorkloads, type KnownWorkload } from '#flows/directory'
+import { joinWorkloads, type KnownService, type KnownWorkload } from '#flows/directory'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
+import type { Service } from '#objects/model/service'
+
+export type Exposure = Pick<Service, 'externalTrafficPolicy' | 'loadBalancerSourceRanges'>
+
+/** `exposure` is set for a Service that clients outside the cluster can call. */
+export type DeployedService = KnownService & { readonly exposure?: Exposure }
 
 /** The workloads, Services and Namespaces as the repository has them. */
-export type DeployedObjects = Pick<Directory, 'services'> &
-  Pick<Cluster, 'namespaces'> & {
-    /** `isEarly` is set for a Job that can run before the policies are deployed. */
-    readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean })[]
-    /** The objects that can declare a connection, and those of a mesh. */
-    readonly objects: readonly RawObject[]
-  }
+export type DeployedObjects = Pick<Cluster, 'namespaces'> & {
+  readonly services: readonly DeployedService[]
+  /** `isEarly` is set for a Job that can run before the policies are deployed. */
+  readonly workloads: readonly (KnownWorkload & { readonly serviceAccount: string; readonly isEarly: boolean })[]
+  /** The objects that can declare a connection, and those of a mesh. */
+  readonly objects: readonly RawObject[]
+}
 
 export type Deployed = DeployedObjects & {
   /** Each has one policy of another namespace, from outside the directory. */

@@ -8,7 +8,7 @@ import { backendPortNumbers } from '#flows/service-backends'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { keyOf, labelsMatchSelector } from '#objects/model/meta'
-import type { DeployedObjects } from '#policies/needs/deployed-objects'
+import type { DeployedObjects, DeployedService } from '#policies/needs/deployed-objects'
 import { type ClusterNeeds, calledServicesOf, type Need } from '#policies/needs/need'
 import { endpointOfOwner } from '#policies/record/revisions'
 import type { DeployedPods, Templates } from './deployed-pods'
@@ -18,9 +18,11 @@ export type DeployedServices = {
   /** The repository's versions of the Services that lead to a pod today. */
   readonly inFrontOf: (server: AuditEndpoint) => readonly KnownService[]
   /** Any Service in front of the server, unless all the flows of the client show which ones it calls. */
-  readonly calledBy: (need: Need) => readonly KnownService[]
+  readonly calledBy: (need: Need) => readonly DeployedService[]
   /** The connections to other pods or ports that replace `use` once `service` is deployed. */
   readonly redirect: (use: ClassifiedUse, service: KnownService) => readonly ClassifiedUse[]
+  /** Whether the cluster's version of `service` has the port of `use` as a target port. */
+  readonly servesToday: (use: ClassifiedUse, service: KnownService) => boolean
 }
 
 type ServiceSources = { readonly judging: Judging; readonly pods: DeployedPods; readonly needs: ClusterNeeds }
@@ -42,6 +44,10 @@ export function createDeployedServices(sources: ServiceSources, deployed: Deploy
     redirect(use, service) {
       if (use.isProbe || !inFrontOf(use.pair.target).includes(service)) return []
       return redirectedPairs(sources, use.pair, service).map((pair) => ({ ...use, pair }))
+    },
+    servesToday({ pair }, service) {
+      const present = presentVersionOf(sources.judging, service)
+      return present !== undefined && portsLeadingTo(sources.pods, pair, present).length > 0
     },
   }
 }
@@ -87,16 +93,24 @@ function redirectedPairs(sources: ServiceSources, pair: EndpointPair, service: K
 /** The new versions of the Service ports that lead to the pair's port today. If one is gone, any port can replace it. */
 function successorPorts(
   pods: DeployedPods,
-  { target, protocol, port }: EndpointPair,
+  pair: EndpointPair,
   present: KnownService,
   next: KnownService,
 ): readonly KnownServicePort[] {
-  const offered = next.ports.filter((one) => one.protocol === protocol)
-  return present.ports
-    .filter(
-      (one) => one.protocol === protocol && targetPortsOf(pods.templatesOf(target), 'present', one).includes(port),
-    )
-    .flatMap((called) => offered.find((one) => one.port === called.port) ?? offered)
+  const offered = next.ports.filter((one) => one.protocol === pair.protocol)
+  return portsLeadingTo(pods, pair, present).flatMap(
+    (called) => offered.find((one) => one.port === called.port) ?? offered,
+  )
+}
+
+function portsLeadingTo(
+  pods: DeployedPods,
+  { target, protocol, port }: EndpointPair,
+  present: KnownService,
+): readonly KnownServicePort[] {
+  return present.ports.filter(
+    (one) => one.protocol === protocol && targetPortsOf(pods.templatesOf(target), 'present', one).includes(port),
+  )
 }
 
 /**

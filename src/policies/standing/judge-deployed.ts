@@ -4,6 +4,7 @@ import { sortedJson } from '#base/json'
 import { memoize } from '#base/memoize'
 import type { KnownPort, KnownService } from '#flows/directory'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { keyOf } from '#objects/model/meta'
 import type { LabelSelector } from '#objects/model/selector'
 import type { DeployedObjects } from '#policies/needs/deployed-objects'
 import { type ClusterNeeds, isRecorded, type Need, type Side } from '#policies/needs/need'
@@ -12,6 +13,7 @@ import type { DeployedPods, Templates } from './deployed-pods'
 import { createDeployedServices, type DeployedServices } from './deployed-services'
 import { judgeNeed, type NeedVerdict, type Obstacle } from './judge-need'
 import type { ClassifiedUse, Judging } from './judging'
+import { nextSourcesOf } from './next-sources'
 
 /** An end has a selector here if it is a next pod that the present selector of its workload does not match. */
 export type LaterObstacle = Obstacle & { readonly selectors: Readonly<Record<Side, LabelSelector | undefined>> }
@@ -44,9 +46,42 @@ export function judgeDeployed(
   pods: DeployedPods,
   deployed: DeployedObjects,
   needs: ClusterNeeds,
-): (need: Need) => Later {
+): (need: Need) => readonly Later[] {
   const services = createDeployedServices({ judging, pods, needs }, deployed)
-  return memoize((need: Need) => judgeChanges({ judging, pods, services }, need))
+  const sources = { judging, pods, services }
+  return memoize((need: Need) => [judgeChanges(sources, need), ...judgeNextSources(sources, need)])
+}
+
+const effectsOfPolicy = {
+  Cluster: 'the client can arrive with any address of a node, and the rules do not admit all of those',
+  Local: 'the clients behind a node arrive with their own addresses, and the rules do not admit every client',
+}
+
+/** Returns one result for each Service that gives a client outside the cluster another address. */
+function judgeNextSources({ judging, pods, services }: DeployedSources, need: Need): readonly Later[] {
+  if (need.source.owner !== undefined) return []
+  return services.calledBy(need).flatMap((service): Later | [] => {
+    const uses = judging
+      .usesOf(need)
+      .filter((use) => services.servesToday(use, service))
+      .flatMap((use) => {
+        const clients = nextSourcesOf(judging, need, use, service)
+        const redirected = clients.length === 0 ? [] : services.redirect(use, service)
+        return (redirected.length > 0 ? redirected : [use]).flatMap((next) =>
+          between(next, clients, [pods.nextPodOf(next.pair.target)]),
+        )
+      })
+    const policy = service.exposure?.externalTrafficPolicy
+    if (uses.length === 0 || policy === undefined) return []
+    // Other clients have these addresses too, so a rule for them is no rule of this need that could be added or removed.
+    const later = { uses, obstacles: [], isPartlyAllowed: false }
+    if (judgeNeed({ ...judging, revisions: pods.revisions }, need, uses).kind === 'allowed') return later
+    return {
+      ...later,
+      why: `the repository gives Service ${keyOf(service)} externalTrafficPolicy: ${policy}, so ${effectsOfPolicy[policy]}`,
+      change: `${keyOf(service)} ${policy}`,
+    }
+  })
 }
 
 function judgeChanges(sources: DeployedSources, need: Need): Later {

@@ -54,7 +54,7 @@ export function createLedger(
     return {
       judging,
       afterDeployment: (need: Need) => [
-        ...judges.map((judge) => judge(need)),
+        ...judges.flatMap((judge) => judge(need)),
         ...(sources.inventory.mesh ? inMesh(need) : []),
       ],
       nextPodsOf: (present: AuditEndpoint) =>

@@ -10,6 +10,7 @@ import { replicaSetOfRollout } from '#objects/manifests/argo-rollout'
 import { buildCluster } from '#objects/manifests/build-cluster'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Namespace } from '#objects/model/cluster'
+import { isExposed } from '#objects/model/service'
 import { hookPhaseOf } from '#policies/files/deployed-state'
 import { inNamespace, keyOfObject, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import type { Deployed, DeployedObjects } from '#policies/needs/deployed-objects'
@@ -200,13 +201,14 @@ function parseDirectory(object: RawObject): ObjectDirectory {
   }))
   const serviceAccount =
     [...cluster.workloads.values()][0]?.template.spec.serviceAccountName ?? bare[0]?.serviceAccount ?? 'default'
+  const exposure = [...cluster.services.values()].find(isExposed)
   return {
     workloads: [...workloads, ...ofPods].map((one) => ({
       ...one,
       serviceAccount,
       isEarly: one.kind === 'Job' && phaseOf(object) !== 'after',
     })),
-    services,
+    services: exposure === undefined ? services : services.map((one) => ({ ...one, exposure })),
     namespaces: object.kind === 'Namespace' ? [...cluster.namespaces] : [],
   }
 }
