@@ -12,12 +12,15 @@ test('an applied policy that the files lack, and that opens the namespace, names
   expect((await review('--allow', item.id)).status).toBe('ready')
 })
 
-test('the command is not printed while a connection needs the policy, and the files can be applied first', async () => {
+test.each([
+  ['cut a connection', 'db'],
+  ['leave a pod without a policy', 'web'],
+])('the files are applied before a deletion that would %s', async (_, isolated) => {
   const policy = (name: string, spec: string): string =>
     `---\n{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: ${name}}, spec: ${spec}}\n`
   const objects =
     policy('old', '{podSelector: {matchLabels: {app: db}}, ingress: [{}]}') +
-    policy('deny', '{podSelector: {}, policyTypes: [Ingress]}')
+    policy('deny', `{podSelector: {matchLabels: {app: ${isolated}}}, policyTypes: [Ingress]}`)
   const sketch = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 5432]], objects } as const
   const { close, print, record, read, path } = statedCluster(sketch)
   await close()

@@ -8,7 +8,6 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { shellCommand } from '#base/shell-command'
 import { describePeer } from '#network/policy/evaluate/describe-policy'
-import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { refOf } from '#objects/model/meta'
 import { accessOf, editablePoliciesIn } from '#policies/access/access-of'
@@ -74,20 +73,13 @@ export function awaitsFiles({ situation }: Item): boolean {
   return situation.kind === 'applied-policy-open' && (situation as AppliedPolicyOpen).neededBy.length > 0
 }
 
-/** Returns the needs that the files allow, and that would fail if the policy were deleted now. */
+/**
+ * Returns the needs that the files allow, and that only this applied policy admits.
+ * Deleting it now would cut them, or else leave their pods without any policy.
+ */
 function dependentsOf(files: Assessed, applied: Assessed, policy: string): readonly Need[] {
   const isOnlyRule = ({ matched }: AllowingRules): boolean =>
     matched.length > 0 && matched.every((rule) => printRef(rule.policy.source.object) === policy)
-  const staysIsolated = (need: Need, direction: Direction): boolean =>
-    applied
-      .usesOf(need)
-      .some(({ pair }) =>
-        policiesSelecting(
-          applied.policyIndex,
-          direction,
-          pair[direction === 'ingress' ? 'target' : 'source'].of,
-        ).policies.some(({ isolates, source }) => isolates && printRef(source.object) !== policy),
-      )
   return files.needs.filter(
     (need) =>
       isCurrent(need) &&
@@ -96,7 +88,6 @@ function dependentsOf(files: Assessed, applied: Assessed, policy: string): reado
       ownDirections(applied, need).some(
         (direction) =>
           allowingRules(applied, need, [direction]).some(isOnlyRule) &&
-          staysIsolated(need, direction) &&
           allowingRules(files, need, [direction]).some(({ matched }) => matched.length > 0),
       ),
   )
