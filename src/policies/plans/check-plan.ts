@@ -175,7 +175,8 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         ({ direction, use }) =>
           ownDirections(assessed, need).includes(direction) && !(use.isPredicted && isExact(need)),
       )
-  return before.needs.flatMap((need): readonly Excess[] => {
+  const cutAtEntrance: Need[] = []
+  const ofNeeds = before.needs.flatMap((need): readonly Excess[] => {
     const { key } = need
     const [was, is] = [obstacleOf(before, need) !== undefined, obstacleOf(after, need) !== undefined]
     const [title, item] = [needTitle(need), items.get(key)]
@@ -195,11 +196,12 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         isDecided(before, need) ||
         need.follows !== undefined
       if (isSpared) return []
+      if (losesEntrance(need)) {
+        cutAtEntrance.push(need)
+        return []
+      }
       const effect = `also deny ${title}${need.isIdle ? ', which is rare' : ''}`
-      const remedies = [
-        `To keep that connection, narrow the rule by hand in ${policiesOf(removed)}.`,
-        ...(losesEntrance(need) ? [`To block it too, add --deny ${idOfNeed(need)}.`] : []),
-      ]
+      const remedies = [`To keep that connection, narrow the rule by hand in ${policiesOf(removed)}.`]
       return [{ effect, remedies, items: removed, closes: obstacleOf(after, need)?.direction }]
     }
     if (gainsGroupRule(need)) return []
@@ -230,4 +232,27 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
       },
     ]
   })
+  return [...excessAtEntrance(before, cutAtEntrance, removed), ...ofNeeds]
+}
+
+/** Names all allowed clients that lose an entrance's rule, so that one more command can decide them. */
+function excessAtEntrance(before: Assessed, cut: readonly Need[], removed: readonly Item[]): readonly Excess[] {
+  if (cut.length === 0) return []
+  const removedIds = new Set(removed.map(({ id }) => id))
+  // One line can have many addresses, such as all public clients.
+  const titlesById = new Map(
+    cut.map((need) => {
+      const line = allowedLinesOfNeed(before, need).find(({ id }) => !removedIds.has(id))
+      return [line?.id ?? idOfNeed(need), line?.title ?? needTitle(need)]
+    }),
+  )
+  const flagsFor = (verb: string): string => [...titlesById.keys()].map((id) => `--${verb} ${id}`).join(' ')
+  return [
+    {
+      effect: `also deny ${joinWithLimit([...titlesById.values()], 5)}`,
+      remedies: [`To keep that traffic, add ${flagsFor('allow')}.`, `To block it too, add ${flagsFor('deny')}.`],
+      items: removed,
+      closes: 'ingress',
+    },
+  ]
 }
