@@ -17,6 +17,7 @@ import { resultOf } from '#policies/final/replay-record'
 import { violatedItem } from '#policies/items/codes/guarantee-violated'
 import type { Need } from '#policies/needs/need'
 import type { Judging } from '#policies/standing/judging'
+import { forwardedCallsOf } from './forwarded-clients'
 
 export type ClaimState = {
   /**
@@ -28,6 +29,11 @@ export type ClaimState = {
   readonly state: 'written' | 'applied' | 'enforced' | 'refuted'
   /** Whether the plugin enforces the policies on which it depends. It is absent unless the applied policies keep it. */
   readonly enforcement?: PolicyEnforcement
+}
+
+export type GuaranteeState = ClaimState & {
+  /** The Service through which the clients of a guarantee can arrive with the admitted address of a node. */
+  readonly forwardedBy?: string
 }
 
 /** What a set of policies does to a forbidden connection. It is `open` if it needs no rule, because no policy isolates its ends. */
@@ -42,13 +48,27 @@ function stateOfClaim(assessment: ClusterAssessment, effectUnder: (policies: Jud
   return { state: enforcement.answer === 'yes' ? 'enforced' : 'applied', enforcement }
 }
 
-export function stateOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): ClaimState {
+export function stateOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): GuaranteeState {
   if (breachesOfGuarantee(assessment, guarantee).length > 0) return { state: 'refuted' }
-  return stateOfClaim(assessment, ({ policyIndex }) => {
+  const claim = stateOfClaim(assessment, ({ policyIndex }) => {
     const verdict = judgeGuarantee(assessment, guarantee, [['applied', policyIndex]])
     if (verdict.kind !== 'violated') return verdict.kind === 'holds' ? 'denied' : 'unknown'
     return violatedItem(guarantee, verdict, assessment).situation.appliedRules.length > 0 ? 'admitted' : 'open'
   })
+  if (claim.state !== 'enforced') return claim
+  const forwarded = forwardedCallsOf(assessment, guarantee.pattern.client).find(({ need }) =>
+    isForbiddenBy(assessment, guarantee, need),
+  )
+  if (forwarded === undefined) return claim
+  return {
+    state: 'applied',
+    forwardedBy: forwarded.service,
+    enforcement: {
+      answer: 'unknown',
+      reason: 'the policies admit the nodes, and cannot see for which client a node forwards a call',
+      fix: `set externalTrafficPolicy: Local in Service ${forwarded.service}`,
+    },
+  }
 }
 
 export function breachesOfGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern): readonly Breach[] {

@@ -9,11 +9,11 @@ import { namesOwner } from '#policies/patterns/pattern-scope'
 import { namesOfMembers, printGroup } from '#policies/record/pod-groups'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
-import type { ClaimState } from './claim-state'
+import type { GuaranteeState } from './claim-state'
 import { breachesOfGuarantee, stateOfGuarantee } from './claim-state'
 import type { Outcome } from './close-namespaces'
 
-export type GuaranteeSummary = ClaimState & {
+export type GuaranteeSummary = GuaranteeState & {
   readonly pattern: string
   readonly reason: string | null
   readonly status: 'holds' | 'violated' | 'unknown'
