@@ -54,6 +54,7 @@ import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
 import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
+import { lostEntranceItems } from './lost-entrances'
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
@@ -213,6 +214,7 @@ function judge(
     [
       ...lostNamespaceItems(change, namespace),
       ...lostServiceItems(change, namespace),
+      ...lostEntranceItems(change, namespace),
       ...absentPortItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),

@@ -2,15 +2,19 @@
 
 import { recordOf } from '#base/json'
 import { memoize } from '#base/memoize'
+import { type Prefix, parsePrefix } from '#base/prefix'
 import { joinWorkloads, type KnownService, type KnownWorkload } from '#flows/directory'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import type { Service } from '#objects/model/service'
 
-export type Exposure = Pick<Service, 'externalTrafficPolicy' | 'loadBalancerSourceRanges'>
+export type ServiceExposure = Pick<
+  Service,
+  'type' | 'externalIPs' | 'externalTrafficPolicy' | 'loadBalancerSourceRanges'
+>
 
 /** `exposure` is set for a Service that clients outside the cluster can call. */
-export type DeployedService = KnownService & { readonly exposure?: Exposure }
+export type DeployedService = KnownService & { readonly exposure?: ServiceExposure }
 
 /** The workloads, Services and Namespaces as the repository has them. */
 export type DeployedObjects = Pick<Cluster, 'namespaces'> & {
@@ -26,6 +30,10 @@ export type Deployed = DeployedObjects & {
   readonly neighbors: readonly Cluster[]
   /** Other versions of some objects, such as those of another overlay. Any of them can be this cluster's. */
   readonly variants: readonly DeployedObjects[]
+}
+
+export function sourceRangesOf({ loadBalancerSourceRanges }: ServiceExposure): readonly Prefix[] {
+  return loadBalancerSourceRanges.flatMap((text) => parsePrefix(text.trim())?.prefix ?? [])
 }
 
 export const versionsOf = (deployed: Deployed | undefined): readonly DeployedObjects[] =>

@@ -356,6 +356,11 @@ export const anyClientEnd: End = { ...namedEnd(anyClient, 'guess'), role: 'any-c
 export const anyNodeEnd: End = { ...namedEnd('any node', 'guess'), role: 'any-node' }
 export const forwardedClientsEnd: End = { ...namedEnd('clients behind a node', 'public'), role: 'forwarded-clients' }
 
+/** True if the record has the public address of this end, and not that of a node which forwards for it. */
+export function hasPublicAddress({ kind, role }: End): boolean {
+  return kind === 'public' && role !== 'forwarded-clients'
+}
+
 /** The Service of each flow that the client has recorded, or undefined if the flow names the pod. */
 export function calledServicesOf({ uses }: Need): readonly (string | undefined)[] {
   return uses.filter(({ fact }) => fact?.isEgress).map(({ pair: { target } }) => target.via && keyOf(target.via))

@@ -98,7 +98,7 @@ function addOtherGateways(sources: NeedSources, need: Need, address: string): vo
   if (hasNewNode(sources, need)) addNextNode(sources, need, gateways)
 }
 
-export function podRangesOf({ nodes }: DirectoryIndex): readonly Prefix[] {
+function podRangesOf({ nodes }: DirectoryIndex): readonly Prefix[] {
   return nodes.flatMap(({ podNetworks = [] }) => podNetworks.flatMap((range) => parsePrefix(range)?.prefix ?? []))
 }
 

@@ -53,7 +53,7 @@ export function judgeDeployed(
 }
 
 const effectsOfPolicy = {
-  Cluster: 'the client can arrive with any address of a node, and the rules do not admit all of those',
+  Cluster: "the client can arrive with the address of any node, which needs --allow 'nodes -> SERVER:PORT'",
   Local: 'the clients behind a node arrive with their own addresses, and the rules do not admit every client',
 }
 

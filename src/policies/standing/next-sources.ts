@@ -3,15 +3,16 @@
  * With `Local`, the pod sees the client's own address. With `Cluster`, it sees one of the node that forwards the call.
  */
 
-import { type Ip, ipFromBigint, ipToBigint, printIp } from '#base/ip'
-import { lastIpOf, parsePrefix } from '#base/prefix'
+import { type Ip, printIp } from '#base/ip'
+import { lastIpOf } from '#base/prefix'
+import { tunnelAddressesOf } from '#diagnosis/context/platform/node-source'
 import type { PeerIdentity } from '#flows/identify-peer'
 import { type AuditEndpoint, peerDestinations } from '#network/policy/audit/flow-endpoints'
 import { keyOf } from '#objects/model/meta'
 import { isExposed } from '#objects/model/service'
-import type { DeployedService, Exposure } from '#policies/needs/deployed-objects'
-import { anyAddress, type End, type Need, privateAddresses } from '#policies/needs/need'
-import { hostAt, podRangesOf, presentNodes } from '#policies/needs/node-needs'
+import { type DeployedService, type ServiceExposure, sourceRangesOf } from '#policies/needs/deployed-objects'
+import { anyAddress, type End, hasPublicAddress, type Need, privateAddresses } from '#policies/needs/need'
+import { hostAt, presentNodes } from '#policies/needs/node-needs'
 import type { ClassifiedUse, Judging } from './judging'
 
 /** Returns nothing if the Service keeps its policy, or if that policy does not affect the client's address. */
@@ -38,24 +39,24 @@ export function nextSourcesOf(
     .map(({ endpoint }) => endpoint)
 }
 
-/**
- * A node masquerades with the address of the outgoing interface. That of a tunnel or a bridge is in its pod range.
- * Cilium knows each of those addresses as the node.
- */
+/** A node masquerades with the address of the outgoing interface, which can be its tunnel. */
 function forwardingNodes({ inventory, policyIndex }: Judging, { endpoint }: AuditEndpoint): readonly PeerIdentity[] {
   if (endpoint.kind !== 'address') return []
   const nodes = presentNodes(inventory.index, printIp(endpoint.ip))
   if (nodes.length === 0) return privateAddresses.map((address) => hostAt(address, null))
-  if (policyIndex.semantics.hasEntities) return nodes
-  const podRanges = podRangesOf(inventory.index).filter(({ ip }) => ip.family === endpoint.ip.family)
-  return [...nodes, ...podRanges.map(({ ip }) => identityOf(ipFromBigint(ip.family, ipToBigint(ip) + 1n)))]
+  const { cluster } = policyIndex
+  const tunnels = [...cluster.nodes.values()].flatMap((node) =>
+    tunnelAddressesOf(cluster, node)
+      .filter(({ family }) => family === endpoint.ip.family)
+      .map((ip) => hostAt(printIp(ip), node.meta.name)),
+  )
+  return [...nodes, ...tunnels]
 }
 
 /** The record does not show who called through a node, so it can be any client that the Service accepts. */
-function clientsBehindNode(recorded: End, { loadBalancerSourceRanges }: Exposure): readonly PeerIdentity[] {
-  const hasOwnAddress = recorded.kind === 'public' && recorded.role !== 'forwarded-clients'
-  if (hasOwnAddress) return []
-  const ranges = loadBalancerSourceRanges.flatMap((text) => parsePrefix(text.trim())?.prefix ?? [])
+function clientsBehindNode(recorded: End, exposure: ServiceExposure): readonly PeerIdentity[] {
+  if (hasPublicAddress(recorded)) return []
+  const ranges = sourceRangesOf(exposure)
   if (ranges.length === 0) return [{ kind: 'address', address: anyAddress }]
   return ranges.flatMap((range) => [range.ip, lastIpOf(range)]).map(identityOf)
 }

@@ -245,7 +245,7 @@ const wordings: Wordings = {
           : 'compare its selector and target port with the pods, and check their replicas',
       ),
     ],
-    accepting: 'Go on. Calls to that port will fail.',
+    accepting: 'Go on. Those calls will fail if they use that port of the Service.',
   }),
   'default-deny-removed': ({ direction, opensNewPods, workloads }) => ({
     facts: [

@@ -100,7 +100,7 @@ const stopsRunning = (change: Change, workload: string): boolean =>
   change.states.retired.has(workload) || (isScaledDown(change, workload) && editedObjectsOf(change).has(workload))
 
 /** The working connections to the pods behind that port, from clients that stay. */
-function needsBehind(
+export function needsBehind(
   change: Change,
   view: Pick<Assessed, 'needs' | 'since' | 'standingOf'>,
   served: ServicePort,
