@@ -4,6 +4,7 @@ import { printDay } from '#flows/instant'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { joinAccess } from '#policies/access/join-access'
+import { withMembers } from '#policies/access/with-members'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed, beyondStored } from '#policies/assessment/written-rules'
 import { denialsOf } from '#policies/decisions/decided-needs'
@@ -67,8 +68,9 @@ export function linesOfWaitingNeed(
 ): readonly AccessLine[] {
   const known = allowedLinesOfNeed(view, need)
   const allowed = known.some(({ verb }) => verb === 'allow') ? known.filter(({ verb }) => verb === 'allow') : known
-  return (allowed.length > 0 ? allowed : exactLinesOf(view, need)).map((line) => ({
-    ...line,
+  const exact = exactLinesOf(view, need)
+  return (allowed.length > 0 ? allowed : exact).map((line) => ({
+    ...withMembers(line, exact),
     verb: 'wait',
     by: 'id',
     waitId: id,

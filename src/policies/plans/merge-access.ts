@@ -8,6 +8,7 @@ import type { RuleAccess } from '#policies/access/access-of'
 import { printAccessSet } from '#policies/access/access-text'
 import { beyond, within } from '#policies/access/beyond'
 import { indexServingRules, trimAccess } from '#policies/access/join-access'
+import { withMembers } from '#policies/access/with-members'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isStillDecided } from '#policies/assessment/written-rules'
 import { linesWithId } from '#policies/decisions/stored-ends'
@@ -46,7 +47,9 @@ export function mergeLines(
     const kept = withoutContained(served.length === 0 && decision.verb === 'wait' ? current : served)
     const withOwnRule = kept.length > 1 ? kept.filter(hasOwnRule) : kept
     const date = decision.date ?? (isNew ? today : undefined)
-    return (withOwnRule.length > 0 ? withOwnRule : kept).map(({ clients, servers, ports, direction, groups }) => ({
+    const ofWait = decision.verb === 'wait' ? current.filter(({ verb }) => verb === 'wait') : []
+    const lines = (withOwnRule.length > 0 ? withOwnRule : kept).map((line) => withMembers(line, ofWait))
+    return lines.map(({ clients, servers, ports, direction, groups }) => ({
       ...decision,
       date,
       clients,

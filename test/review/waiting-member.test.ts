@@ -1,0 +1,27 @@
+/** A waiting connection whose rule is that of a group. */
+import { expect, test } from 'vitest'
+import { renameWorkloads } from '../simulation/check-lasting'
+import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
+
+test.each([
+  ['shop/tier=front', 'before'],
+  ['shop/tier=front', 'after'],
+  ['shop/*', 'before'],
+  ['shop/*', 'after'],
+])('a wait follows a renamed member of the group %s, stated %s the wait', async (group, order) => {
+  const member = { ...web, labels: { tier: 'front' } }
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [member, { ...member, name: 'api', subnet: 3, selector: { app: 'api' } }, { ...db, namespace: 'data' }],
+    calls: [call('shop/api', 'data/db', 5432), { ...call('shop/web', 'data/db', 5432), days: [7] }],
+  })
+  const { args } = choiceOf(shop, 'shop/web → data/db:5432', 'ask')
+  const commands = [
+    ['--group', group],
+    [...args, '--allow', 'usual'],
+  ]
+  for (const flags of order === 'before' ? commands : commands.toReversed())
+    expect(await shop.decide(...flags)).toBeUndefined()
+  expect(shop.review.waiting).toHaveLength(1)
+  await expect(renameWorkloads(shop)).resolves.toBeUndefined()
+})
