@@ -120,5 +120,6 @@ function namesClusterDns({ server, ports }: Pattern): boolean {
   const ranges = ports === undefined || ports.ranges === 'any' ? [] : ports.ranges
   if (ranges.some(({ from, to }) => from === to && dnsPorts.includes(from))) return true
   if (server.kind === 'range') return server.prefix.length === addressBitsOf(server.prefix.ip.family)
-  return server.kind === 'workload' || (server.kind === 'labels' && Object.keys(server.labels).length > 0)
+  if (server.kind === 'labels') return Object.values(server.labels).some((value) => value !== '*')
+  return server.kind === 'workload'
 }

@@ -8,6 +8,7 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { Endpoint } from '#network/policy/evaluate/endpoint'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { labelsMatchSelector } from '#objects/model/meta'
+import { anyValue } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
 import type { Pattern, PatternEnd } from './pattern'
 import { portsOfPattern, singlePort, subtractPorts, unitePorts } from './port-sets'
@@ -34,7 +35,7 @@ export function leavesOutDns(pattern: Pattern): boolean {
 }
 
 function isSingular(end: PatternEnd): boolean {
-  if (end.kind === 'labels') return Object.keys(end.labels).length > 0
+  if (end.kind === 'labels') return Object.values(end.labels).some((value) => value !== anyValue)
   return end.kind === 'workload' || (end.kind === 'range' && [32, 128].includes(end.prefix.length))
 }
 
