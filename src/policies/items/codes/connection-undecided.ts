@@ -1,12 +1,15 @@
 /** `connection-undecided`: an unexplained connection works through a wider rule or one that was taken in bulk, and the user has not decided it. */
 
+import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
+import { hasPort } from '#base/port-range'
 import { printDay } from '#flows/instant'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { idOfNeed } from '#policies/decisions/ids'
+import { idOfAccess, idOfNeed } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
+import { linesWithId } from '#policies/decisions/stored-ends'
 import { waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { firstDaysOfBulkRules } from '#policies/files/older-rules'
 import { theInternet } from '#policies/needs/address-ranges'
@@ -88,15 +91,24 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
   if (need.lastSeen < view.since || (statedCallOf(need) === undefined && !isInOpenNamespace)) return false
   if (!hasWorked(need) || !isUnexplained(view, need, trafficOfMember(need))) return false
   // A person can have allowed it before its rule was shared.
-  const ownId = idOfNeed(need)
-  if (view.decisions.access.lines.some(({ verb, id, by }) => verb === 'allow' && id === ownId && by === 'id'))
-    return false
+  const lines = [idOfNeed(need), ...idsOfPortRanges(view, need)].flatMap((id) => linesWithId(view.decisions, id))
+  if (lines.some(({ verb, by }) => verb === 'allow' && by === 'id')) return false
   if (isInOpenNamespace) return true
   // A new member only does what the user has allowed its group.
   return (
     trafficOfGroup(view.clusterNeeds, need) === undefined &&
     judgeNextMember(view, need, statedGroupsOf(need)).kind === 'allowed'
   )
+}
+
+/** Returns the ids of the port ranges between the ends of a need that have its port, also if that port now looks fixed. */
+function idsOfPortRanges({ needs }: Assessed, { source, target, protocol, port }: Need): readonly string[] {
+  const ranges = needs.filter((other) => {
+    const { ports, peer } = other.group?.widening ?? {}
+    if (ports === undefined || peer !== undefined || !hasPort(ports, port)) return false
+    return other.source.key === source.key && other.target.key === target.key && other.protocol === protocol
+  })
+  return [...groupBy(ranges, ({ group }) => group).values()].map(([first]) => idOfAccess(first, first.group?.widening))
 }
 
 /**
