@@ -50,9 +50,20 @@ export function checkClaims(session: Session): void {
   refute('ready-cuts-proxy', 'READY', proxyConnectionsOf(world, session.day).find(isCut))
   // As the manual says, an enforced guarantee about a range also cuts a stated name that resolves into it.
   const passesDenyRules = evaluatorOf(world.platform, session.policies().filter(isDenyKind))
+  const inDeniedRanges = new Set(
+    review.summary.patterns.guarantees
+      .filter(({ pattern }) => /-> [\d.]+(?:[/:]|$)/.test(pattern))
+      .flatMap((guarantee) => forbiddenBy(session, guarantee)),
+  )
   const stated = probes
     .filter(statedMatcherOf(session, (pattern) => matcherOf(pattern, world.platform)))
-    .filter((one) => one.server.kind !== 'outside' || one.server.name === undefined || passesDenyRules(one))
+    .filter(
+      (one) =>
+        one.server.kind !== 'outside' ||
+        one.server.name === undefined ||
+        !inDeniedRanges.has(one) ||
+        passesDenyRules(one),
+    )
   refute(
     'ready-cuts-stated',
     'READY',

@@ -82,17 +82,11 @@ export async function compareVerdicts(session: Session, random: Random): Promise
   if (server.workload?.port !== port) return
   // A call to a Service starts with a lookup, which fails while the client's own name server has no rule.
   const ownLookups = lookupsOf(world, day).filter((one) => one.client.id === client.id && one.server.kind === 'outside')
-  if (!ownLookups.every(onWire)) return
   const { namespace, name, servicePort = port } = server.workload
-  const out = await expectStatus(
-    'explain',
-    true,
-    'explain',
-    nameOf(client),
-    `${namespace}/svc/${name}:${servicePort}`,
-    '-o',
-    'json',
-  )
+  const words = ['explain', nameOf(client), `${namespace}/svc/${name}:${servicePort}`, '-o', 'json']
+  const out = ownLookups.every(onWire)
+    ? await expectStatus('explain', true, ...words)
+    : (await session.run(...words, ...sources)).out
   if (denied.includes(chosen) && JSON.parse(out).findings.some(({ policy }) => policy))
     throw new Violation('explain-reopens-denial', 'explain prints a rule for a connection that the user has blocked')
 }
