@@ -6,6 +6,7 @@ import { finishReview } from '../simulation/finish-review'
 import { call, choiceOf, reviewed, web } from '../simulation/small-shop'
 import { apiServer, nodes } from '../simulation/world'
 import { caseFile, closedCluster, withFiles } from '../support/enforcement-cases'
+import { statedCluster } from '../support/stated-cluster'
 
 /** Returns the report without the escapes of Markdown. */
 async function reportOf({ print }: ReturnType<typeof closedCluster>, ...words: string[]): Promise<string> {
@@ -92,4 +93,18 @@ test('the row of all private addresses counts a client in any of their ranges', 
   await shop.decide(...choiceOf(shop, 'any client → shop/web:8080', 'allow').args)
   const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'md')
   expect(out).toMatch(/\| private addresses \| shop\/web:8080 \| [1-9]\d*, with 192\.168\.5\.7 /)
+})
+
+test.each([2, 6])('among %i workloads, each allowed range of a workload has a row', async (count) => {
+  const workloads = Array.from({ length: count }, (_, at) => `shop/app${at}`)
+  const cluster = statedCluster({ workloads, calls: workloads.slice(1).map((client) => [client, 'shop/app0', 8080]) })
+  await cluster.close()
+  const patterns = [
+    '81.2.69.0/24 -> shop/app0:8080',
+    '91.7.7.0/24 -> shop/app0:8080',
+    'shop/app0 -> 10.20.0.0/22:5432',
+    'shop/app0 -> 10.30.0.0/22:5432',
+  ]
+  const report = await reportOf(cluster, ...patterns.flatMap((pattern) => ['--allow', pattern]))
+  for (const pattern of patterns) expect(report).toContain(`| ${pattern.replace('->', '|')} |`)
 })

@@ -96,11 +96,12 @@ type Walk = {
   readonly goals: ReadonlySet<Stop>
 }
 
-type FoundPaths = { readonly paths: ReadonlyMap<unknown, Path>; readonly hasUnknown: boolean }
+type FoundPaths = { readonly paths: ReadonlyMap<string, Path>; readonly hasUnknown: boolean }
 
 function search(walk: Walk, start: Stop, takesUnknown: boolean): FoundPaths {
   const { population, maxHops, isForward, goals } = walk
-  const paths = new Map<unknown, Path>()
+  const paths = new Map<string, Path>()
+  const reached = new Set<Stop>()
   const visited = new Set<Stop>([start])
   const outsideGoals = [...goals].filter((goal) => !isWorkload(goal))
   let hasUnknown = false
@@ -122,9 +123,10 @@ function search(walk: Walk, start: Stop, takesUnknown: boolean): FoundPaths {
         const roleOf = (isGoal: boolean): Role =>
           isForward ? { isFirst: hop === 1, isLast: isGoal } : { isFirst: isGoal, isLast: hop === 1 }
         // Only the pods of one workload can be both ends, and then they need no other workload between them.
-        if (goals.has(peer) && !paths.has(peer) && (peer !== start || (hop === 1 && goals.size === 1)))
+        if (goals.has(peer) && !reached.has(peer) && (peer !== start || (hop === 1 && goals.size === 1)))
           for (const found of extend(roleOf(true))) {
-            const key = isWorkload(peer) ? peer : isForward ? found.at(-1)?.to : found[0]?.from
+            if (isWorkload(peer)) reached.add(peer)
+            const key = isForward ? keyOfPath(start, peer, found) : keyOfPath(peer, start, found)
             getOrAdd(paths, key, () => found)
           }
         if (hop === maxHops || visited.has(peer) || !isWorkload(peer) || isDnsServer(population, peer)) continue
@@ -137,6 +139,13 @@ function search(walk: Walk, start: Stop, takesUnknown: boolean): FoundPaths {
     frontier = next
   }
   return { paths, hasUnknown }
+}
+
+/** An outside end has a path for each of its ranges and names, at whichever end the search starts. */
+function keyOfPath(client: Stop, server: Stop, path: Path): string {
+  const from = isWorkload(client) ? client.key : path[0]?.from
+  const to = isWorkload(server) ? server.key : path.at(-1)?.to
+  return `${from} ${to}`
 }
 
 function isDnsServer(population: Population, owner: PodOwner): boolean {
