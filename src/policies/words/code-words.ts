@@ -194,7 +194,7 @@ const wordings: Wordings = {
         ? []
         : [
             note(`until the files are applied, only this policy admits ${joinWithLimit(neededBy, 3)}`),
-            fix('apply the files first, and the next review prints the command that deletes it'),
+            fix('decide any other items and apply the files, and the next review prints the command that deletes it'),
           ]),
     ],
     accepting: 'Leave it in the cluster. It goes on allowing that traffic.',

@@ -31,3 +31,19 @@ test.each([
   record({ ...sketch, objects: objects + files.map((name) => `---\n${read(`policies/shop/${name}`)}`).join('') })
   expect((await print()).out).toContain('kubectl delete networkpolicy -n shop old')
 })
+
+test('the command is not printed until a connection that needs the policy is decided', async () => {
+  const spec = '{podSelector: {matchLabels: {app: db}}, ingress: [{}]}'
+  const old = `---\n{apiVersion: networking.k8s.io/v1, kind: NetworkPolicy, metadata: {namespace: shop, name: old}, spec: ${spec}}\n`
+  const sketch = { workloads: ['shop/web', 'shop/db'], calls: [['shop/web', 'shop/db', 5432]] } as const
+  const { close, review, print, record, read, path } = statedCluster(sketch)
+  await close()
+  const files = readdirSync(path('policies/shop')).filter((name) => name.endsWith('.yaml'))
+  const applied = files
+    .filter((name) => !/egress|web/.test(name))
+    .map((name) => `---\n${read(`policies/shop/${name}`)}`)
+  record({ ...sketch, calls: [...sketch.calls, ['shop/web', 'shop/db', 9000, [9]]], objects: old + applied.join('') })
+  expect((await print()).out).not.toContain('kubectl delete networkpolicy -n shop old')
+  const { id } = (await review()).items.find(({ title }) => title === 'shop/web → shop/db:9000')
+  expect((await print('--deny', id)).out).toContain('kubectl delete networkpolicy -n shop old')
+})

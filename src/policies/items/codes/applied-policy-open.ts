@@ -33,7 +33,7 @@ export type AppliedPolicyOpen = {
   readonly kind: 'applied-policy-open'
   readonly policy: string
   readonly admits: readonly string[]
-  /** The wanted connections that only this policy admits until the files are applied. */
+  /** The allowed or undecided connections that only this policy admits until the files are applied. */
   readonly neededBy: readonly string[]
 }
 
@@ -74,21 +74,23 @@ export function awaitsFiles({ situation }: Item): boolean {
 }
 
 /**
- * Returns the needs that the files allow, and that only this applied policy admits.
+ * Returns the allowed and the undecided needs that only this applied policy admits.
  * Deleting it now would cut them, or else leave their pods without any policy.
  */
 function dependentsOf(files: Assessed, applied: Assessed, policy: string): readonly Need[] {
   const isOnlyRule = ({ matched }: AllowingRules): boolean =>
     matched.length > 0 && matched.every((rule) => printRef(rule.policy.source.object) === policy)
+  const awaitsRule = (need: Need, direction: Direction): boolean => {
+    const standing = files.standingOf(need)
+    if (standing === 'denied' || standing === 'unknown') return true
+    return standing === 'allowed' && allowingRules(files, need, [direction]).some(({ matched }) => matched.length > 0)
+  }
   return files.needs.filter(
     (need) =>
       isCurrent(need) &&
-      files.standingOf(need) === 'allowed' &&
       applied.verdictOf(need).kind === 'allowed' &&
       ownDirections(applied, need).some(
-        (direction) =>
-          allowingRules(applied, need, [direction]).some(isOnlyRule) &&
-          allowingRules(files, need, [direction]).some(({ matched }) => matched.length > 0),
+        (direction) => allowingRules(applied, need, [direction]).some(isOnlyRule) && awaitsRule(need, direction),
       ),
   )
 }
