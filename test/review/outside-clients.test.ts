@@ -143,6 +143,16 @@ test.each([
   expect(await reviewChange(shop, 'service-port-lost', ...accepting)).toEqual({ code: 0, cut: [] })
 })
 
+test('the acceptance of one lost entrance does not cover the next edit', async () => {
+  const shop = await closedShop({ client: 'office', policy: 'Local', verb: 'allow' })
+  writeService(shop, { type: 'NodePort', externalTrafficPolicy: 'Local' })
+  const { cut } = await reviewChange(shop, 'service-port-lost')
+  expect((await reviewChange(shop, 'service-port-lost', '--allow', cut[0].id)).code).toBe(0)
+  cpSync(shop.path('policies'), shop.path('base'), { recursive: true })
+  writeService(shop, { type: 'ClusterIP' })
+  expect((await reviewChange(shop, 'service-port-lost')).cut).toHaveLength(1)
+})
+
 test.each([
   ['office', { loadBalancerSourceRanges: ['10.30.0.0/16'] }],
   ['visitors', { loadBalancerSourceRanges: ['0.0.0.0/0'] }],

@@ -38,11 +38,25 @@ export function lostEntranceItems(change: Change, namespace: string): readonly I
     return riskItem<ServicePortLost>(viewOf(change.after.enforced, namespace), {
       kind: failing.length > 0 ? 'denied' : 'unseen',
       meaning: `lost entrance ${keyOf(old.service)} ${old.port.port}/${old.port.protocol}`,
-      extent: [...failing, ...unproven, ...(next?.exposure.loadBalancerSourceRanges ?? [])],
+      extent: [...failing, ...unproven, describeEdit(old, remaining)],
       title: next === undefined ? `${name} loses its outside address` : `${name} accepts fewer outside clients`,
       situation: { kind: 'service-port-lost', isRemoved: true, failing, unproven },
     })
   })
+}
+
+/** An acceptance covers one edit of the Service, and no later one. */
+function describeEdit(old: Entrance, remaining: readonly Entrance[]): string {
+  const successors = remaining.filter(({ service }) => service.name === old.service.name)
+  return JSON.stringify(
+    [old, ...successors].map(({ exposure, port }) => [
+      exposure.type,
+      exposure.externalIPs,
+      exposure.loadBalancerSourceRanges,
+      port.port,
+      port.nodePort,
+    ]),
+  )
 }
 
 function entrancesOf({ deployed }: ChangeSide, namespace: string): readonly Entrance[] {

@@ -54,7 +54,8 @@ export function judgeDeployed(
 
 const effectsOfPolicy = {
   Cluster: "the client can arrive with the address of any node, which needs --allow 'nodes -> SERVER:PORT'",
-  Local: 'the clients behind a node arrive with their own addresses, and the rules do not admit every client',
+  Local:
+    'the clients behind a node arrive with their own addresses, which needs a rule for its loadBalancerSourceRanges or for any client',
 }
 
 /** Returns one result for each Service that gives a client outside the cluster another address. */
