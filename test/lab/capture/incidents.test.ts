@@ -125,6 +125,19 @@ describeLab('incidents after the handshake', () => {
     await expect.poll(refreshed, { timeout: 90_000, interval: 3000 }).toEqual([expect.stringMatching(expected)])
   }
 
+  /** The API server emits this Event for some new Services. Having it in every run keeps the result from depending on that. */
+  async function addRepairEvent(name: string): Promise<void> {
+    const { metadata } = await lab.api('GET', `/api/v1/namespaces/shop/services/${name}`)
+    await lab.api('POST', '/api/v1/namespaces/shop/events', {
+      metadata: { name: `${name}.repair` },
+      involvedObject: { apiVersion: 'v1', kind: 'Service', namespace: 'shop', name, uid: metadata.uid },
+      type: 'Warning',
+      reason: 'ClusterIPNotAllocated',
+      message: 'Cluster IP [IPv6]: fd00:96::6674 is not allocated; repairing',
+      lastTimestamp: metadata.creationTimestamp,
+    })
+  }
+
   async function startSite(servers: LabProcess[]): Promise<{ readonly proxy: Host; readonly hosts: string[] }> {
     const labels = { app: 'site' }
     const template = { metadata: { labels }, spec: { containers: [{ name: 'main', image: 'none' }] } }
@@ -150,6 +163,7 @@ describeLab('incidents after the handshake', () => {
       },
       ...Object.keys(routed).map((name) => service(name, 'site', portOf(name))),
     ])
+    await addRepairEvent('kept-healthy')
     const hosts: string[] = []
     for (const index of [0, 1]) {
       const pod = await lab.startPod({ namespace: 'shop', selector: 'app=site', node: 'b' })
@@ -278,7 +292,11 @@ describeLab('incidents after the handshake', () => {
     ],
     ['kept-slow', 0, /^WARN [^✓]*pod shop\/site-\S+ is much slower than the other backends/i],
     ['unused', 1, /^FAIL [^✓]* pod shop\/site-\S+ listens on 80\d\d, .* not 80\d\d .* ✗ listener .* – response/],
-    ['kept-healthy', 0, /^OK [^,]* ✓ controller .* ✓ nodes .* ✓ listener .* – response the agents recorded no failure/],
+    [
+      'kept-healthy',
+      0,
+      /^OK [^,]*(?: Event ClusterIPNotAllocated of Service \S+,[^,]*)? ✓ controller .* ✓ nodes .* ✓ listener .* – response the agents recorded no failure/,
+    ],
   ])('explain follows the URL /%s to the listeners and the responses of the pods', async (name, code, expected) => {
     async function explain() {
       const result = await live('explain', `http://shop.example/${name}`)
