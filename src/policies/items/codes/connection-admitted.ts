@@ -157,7 +157,10 @@ export function needsOfSilentDenials(assessed: Assessed): readonly Need[] {
   const own = decisions.denials.filter((one) => sides.some((side) => namespaceAt(decisions, one, side) === namespace))
   if (own.length === 0) return []
   const recorded = new Set(needs.flatMap((need) => denialsOf(assessed, need)))
-  return own.filter((denial) => !recorded.has(denial)).flatMap((denial) => needsOfDenial(assessed, denial))
+  const silent = own.filter((denial) => !recorded.has(denial))
+  // The decisions files of both ends have the same denial.
+  const once = new Map(silent.map((denial) => [JSON.stringify(denial), denial]))
+  return [...once.values()].flatMap((denial) => needsOfDenial(assessed, denial))
 }
 
 /** Builds the needs of a denial that the record no longer has, so that it is still tested against the files. */
