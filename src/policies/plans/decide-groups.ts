@@ -49,6 +49,7 @@ import {
 import type { Listing } from './find-item'
 import { withdrawnAcceptances } from './follow-acceptances'
 import { rejectBrokenGuarantees } from './keep-guarantees'
+import { keepWaits } from './keep-waits'
 import { partsOfPattern } from './pattern-parts'
 import { removeParts } from './remove-parts'
 import { withdrawPattern } from './withdraw-pattern'
@@ -97,7 +98,10 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const written = isSafe ? replacing : allowAgain(grouped, widenings, assess)
   const after = assess(written.workspace, given.judged)
   rejectBrokenGuarantees(grouped, after)
-  return { workspace: written.workspace, paths: joinPaths(lines.paths, written.paths) }
+  return {
+    workspace: keepWaits(given, after, needsWithKeys(after, widenings)),
+    paths: joinPaths(lines.paths, written.paths),
+  }
 }
 
 /**

@@ -1,0 +1,70 @@
+/** A group rewrites the rules of its members. That does not answer for a connection that waits for its owner. */
+import { describe, expect, test } from 'vitest'
+import { call, db, reviewed, web } from '../simulation/small-shop'
+
+const group = 'shop/tier=store'
+const isOfDb = ({ client }) => client.id === 'shop/db'
+
+function reviewedWith(ports) {
+  return reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [
+      { ...web, namespace: 'data' },
+      { ...db, selector: { app: 'db', tier: 'store' } },
+      { ...web, name: 'api', subnet: 3, selector: { app: 'api' } },
+    ],
+    calls: [{ ...call('shop/db', 'data/web', 0), ports, days: [4] }, call('shop/api', 'office', 443)],
+  })
+}
+
+function flagsFor({ review }, flag) {
+  const { choices } = review.items.find(({ title }) => title.includes('→ data/web'))
+  return choices.find(({ args }) => args[0] === flag).args
+}
+
+function storedVerbsIn(shop, namespace) {
+  const lines = shop.read(`policies/${namespace}/portolan-access.txt`).split('\n')
+  return [...new Set(lines.filter((line) => line.includes('-> data/')).map((line) => line.split(' ')[0]))]
+}
+
+function forgetCallsOfDb(shop) {
+  shop.attempts = shop.attempts.filter((attempt) => !isOfDb(attempt))
+  shop.pass(0)
+}
+
+describe.each([
+  ['one port', [8080]],
+  ['a range of ports', [33977, 46001, 37841, 50051, 41234, 58111]],
+])('a wait for %s', (_name, ports) => {
+  test.each(['--group --ask --remove', '--ask --group', '--ask --group --remove'])(
+    'takes both answers after %s',
+    async (steps) => {
+      const shop = await reviewedWith(ports)
+      for (const flag of steps.split(' '))
+        expect(await shop.decide(...(flag === '--ask' ? flagsFor(shop, flag) : [flag, group]))).toBeUndefined()
+      const calls = shop.attempts.filter(isOfDb)
+      const [{ id }] = shop.review.waiting
+      const storedVerbs = () => ['shop', 'data'].flatMap((namespace) => storedVerbsIn(shop, namespace))
+      expect(storedVerbs()).toEqual(['wait', 'wait'])
+
+      await shop.undoAfter(async () => {
+        expect(await shop.decide('--allow', id)).toBeUndefined()
+        expect([storedVerbs(), shop.review.waiting]).toEqual([['allow', 'allow'], []])
+        expect(calls.every(shop.access())).toBe(true)
+      })
+
+      forgetCallsOfDb(shop)
+      expect(await shop.decide('--deny', id)).toBeUndefined()
+      expect(calls.filter(shop.access())).toEqual([])
+    },
+  )
+})
+
+test('a denial that both namespaces store is listed once after its flows are gone', async () => {
+  const shop = await reviewedWith([8080])
+  expect(await shop.decide(...flagsFor(shop, '--deny'))).toBeUndefined()
+  forgetCallsOfDb(shop)
+  expect(await shop.decide('--allow', `${group} -> data/*:8080`)).toBeUndefined()
+  const admitted = shop.review.items.filter(({ code }) => code === 'connection-admitted')
+  expect(admitted.map(({ title }) => title)).toEqual(['shop/db → data/web:8080'])
+})
