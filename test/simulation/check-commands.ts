@@ -5,7 +5,7 @@ import { deniedConnections } from './check-claims'
 import { byAnyRoute, throughMesh, throughService } from './mesh'
 import { lookupsOf } from './probes'
 import { type Session, Violation } from './session'
-import { type Connection, type End, hasNameRules, podOf } from './world'
+import { type Connection, type End, existsOn, hasNameRules, podOf } from './world'
 import { objectsOf, printObjects } from './world-objects'
 
 export async function compareReviews(session: Session, random: Random): Promise<void> {
@@ -28,7 +28,7 @@ export async function compareReviews(session: Session, random: Random): Promise<
   if (statuses.size === 0) return
   const areReady =
     [...statuses.values()].every((one) => one === 'ready') &&
-    (status === 'ready' || !(await isViolatedInSystem(session)))
+    (status === 'ready' || !(isViolatedInEmptyNamespaces(session) || (await isViolatedInSystem(session))))
   if (areReady !== (status === 'ready'))
     throw new Violation('namespace-disagrees', `-A is ${status}, and -n gives ${[...statuses].join(' ')}`)
   const [namespace, expected] = random.pickFrom([...statuses])
@@ -111,4 +111,14 @@ async function isViolatedInSystem(session: Session): Promise<boolean> {
     'json',
   )
   return out !== '' && JSON.parse(out).status !== 'ready'
+}
+
+/** A guarantee also covers the future pods of an empty namespace. `-n` refuses such a namespace, so only `-A` reports it. */
+function isViolatedInEmptyNamespaces({ review, world, day }: Session): boolean {
+  const isEmpty = (name: string): boolean =>
+    name in world.namespaces && !world.workloads.some((one) => one.namespace === name && existsOn(one, day))
+  return review.summary.patterns.guarantees.some(({ status, pattern }) => {
+    const namespaces = [...pattern.matchAll(/(?:^|-> )([a-z*][\w*-]*)\//g)].map(([, name]) => name)
+    return status === 'violated' && namespaces.length > 0 && namespaces.every(isEmpty)
+  })
 }
