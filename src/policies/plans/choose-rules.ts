@@ -4,6 +4,7 @@ import { groupBy } from '#base/group-by'
 import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
+import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { admitsDenial } from '#policies/assessment/group-rules'
 import {
@@ -20,15 +21,19 @@ import { removableLaterObstacles } from '#policies/items/codes/connection-unknow
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
 import { obstaclesOfNextMember } from '#policies/items/group-access'
 import type { Item } from '#policies/items/item'
+import { beyondFiles } from '#policies/items/rule-ends'
+import { allowingRules } from '#policies/items/rule-parts'
 import { isUnnamable } from '#policies/items/side-effects'
 import {
   type End,
   type GroupEnds,
+  homeOf,
   isPing,
   isPrediction,
   keyOfNeed,
   type Need,
   needTitle,
+  ownersOf,
   rulesOfUse,
   workloadEnd,
 } from '#policies/needs/need'
@@ -59,9 +64,15 @@ export function chooseRules(
   const inventory = { ...assessed.inventory, view: assessed.policyIndex.semantics.view }
   const ofItem =
     item.widening && `${item.title}: ${describeUse(item.connections)[0]} [review ${item.connectionId ?? item.id}]`
+  // A group or a pattern of the same command is written first, and can admit all that was recorded of the item.
+  const isOvertaken =
+    item.kind === 'denied' && item.connections.every((need) => assessed.verdictOf(need).kind === 'allowed')
   return [...item.connections, ...declinedPortsOf(assessed, item)].flatMap((need) => {
     const groups = isDeniedToMember(need, run) ? {} : assessed.namedGroupsOf(need)
-    const obstacles = obstaclesOf(assessed, item, need, groups)
+    const obstacles = [
+      ...obstaclesOf(assessed, item, need, groups),
+      ...(isOvertaken ? obstaclesOfUnrecordedPeers(assessed, item, need, groups) : []),
+    ]
     const comments = [ofItem ?? `${needTitle(need)}: ${describeUse([need]).join('; ')} [review ${idOfNeed(need)}]`].map(
       (comment) => [comment, note].filter(Boolean).join(' '),
     )
@@ -171,6 +182,26 @@ function obstaclesOf(
   return (
     isUncertain ? editableDirections(assessed, need) : [...new Set(parts.map(({ policy }) => policy.direction))]
   ).flatMap((direction) => uses.map((use) => ({ direction, policies: [], isByRule: false, use })))
+}
+
+/** Returns the uses of an allowed need whose rules lack some of the addresses that the user has chosen for it. */
+function obstaclesOfUnrecordedPeers(
+  assessed: Assessed,
+  item: Item,
+  need: Need,
+  groups: GroupEnds,
+): readonly Obstacle[] {
+  if (item.widening?.peer === undefined || ownersOf(need).length !== 1) return []
+  const chosen = linesOfNeed(assessed, need, { ...item, groups }).flatMap(accessIn)
+  const isLacking = (direction: Direction): boolean => {
+    const access = chosen.map((one) => ({ ...one, direction }))
+    return beyondFiles(viewOf(assessed.assessment, homeOf(need)), access).length > 0
+  }
+  const uses = assessed.usesOf(need).filter(({ isProbe }) => !isProbe)
+  // A direction without a rule is open, and a new rule would isolate the pod.
+  return allowingRules(assessed, need, editableDirections(assessed, need))
+    .filter(({ direction, matched }) => matched.length > 0 && isLacking(direction))
+    .flatMap(({ direction }) => uses.map((use) => ({ direction, policies: [], isByRule: false, use })))
 }
 
 /** Allows each pair of old and new pods that is denied, at the port and the backend to which the Service will lead. */
