@@ -7,10 +7,13 @@ import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { dnsPort } from '#flows/identify-peer'
 import { membershipOf } from '#network/istio/membership'
 import { isWaypoint } from '#network/istio/waypoints'
+import { buildPorts, resolvePorts } from '#network/services/endpointslices/resolve-ports'
 import type { Cluster } from '#objects/model/cluster'
+import { selectedPods } from '#objects/model/cluster-index'
 import { keyOf } from '#objects/model/meta'
 import { isFromManifest, type Pod } from '#objects/model/pod'
 import { matchesSelector } from '#objects/model/selector'
+import { isHeadless, type Service } from '#objects/model/service'
 import { namespaceNameLabel } from '#policies/access/access'
 import { type Pattern, printEnd } from '#policies/patterns/pattern'
 import { everyTcpPort, subtractPorts } from '#policies/patterns/port-sets'
@@ -34,6 +37,7 @@ export function findPlatformRisk(enforcing: Enforcing): string | undefined {
     findNodeResolver(enforcing) ??
     findClusterIp(enforcing) ??
     findPublicPod(enforcing) ??
+    findBackend(enforcing) ??
     findTunnel(enforcing)
   )
 }
@@ -103,6 +107,27 @@ function findPublicPod({ cluster, kind, pattern, rules }: Enforcing): string | u
       one.podIPs.some((address) => rules.some(({ peer }) => hasAddress(peer, address))),
   )
   return pod && `the pod ${keyOf(pod.meta)} has a public address, which the rule would deny too; except the pod network`
+}
+
+/** A plugin that sees the address of a Service does not match its backends with a range. */
+function findBackend({ cluster, rules, seesClusterIps }: Enforcing): string | undefined {
+  const ofRanges = rules.filter(({ direction, peer }) => direction === 'egress' && peer.kind === 'addresses')
+  if (!seesClusterIps || ofRanges.length === 0) return undefined
+  const isDenied = (service: Service, pod: Pod): boolean =>
+    ofRanges
+      .filter(({ peer }) => !isFromManifest(pod) && pod.podIPs.some((address) => hasAddress(peer, address)))
+      .some(({ ports }) =>
+        buildPorts(service, resolvePorts(service, pod)).some(
+          ({ protocol, port }) => port !== undefined && ports.get(protocol)?.some((range) => hasPort(range, port)),
+        ),
+      )
+  const service = [...cluster.services.values()].find(
+    (one) => !isHeadless(one) && selectedPods(cluster, one).some((pod) => !pod.hostNetwork && isDenied(one, pod)),
+  )
+  return (
+    service &&
+    `this plugin would still let a call through Service ${keyOf(service.meta)} reach a pod in the range; name the pods, or except the pod network`
+  )
 }
 
 /** A mesh's tunnel has one port for all TCP ports of a server, and a waypoint hides the client from it. */

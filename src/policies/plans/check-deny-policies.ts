@@ -1,16 +1,19 @@
 /** Refuses the deny policies of a command unless they deny exactly their guarantee, and stop nothing that is undecided. */
 
 import { printRef } from '#base/finding'
+import { containsIp } from '#base/prefix'
+import { subtractPrefixes } from '#base/subtract-prefixes'
 import { pluralize } from '#base/text'
 import { omitPolicies } from '#diagnosis/context/platform/enforcement'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest } from '#diagnosis/context/query-error'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
 import type { AuditEndpoint } from '#network/policy/audit/flow-endpoints'
+import { podAddressesIn } from '#network/policy/evaluate/pod-address-space'
+import type { Cluster } from '#objects/model/cluster'
 import { type ClusterWidePolicy, denyPoliciesOf } from '#objects/model/deny-marks'
 import { keyOf, refOf } from '#objects/model/meta'
-import { isFromManifest } from '#objects/model/pod'
-import { type AccessEnd, accessIn, blocksOf, namespaceNameLabel } from '#policies/access/access'
+import { type Access, type AccessEnd, accessIn, blocksOf, namespaceNameLabel, podsIn } from '#policies/access/access'
 import { deniedAccessOf } from '#policies/access/access-of'
 import { beyond } from '#policies/access/beyond'
 import { type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
@@ -81,10 +84,20 @@ function rejectCutPattern(
   const stated = accessOfPattern(after, allowed.pattern).flatMap((set) =>
     accessIn({ ...set, clients: comparable(set.clients), servers: comparable(set.servers) }),
   )
-  if (!deniedAccessOf(policies).some((denied) => stated.some((access) => mayOverlap(denied, access)))) return
+  const denied = deniedAccessOf(policies).flatMap((access) => withPodsInRange(after.context.cluster, access))
+  if (!denied.some((one) => stated.some((access) => mayOverlap(one, access)))) return
   throw badRequest(
     `no file was changed, because the deny policies of '${guarantee.text}' would stop a part of the allowed pattern '${allowed.text}'; narrow that pattern, or make it an exception with --except`,
   )
+}
+
+/** A range that has one pod is a part of the pod network, so the next pod of any workload can get an address in it. */
+function withPodsInRange(cluster: Cluster, denied: Access): readonly Access[] {
+  const { server } = denied
+  if (server.kind !== 'range') return [denied]
+  const prefixes = subtractPrefixes(server.cidr, server.except)
+  const hasPod = podAddressesIn(cluster).some((ip) => prefixes.some((prefix) => containsIp(prefix, ip)))
+  return hasPod ? [denied, { ...denied, server: podsIn('*') }] : [denied]
 }
 
 function rejectExcess(pattern: string, policies: readonly ClusterWidePolicy[], { whole, spared }: DenyDraft): void {
@@ -215,9 +228,7 @@ function rejectStoppedNeeds(
   )
   if (affected.length === 0) return
   const isInDoubt = (need: Need): boolean => isDenied(need) && judgeNeed(underOwn, need).kind === 'unknown'
-  const hasPodAddresses = [...after.context.cluster.pods.values()].some(
-    (pod) => !pod.hostNetwork && !isFromManifest(pod) && pod.podIPs.length > 0,
-  )
+  const hasPodAddresses = podAddressesIn(after.context.cluster).length > 0
   const stopped = affected.filter(
     (need) => hasPodAddresses || !isInDoubt(need) || need.uses.some(({ pair }) => pair.target.endpoint.kind !== 'pod'),
   )

@@ -1,6 +1,6 @@
 /** Which address ranges can contain a pod that has no address yet. */
 
-import { parseIp } from '#base/ip'
+import { type Ip, parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Prefix } from '#base/prefix'
 import { containsIp, parsePrefixOrIp, prefixesOverlap, prefixOf } from '#base/prefix'
@@ -38,6 +38,11 @@ const podRangesOfNodes = memoize(({ nodes, pods }: Cluster): readonly Prefix[] |
     return prefixOf(ip, Math.max(Math.min(block?.length ?? 0, length), length - nodeBits))
   })
 })
+
+/** Returns the addresses that the present pods have in the pod network. */
+export function podAddressesIn({ pods }: Cluster): readonly Ip[] {
+  return podAddressesOf(pods).ips
+}
 
 const podAddressesOf = memoize((pods: Cluster['pods']) => {
   const ips = [...pods.values()]
