@@ -90,6 +90,16 @@ test.each([
   expect(await reviewOf(edit(read('hubble/two-names.jsonl')), read('hubble/objects.yaml')).unseen()).toMatch(expected)
 })
 
+test('a flow whose verdict is unknown is a gap, because its connection may have worked', async () => {
+  const [flows, objects] = ['flows.jsonl', 'cluster.yaml'].map((name) => readFileSync(`samples/review/${name}`, 'utf8'))
+  const decisions = ['--deny', '548c4bc7', '--deny', 'febf6d34', '--allow', 'usual']
+  expect((await reviewOf(flows, objects).run(...decisions)).status).toBe('ready')
+
+  const review = reviewOf(flows.replace('"ALLOW"', '"FORWARDED"'), objects)
+  expect((await review.run(...decisions)).status).toBe('unknown')
+  expect(await review.unseen()).toContain('1 record cannot be used (the decision "FORWARDED" is neither ALLOW nor DROP')
+})
+
 test('an issuer without an HTTP-01 solver starts no pod', async () => {
   expect(await outage('renewal', (objects) => objects.replace('- http01:', '- dns01:')).unseen()).not.toContain(
     'renewal',

@@ -96,8 +96,11 @@ export function measureCoverage(sources: CoverageSources): Coverage {
 
 const recordsByNamespace = memoize(({ workloads }: History) => groupBy(workloads, ({ namespace }) => namespace))
 
+/** A flow with an unknown verdict counts as a failed attempt, so the record can lack a connection that worked. */
+const unusableCodes: ReadonlySet<string> = new Set(['flows.not-a-flow', 'flows.unknown-decision'])
+
 const indexFindings = memoize((findings: readonly Finding[]) => {
-  const unusable = findings.filter(({ code }) => code === 'flows.not-a-flow')
+  const unusable = findings.filter(({ code }) => unusableCodes.has(code))
   const count = unusable.length < 20 ? pluralize(unusable.length, 'record') : 'at least 20 records'
   return {
     exported: exportCoverageOf(findings),
