@@ -140,7 +140,27 @@ function withNextServer(sources: DeployedSources, use: ClassifiedUse): readonly 
   const { source, target } = use.pair
   const server = sources.pods.nextPodOf(target)
   if (server === target || isPortOnlyIn(sources, 'present', use)) return []
-  return between(use, oldAndNew(sources.pods, source), [server])
+  const moved = movedPortsOf(sources, use).map((port) => ({ ...use, pair: { ...use.pair, port } }))
+  return (moved.length > 0 ? moved : [use]).flatMap((next) => between(next, oldAndNew(sources.pods, source), [server]))
+}
+
+/**
+ * Returns the ports of the next pods that replace one which no Service leads to, as for a scrape.
+ * A client that finds the pod also finds its port. If the name of that port is gone too, any new port can replace it.
+ */
+function movedPortsOf({ pods, services }: DeployedSources, use: ClassifiedUse): readonly number[] {
+  const { target, protocol, port } = use.pair
+  const { present, next } = pods.templatesOf(target)
+  if (present === undefined || next === undefined) return []
+  const before = present.ports.filter((one) => one.protocol === protocol)
+  const after = next.ports.filter((one) => one.protocol === protocol)
+  const called = before.find((one) => one.port === port)
+  if (called === undefined || after.some((one) => one.port === port)) return []
+  if (services.inFrontOf(target).some((service) => services.servesToday(use, service))) return []
+
+  const namesakes = called.name ? after.filter(({ name }) => name === called.name) : []
+  const added = after.filter((one) => !before.some((old) => old.port === one.port))
+  return (namesakes.length > 0 ? namesakes : added).map((one) => one.port)
 }
 
 function withNextClient(sources: DeployedSources, use: ClassifiedUse): readonly ClassifiedUse[] {
@@ -150,7 +170,7 @@ function withNextClient(sources: DeployedSources, use: ClassifiedUse): readonly 
 
 function serversWithPort(sources: DeployedSources, use: ClassifiedUse): readonly AuditEndpoint[] {
   const { target } = use.pair
-  if (isPortOnlyIn(sources, 'present', use)) return [target]
+  if (isPortOnlyIn(sources, 'present', use) || movedPortsOf(sources, use).length > 0) return [target]
   return isPortOnlyIn(sources, 'next', use) ? [sources.pods.nextPodOf(target)] : oldAndNew(sources.pods, target)
 }
 
