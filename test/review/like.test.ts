@@ -134,6 +134,27 @@ test('the database of the other cluster is offered only to a client without one 
   expect(await codesWith('10.80.0.5 live.db.example.com')).not.toContain('access-elsewhere')
 })
 
+test('an offer that the other cluster has declined is not called blocked', async () => {
+  const servers = ['shop/api', 'pay/gateway', 'mail/sender']
+  const scrapes = servers.map((server): Call => ['monitoring/prometheus', server, 9100])
+  const cluster = statedCluster({ workloads: [...servers, 'monitoring/prometheus'], calls: [...scrapes, toGateway] })
+  const { items } = await cluster.review('--start', 'all')
+  const choices = items.flatMap((item) => item.choices)
+  const declining = choices.find(({ effect }) => effect.kind === 'keep-separate-rules').args
+  await cluster.close(...declining, '--allow', items.find(({ title }) => title === 'shop/api → pay/gateway:8080').id)
+  cluster.copyPolicies('staging')
+  for (const name of readdirSync(cluster.path('policies')))
+    rmSync(cluster.path(`policies/${name}`), { recursive: true })
+
+  const { questions } = await cluster.review('--start', 'all', '--like', './staging')
+  expect(questions.find(({ topic }) => topic === 'like').choices.map(({ text }) => text)).toEqual(
+    expect.arrayContaining([
+      'Take the proposal of each row: decline the offer of 1 row and allow 1 row.',
+      'Block them all. They fail once the policies are enforced. An offer is only declined, which blocks nothing.',
+    ]),
+  )
+})
+
 test('a usual call that the other cluster has not allowed is named', async () => {
   const { print } = await afterStaging([], {}, [['shop/web', 'shop/db', 5432]])
   const { out } = await print('--start', 'all', '--like', './staging')

@@ -1,5 +1,6 @@
 /** Puts a question into words: its title, a line for each row, and its answers. Every front end shows this card. */
 
+import { groupBy } from '#base/group-by'
 import { joinWithLimit } from '#base/text'
 import { waitDays } from '#policies/decisions/waits'
 import { isNetworkChoice } from '#policies/items/network-offer'
@@ -218,16 +219,25 @@ function wordWaitingRules({ picks }: Answer): string {
 
 const proposalVerbs = { block: 'block', allow: 'allow', ask: 'ask the owner about' } as const
 
-function wordProposals({ topic, rows }: Question): string {
-  const verbs =
-    topic === 'groups'
-      ? { ...proposalVerbs, allow: 'group the pods of', block: 'keep apart the pods of' }
-      : proposalVerbs
-  const parts = answerKinds.flatMap((kind) => {
-    const count = rows.filter(({ proposed, isNeighbor }) => (isNeighbor ? 'allow' : proposed) === kind).length
-    return count === 0 ? [] : `${verbs[kind]} ${counted(count, 'row')}`
-  })
-  return joinWithLimit(parts, answerKinds.length)
+function wordProposals({ rows }: Question): string {
+  const verbs = answerKinds.flatMap((kind) =>
+    rows
+      .filter(({ proposed, isNeighbor }) => (isNeighbor ? 'allow' : proposed) === kind)
+      .map(({ choices }) => verbOfAnswer(kind, choices[kind]?.[0])),
+  )
+  const parts = [...groupBy(verbs, (verb) => verb)].map(([verb, same]) => `${verb} ${counted(same.length, 'row')}`)
+  return joinWithLimit(parts, parts.length)
+}
+
+/** The verb follows the row, because the answers of another cluster put connections and offers into one question. */
+function verbOfAnswer(kind: AnswerKind, choice: ReviewChoice | undefined): string {
+  if (choice?.effect.kind === 'state-group') return 'group the pods of'
+  if (choice?.effect.kind === 'keep-members-apart') return 'keep apart the pods of'
+  return choice !== undefined && declinesOffer(choice) ? 'decline the offer of' : proposalVerbs[kind]
+}
+
+function declinesOffer({ effect }: ReviewChoice): boolean {
+  return ['keep-members-apart', 'keep-workloads-apart', 'keep-separate-rules', 'skip-dns-proxy'].includes(effect.kind)
 }
 
 function wordAllowing({ topic }: Question, { picks }: Answer): string {
@@ -256,6 +266,9 @@ function wordBlocking({ topic, rows }: Question, { picks }: Answer, subject: str
   if (topic === 'groups') return 'Take none. Each present member has its own rules, and a new one has none.'
   if (topic === 'unseen') return 'Mark them all as unwanted, and add no rule for them.'
   if (topic === 'blocked') return 'Keep them all blocked.'
+  const declined = picks.filter(({ choice }) => declinesOffer(choice))
+  if (declined.length === picks.length) return 'Decline these offers. This blocks nothing.'
+  const ofOffers = declined.length === 0 ? '' : ' An offer is only declined, which blocks nothing.'
   const neighbors = rows.flatMap((row) => (row.isNeighbor ? (row.choices.block ?? []) : []))
   const separated = new Set(
     picks
@@ -274,9 +287,9 @@ function wordBlocking({ topic, rows }: Question, { picks }: Answer, subject: str
     )
     const others =
       picks.filter(({ choice }) => choice.verb === 'deny').length > undone.length ? ' The others fail.' : ''
-    return `Mark ${subject} as unwanted. The rule for a wanted server can still let ${titles} through.${others}`
+    return `Mark ${subject} as unwanted. The rule for a wanted server can still let ${titles} through.${others}${ofOffers}`
   }
   return neighbors.length === 0
-    ? 'Block them all. They fail once the policies are enforced.'
+    ? `Block them all. They fail once the policies are enforced.${ofOffers}`
     : `Block ${subject}. The network plugin cannot filter by name, so the wanted servers then get only their recorded addresses.`
 }
