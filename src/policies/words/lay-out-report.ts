@@ -133,6 +133,7 @@ export function layOutLimits({ hasFiles, reports }: Review): readonly Block[] {
     'That the policies were applied during the whole period. Each state describes the present.',
     'That a guarantee covers more than it names. The end * is every pod, and no outside address. A call that a node forwards, as through a NodePort, can have the address of that node.',
     'Anything outside the recorded period or during a gap in it. A breach is noticed only for TCP.',
+    "That the record has no gap, if it is a file of the broker's flows. Only the broker itself knows when an agent was down.",
     'That no path leads through another workload. Guarantees and the table of access cover direct connections.',
     'Where a DNS name leads. A rule for a name admits every address that the name resolves to.',
     'Anything about pods on the host network, or about a node, which always reaches its own pods.',
