@@ -1,5 +1,7 @@
 /** A port range that the user has allowed by its id, and whose rule names a group. */
 import { expect, test } from 'vitest'
+import { decisionsOf, makeDecisions } from '../simulation/check-choices'
+import { finishReview } from '../simulation/finish-review'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 import { daysBetween } from '../simulation/world'
 
@@ -21,4 +23,33 @@ test('a rare port of the range is a question only between other members', async 
   await shop.refresh()
   const undecided = shop.review.items.filter(({ code }) => code === 'connection-undecided')
   expect(undecided.map((item) => item.title)).toEqual(['shop/mail → shop/web:33977'])
+})
+
+test.each([
+  ['another port', 50051],
+  ['that port', 33977],
+])('the range of a group leaves out a port that one member is denied, if another calls %s', async (_, wanted) => {
+  const member = (name, subnet) => ({ ...web, name, subnet, selector: { app: 'pool', pool: name } })
+  const shop = await reviewed({
+    workloads: [member('first', 3), member('second', 4), db],
+    calls: [
+      { ...call('shop/first', 'shop/db', 0), ports: [wanted, 46001, 37841, 41234] },
+      call('shop/second', 'shop/db', 5432),
+      { ...call('shop/second', 'shop/db', 33977), days: [8] },
+    ],
+  })
+  const denial = shop.review.items
+    .filter(({ title }) => title.startsWith('shop/second → shop/db:3'))
+    .flatMap(({ choices }) => choices)
+    .find(({ verb }) => verb === 'deny')
+  expect(await makeDecisions(shop, decisionsOf(shop.review, denial.args))).toBeUndefined()
+  expect(await shop.decide('--group', 'shop/app=pool')).toBeUndefined()
+  const { choices } = shop.review.items.find((item) => item.title.endsWith(':32768-60999'))
+  const range = choices.find(({ effect }) => effect.kind === 'allow-range')
+  expect(await shop.decide(...range.args)).toBeUndefined()
+  await finishReview(shop, 'items')
+
+  const inRange = (client) => shop.attempts.filter((one) => one.client.id === client && one.port >= 32768)
+  expect(new Set(inRange('shop/first').map(shop.access()))).toEqual(new Set([true]))
+  expect(inRange('shop/second').map(shop.access())).toEqual([false])
 })

@@ -66,7 +66,7 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
   const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
     const { groupCall } = need
     if (groupCall === undefined || need.group?.isStandard) return undefined
-    if (isForbidden(groupCall)) return 'forbidden'
+    if (isForbidden(groupCall) || isLeftOutOfRange(sources, need, sources.decisions.denials)) return 'forbidden'
     if (groupCall.isCommon) return undefined
     const recorded = need.follows ?? need
     if (sources.decisions.acceptances.has(idOfMemberRule(recorded))) return 'decided'
@@ -127,7 +127,24 @@ export function admitsDenial(
   denials: readonly StoredConnection[],
 ): boolean {
   if (need === undefined || isInRange(need)) return false
-  const isAt = (denial: StoredConnection, side: Side): boolean => {
+  return denials.some((denial) => denial.port === need.port && isBetweenEnds(sources, denial, need, groups))
+}
+
+/** True if the group's range must leave out the port of this need, because another member is denied it. */
+export function isLeftOutOfRange(sources: Deciding, need: Need, denials: readonly StoredConnection[]): boolean {
+  const { groupCall, port } = need
+  if (groupCall === undefined || !isInRange(need)) return false
+  return denials.some(
+    (denial) =>
+      denial.port === port &&
+      isBetweenEnds(sources, denial, need, groupCall.groups) &&
+      !isBetweenEnds(sources, denial, need, {}),
+  )
+}
+
+/** True if a denial has the protocol and the ends of a rule for the need, which names these groups in place of its own ends. */
+export function isBetweenEnds(sources: Deciding, denial: StoredConnection, need: Need, groups: GroupEnds): boolean {
+  const isAt = (side: Side): boolean => {
     const group = groups[side]
     if (group === undefined) return hasEndAt(sources, denial, side, need[side])
     return (
@@ -135,8 +152,5 @@ export function admitsDenial(
       ownersAt(sources, denial, side).some((owner) => isMember(group, owner))
     )
   }
-  return denials.some(
-    (denial) =>
-      denial.port === need.port && denial.protocol === need.protocol && sides.every((side) => isAt(denial, side)),
-  )
+  return denial.protocol === need.protocol && sides.every(isAt)
 }

@@ -4,14 +4,15 @@ import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { isBetweenEnds } from '#policies/assessment/group-rules'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { outsideClients, patternOfNeed } from '#policies/decisions/pattern-of-need'
 import { overlapsNeed } from '#policies/decisions/stated-patterns'
-import { type Deciding, hasEndAt, type StoredConnection } from '#policies/decisions/stored-ends'
+import type { Deciding, StoredConnection } from '#policies/decisions/stored-ends'
 import { needsOfSilentDenials } from '#policies/items/codes/connection-admitted'
-import { type Need, needTitle, sides } from '#policies/needs/need'
+import { type GroupEnds, type Need, needTitle } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
 import type { Pattern } from '#policies/patterns/pattern'
 import type { Choice } from './choices'
@@ -62,17 +63,16 @@ export function canAdmitOthers({ kind, choices, connections }: Item): boolean {
   )
 }
 
-/** The sorted ports of a range that the user has denied between the ends of a need. */
+export type RuleEnds = { readonly need: Need; readonly groups: GroupEnds }
+
+/** The sorted ports of a range that the user has denied between the ends of a need, or to a member of the groups that its rule names. */
 export function deniedPortsIn(
   deciding: Deciding,
   range: PortRange,
-  need: Need,
+  { need, groups }: RuleEnds,
   denials: readonly StoredConnection[] = deciding.decisions.denials,
 ): readonly number[] {
-  const between = denials.filter(
-    (denial) =>
-      denial.protocol === need.protocol && sides.every((side) => hasEndAt(deciding, denial, side, need[side])),
-  )
+  const between = denials.filter((denial) => [{}, groups].some((named) => isBetweenEnds(deciding, denial, need, named)))
   return [...new Set(between.map(({ port }) => port))].filter((port) => hasPort(range, port)).sort((a, b) => a - b)
 }
 
@@ -81,7 +81,7 @@ function withDenials(assessment: ClusterAssessment, offer: Item, patterns: reado
   if (own.verb !== 'allow' || need === undefined) return own
   const widening = offer.patterns === undefined ? (offer.members?.[0] ?? offer).widening : undefined
   if (widening?.ports !== undefined && own.effect.kind === 'allow-range') {
-    const exceptPorts = deniedPortsIn(assessment, widening.ports, need)
+    const exceptPorts = deniedPortsIn(assessment, widening.ports, { need, groups: assessment.namedGroupsOf(need) })
     return exceptPorts.length === 0 ? own : { ...own, effect: { ...own.effect, exceptPorts } }
   }
   // A range can leave out a denied address, but not a name, whose address can change.

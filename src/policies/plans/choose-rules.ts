@@ -6,7 +6,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { matchesSelector } from '#objects/model/selector'
 import { accessIn } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { admitsDenial } from '#policies/assessment/group-rules'
+import { admitsDenial, isLeftOutOfRange } from '#policies/assessment/group-rules'
 import {
   type Assessed,
   type EditScope,
@@ -103,7 +103,7 @@ export function chooseRules(
         namesGroup: peers !== undefined,
         namePolicyKind: isPing(need) ? undefined : namePolicyKind,
         widePeer: widening && exceptDenied(widening, need, direction === 'ingress' ? 'source' : 'target', run),
-        widePorts: item.widening?.ports && withoutDeniedPorts(item.widening.ports, need, run),
+        widePorts: item.widening?.ports && withoutDeniedPorts(item.widening.ports, { need, groups }, run),
         isPortOnly: isUnnamable(assessed, need),
       }
       const rules = (kind: PolicyKind): readonly RuleDraftAddition[] =>
@@ -120,9 +120,12 @@ export function chooseRules(
 }
 
 /** True if the same command denies the call to another member, whom a rule for the group would admit. */
-function isDeniedToMember({ groupCall, group }: Need, { denied, deciding }: RunDecisions): boolean {
-  if (groupCall === undefined || group?.widening?.ports !== undefined) return false
-  return admitsDenial(deciding, groupCall, denied)
+function isDeniedToMember(need: Need, { denied, deciding }: RunDecisions): boolean {
+  const { groupCall } = need
+  if (groupCall === undefined) return false
+  return need.group?.widening?.ports === undefined
+    ? admitsDenial(deciding, groupCall, denied)
+    : isLeftOutOfRange(deciding, need, denied)
 }
 
 function peerOfSet({ namespace, labels }: LabeledPods): RulePeer {

@@ -4,7 +4,7 @@ import { type Ip, parseIp, printIp } from '#base/ip'
 import type { PortRange } from '#base/port-range'
 import { containsIp, hostPrefix } from '#base/prefix'
 import { type Deciding, hasEndAt, type StoredConnection } from '#policies/decisions/stored-ends'
-import { deniedPortsIn } from '#policies/items/check-offers'
+import { deniedPortsIn, type RuleEnds } from '#policies/items/check-offers'
 import type { Need, Side, Widening } from '#policies/needs/need'
 import type { RulePeer } from '#policies/rules/rule-draft'
 
@@ -54,13 +54,13 @@ export function withoutAddresses(peer: RulePeer, addresses: readonly Ip[]): Rule
   return { ...peer, blocks }
 }
 
-/** Returns the parts of a range that remain without the ports that the user has denied between the ends of a need. */
+/** Returns the parts of a range that remain without the ports that the user has denied between the ends of a rule. */
 export function withoutDeniedPorts(
   range: PortRange,
-  need: Need,
+  ends: RuleEnds,
   { denied, deciding }: RunDecisions,
 ): readonly PortRange[] {
-  const holes = deniedPortsIn(deciding, range, need, denied)
+  const holes = deniedPortsIn(deciding, range, ends, denied)
   return [range.from - 1, ...holes]
     .map((before, at) => ({ from: before + 1, to: (holes[at] ?? range.to + 1) - 1 }))
     .filter(({ from, to }) => from <= to)
