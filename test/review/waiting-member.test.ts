@@ -1,6 +1,7 @@
 /** A waiting connection whose rule is that of a group. */
 import { expect, test } from 'vitest'
 import { renameWorkloads } from '../simulation/check-lasting'
+import { finishReview } from '../simulation/finish-review'
 import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 
 test.each([
@@ -24,4 +25,22 @@ test.each([
     expect(await shop.decide(...flags)).toBeUndefined()
   expect(shop.review.waiting).toHaveLength(1)
   await expect(renameWorkloads(shop)).resolves.toBeUndefined()
+})
+
+test("the review of the client's namespace keeps the rule of one member, although it lacks the flows of the others", async () => {
+  const member = { ...web, labels: { tier: 'front' } }
+  const pastMember = { ...member, name: 'debug', kind: 'Pod', subnet: 3, selector: { app: 'debug' }, port: undefined }
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [member, { ...pastMember, firstDay: 7, lastDay: 7 }, { ...db, namespace: 'data' }],
+    calls: [
+      { ...call('data/db', 'shop/web', 8080), days: [5] },
+      ...['shop/web', 'shop/debug', 'data/db'].map((client) => call(client, 'kube-system/kube-dns', 53)),
+    ],
+  })
+  await shop.decide('--group', 'shop/tier=front')
+  await finishReview(shop, 'items')
+  expect(shop.read('policies/data/portolan-decisions.txt')).toContain('only this member: data/db → shop/web:8080')
+  const input = ['--flows', './flows.jsonl', '--from', './objects.json']
+  expect(await shop.run('policy', 'review', './policies', '-n', 'data', ...input)).toMatchObject({ code: 0 })
 })

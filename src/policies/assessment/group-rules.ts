@@ -67,9 +67,10 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
     const { groupCall } = need
     if (groupCall === undefined || need.group?.isStandard) return undefined
     if (isForbidden(groupCall) || isLeftOutOfRange(sources, need, sources.decisions.denials)) return 'forbidden'
-    if (groupCall.isCommon) return undefined
     const recorded = need.follows ?? need
-    if (sources.decisions.acceptances.has(idOfMemberRule(recorded))) return 'decided'
+    const isDecided = sources.decisions.acceptances.has(idOfMemberRule(recorded))
+    if (groupCall.isCommon && (!isDecided || hasRecordOfMembers(sources, groupCall))) return undefined
+    if (isDecided) return 'decided'
     return waitOf(sources, recorded) || isUnexplainedCall(sources, recorded) ? 'own' : undefined
   }
   return {
@@ -86,6 +87,11 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
       return Object.fromEntries(named.map(([side, group]) => [side, narrowed(group)]))
     },
   }
+}
+
+/** The review of one namespace reads few flows of the members in another, so it cannot tell that most of them have a call. */
+function hasRecordOfMembers({ namespaces }: GroupRuleSources, { groups }: GroupCall): boolean {
+  return namespaces.size > 1 || Object.values(groups).every(({ namespace }) => namespaces.has(namespace))
 }
 
 /** True if the need is one port of a range, whose rule can leave it out. */
