@@ -53,3 +53,24 @@ test.each([
   expect(new Set(inRange('shop/first').map(shop.access()))).toEqual(new Set([true]))
   expect(inRange('shop/second').map(shop.access())).toEqual([false])
 })
+
+test('removing a group does not write a range that the user has blocked beside its recorded port', async () => {
+  const shop = await reviewed({
+    namespaces: { 'kube-system': {}, shop: {}, data: {} },
+    workloads: [web, { ...db, namespace: 'data' }],
+    calls: [call('shop/web', 'data/db', 50051)],
+  })
+  const choiceWith = (kind) =>
+    shop.review.items
+      .filter(({ title }) => title.endsWith(':32768-60999'))
+      .flatMap(({ choices }) => choices)
+      .find(({ effect }) => effect.kind === kind).args
+  await shop.decide('--group', 'shop/*')
+  await shop.decide(...choiceWith('allow-ports'))
+  await shop.decide('--group', 'data/app=db')
+  await shop.decide(...choiceWith('block-connections'))
+
+  expect(await shop.decide('--remove', 'shop/*')).toBeUndefined()
+  const recorded = shop.attempts.find(({ port }) => port === 50051)
+  expect([recorded, { ...recorded, port: 50050 }].map(shop.closedAccess())).toEqual([true, false])
+})

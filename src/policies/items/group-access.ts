@@ -18,6 +18,7 @@ import {
   type ClusterNeeds,
   type GroupEnds,
   isPing,
+  isPrediction,
   type Need,
   namespacesOf,
   ownersOf,
@@ -126,7 +127,9 @@ export function chosenWidening(view: Assessed, need: Need): Widening | undefined
   const offered = need.group?.widening
   if (view.verdictOf(need).kind !== 'allowed' || need.group?.isStandard) return offered
   const isOfRange = (other: Need): boolean => other.group?.key === need.group?.key
-  const isTaken = (other: Need): boolean => judgeNeed(view, other).kind === 'allowed' || isDeniedByUser(view, other)
+  // A range leaves out a recorded call that the user has denied. The denial of a predicted one refuses the range itself.
+  const isTaken = (other: Need): boolean =>
+    judgeNeed(view, other).kind === 'allowed' || (isDeniedByUser(view, other) && !isPrediction(other))
   const near =
     need.groupCall?.needs ??
     view.needs.filter((other) => ownersOf(other).every((owner) => ownersOf(need).includes(owner)))
