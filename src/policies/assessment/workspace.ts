@@ -101,6 +101,14 @@ export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['de
   parseDecisions(text, path),
 )
 
+/** Throws if a decisions file of the input, or the access beside it, is broken. It does not join them, which takes far longer. */
+export function rejectBrokenDecisions(input: NamespaceInput): void {
+  const own = decisionFilesOf([input])
+  const inherited = (input.inheritedDecisions ?? []).filter(({ path }) => !own.some((file) => file.path === path))
+  for (const file of [...inherited, ...own]) parseDecisionsOf(file)
+  for (const file of [...inherited, ...own]) parseAccessOf(file)
+}
+
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   const inputs = [...workspace.values()]
   const own = decisionFilesOf(inputs)

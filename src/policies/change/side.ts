@@ -9,6 +9,7 @@ import {
   decisionsOfWorkspace,
   type NamespaceInput,
   parseInput,
+  rejectBrokenDecisions,
   type Workspace,
 } from '#policies/assessment/workspace'
 import type { Decisions, StoredDecision } from '#policies/decisions/decisions'
@@ -100,7 +101,7 @@ export function toleratingErrors(files: SideFiles, errors: Set<string>): SideFil
     try {
       const input = files.inputOf(namespace)
       parseInput(namespace, input)
-      decisionsOfWorkspace(new Map([[namespace, input]]))
+      rejectBrokenDecisions(input)
       return input
     } catch (error) {
       if (!(error instanceof QueryError)) throw error
