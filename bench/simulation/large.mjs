@@ -1,11 +1,11 @@
-// node large.mjs NAMESPACES DIR writes objects.json, flows.jsonl and a default deny for each namespace of 20 workloads.
+// node large.mjs NAMESPACES DIR [WORKLOADS] writes objects.json, flows.jsonl and a default deny for each namespace of 20 workloads.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { Cluster, day, today } from './sim.mjs'
 
 /** Each workload has two pods, calls two neighbors and a shared service, and is scraped. */
-export function largeCluster(count) {
+export function largeCluster(count, size = 20) {
   const c = new Cluster(today - 9 * day)
-  for (let n = 0; n < count; n++) c.node()
+  for (let n = 0; n < (count * size) / 20; n++) c.node()
   c.now += 100
   const dns = c.app('kube-system/kube-dns', {
     ports: [53],
@@ -15,23 +15,27 @@ export function largeCluster(count) {
   })
   const [scraper, login] = [c.app('monitoring/scraper'), c.app('auth/login', { ports: [8080] })]
   const names = Array.from({ length: count }, (_, n) => `team${n}`)
-  const edges = names.flatMap((name) =>
-    Array.from({ length: 20 }, (_, n) =>
-      c.app(`${name}/app${n}`, { ports: [8080, 9090], env: { NEXT_URL: `http://app${(n + 1) % 20}:8080` } }),
-    ).flatMap((app, n, all) => [
-      [app, dns, 53],
-      [app, login, 8080],
-      [app, all[(n + 1) % 20], 8080],
-      [app, all[(n + 7) % 20], 8080],
-      [scraper, app, 9090],
-    ]),
-  )
+  // The neighbors are in the same 20 workloads, whatever the size of a namespace.
+  const neighborOf = (n, distance) => n - (n % 20) + ((n + distance) % 20)
+  const namespaceOf = (n) => names[Math.floor(n / size)]
+  const edges = Array.from({ length: count * size }, (_, n) => {
+    const next = neighborOf(n, 1)
+    const host = namespaceOf(next) === namespaceOf(n) ? `app${next % 20}` : `app${next % 20}.${namespaceOf(next)}`
+    return c.app(`${namespaceOf(n)}/app${n % 20}`, { ports: [8080, 9090], env: { NEXT_URL: `http://${host}:8080` } })
+  }).flatMap((app, n, all) => [
+    [app, dns, 53],
+    [app, login, 8080],
+    [app, all[neighborOf(n, 1)], 8080],
+    [app, all[neighborOf(n, 7)], 8080],
+    [scraper, app, 9090],
+  ])
   for (const app of c.apps) for (const _ of [1, 2]) c.pod(app, c.pick(c.nodes))
   return { c, edges, names }
 }
 
 if (process.argv[1].endsWith('large.mjs')) {
-  const [{ c, edges, names }, folder] = [largeCluster(Number(process.argv[2])), process.argv[3]]
+  const [count, folder, size = 20] = process.argv.slice(2)
+  const { c, edges, names } = largeCluster(Number(count), Number(size))
   const time = (ago) => new Date((today - ago * day) * 1000).toISOString()
   const end = ({ kind, name, pods: [pod] }, port) => ({
     kind: 'pod',

@@ -24,6 +24,7 @@ import { makeDirectories } from './make-directories'
 import { nameOnDisk } from './path-spelling'
 import { isWithin } from './repository/boundary'
 import { whyExcessive } from './repository/excessive-file'
+import type { ReadBytes } from './tree-reader'
 
 /**
  * By path in the directory. A directory that does not exist yet is empty, and so is a skipped file.
@@ -34,6 +35,7 @@ export async function readPolicyFiles(
   mayRead: (path: string) => boolean,
   isSkipped: (path: string) => boolean,
   isReadOnly: boolean,
+  readBytes: ReadBytes,
 ): Promise<ReadonlyMap<string, string>> {
   if (!existsSync(directory)) return new Map()
   const { files, ignored } = await listDirectory(directory, (link) => {
@@ -51,7 +53,7 @@ export async function readPolicyFiles(
       texts.set(relative(directory, path), '')
       continue
     }
-    const bytes = await readBytes(path)
+    const bytes = await readExplained(path, readBytes)
     const text = decodeLeniently(bytes)
     const isText = !text.includes('\0') && (isReadOnly || bytes.equals(Buffer.from(text)))
     // An edit would lose the bytes that do not decode.
@@ -80,20 +82,24 @@ export async function rejectUnreachable(path: string): Promise<void> {
 }
 
 /** An asynchronous read of a small file costs several times the CPU time. */
-async function readBytes(path: string): Promise<Buffer> {
+async function readExplained(path: string, readBytes: ReadBytes): Promise<Buffer> {
   try {
-    return readFileSync(path)
+    return readBytes(path)
   } catch (error) {
     throw await explainFileError(path, error)
   }
 }
 
 /** Runs before anything parses or renders the files. */
-export async function rejectExcessiveFiles(directory: string, isRead: (path: string) => boolean): Promise<void> {
+export async function rejectExcessiveFiles(
+  directory: string,
+  isRead: (path: string) => boolean,
+  readBytes: ReadBytes,
+): Promise<void> {
   if (!existsSync(directory)) return
   const { files } = await listDirectory(directory, isRead)
   for (const path of files.filter((one) => !one.endsWith('.gz') && isRead(one))) {
-    const reason = undefinedOnError(() => whyExcessive(path))
+    const reason = undefinedOnError(() => whyExcessive(path, readBytes))
     if (reason !== undefined)
       throw new Failure('input.too-large', `${path} ${reason}; change it, or list it under exclude in .portolan.yaml`)
   }

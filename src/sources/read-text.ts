@@ -11,6 +11,7 @@ import { type DecodedInput, decodeText, type InputName, inputTooLargeFailure, ma
 import { explainFileError } from './explain-file-error'
 import { type Progress, startProgress } from './progress'
 import { type ArchiveFile, archiveFiles } from './read-archive'
+import type { ReadBytes } from './tree-reader'
 
 /** A release of Helm or Argo CD. `charts` are the names in its labels, and `objects` have the form `Kind name`. */
 export type InstalledRelease = Readonly<
@@ -42,6 +43,8 @@ export type ReadOptions = {
   /** Receives the logs that the input has. Without it, they are not read. */
   readonly savedLogs?: SavedLog[] | undefined
   readonly parse?: typeof parseManifestText
+  /** Reads the files of a source tree. Without it, each use of a file reads it again. */
+  readonly readBytes?: ReadBytes | undefined
   readonly stdin?: AsyncIterable<Uint8Array>
   /** Receives progress messages. Defaults to standard error. */
   readonly say?: (sentence: string) => void
@@ -137,16 +140,16 @@ export async function kindOfPath(path: string): Promise<'folder' | 'file' | 'str
 const smallFileBytes = 256 * 1024
 
 /** Returns undefined for anything else, and for an error, which the asynchronous read then explains. */
-function readSmallFile(path: string): Buffer | undefined {
+function readSmallFile(path: string, readBytes: ReadBytes = readFileSync): Buffer | undefined {
   return undefinedOnError(() => {
     const stats = statSync(path)
-    return stats.isFile() && stats.size > 0 && stats.size <= smallFileBytes ? readFileSync(path) : undefined
+    return stats.isFile() && stats.size > 0 && stats.size <= smallFileBytes ? readBytes(path) : undefined
   })
 }
 
 /** For a file of a source tree, which can have thousands. It blocks the event loop while it reads a small one. */
 export async function readTreeFile(path: string, options: ReadOptions, progress: Progress): Promise<FileContent> {
-  const bytes = readSmallFile(path)
+  const bytes = readSmallFile(path, options.readBytes)
   if (bytes === undefined) return readPath(path, options, progress)
   progress.report(() => `reading ${path}`)
   const decoded = await decodeText(bytes, { name: path, remedy: options.remedy ?? objectsRemedy })

@@ -93,13 +93,27 @@ export const parseAccessOf = memoize(({ path, access = '' }: NamespaceInput['dec
   parseAccessFile(access, accessPathOf(path)),
 )
 
+/** Returns the decisions file whose stored access has this key. An input's own files have the edits. */
+function fileAtAccessKey(
+  { decisions, rootDecisions, allDecisions }: Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>,
+  key: string,
+): NamespaceInput['decisions'] | undefined {
+  const own = [decisions, rootDecisions].find((file) => file !== undefined && accessKeyOf(file) === key)
+  return own ?? (allDecisions && filesByAccessKey(allDecisions).get(key))
+}
+
+const filesByAccessKey = memoize(
+  (all: NonNullable<NamespaceInput['allDecisions']>) =>
+    new Map(all.filter(({ isForeign }) => !isForeign).map(({ file }) => [accessKeyOf(file), file])),
+)
+
 /** Returns the decisions file or the stored access for which the key of an edited file stands, or undefined for a file of policies. */
 export function decisionsAtKey(
   input: Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>,
   key: string,
 ): NamespaceInput['decisions'] | undefined {
   if (key.startsWith(accessKeyPrefix)) {
-    const beside = decisionFilesOf([input]).find((file) => accessKeyOf(file) === key)
+    const beside = fileAtAccessKey(input, key)
     return beside && { path: accessPathOf(beside.path), text: beside.access }
   }
   if (key === rootDecisionsKey) return input.rootDecisions

@@ -200,7 +200,7 @@ function findCrowd(
   const isInternet = (crowd === 'any address' || crowd === 'any IPv6 address') && !admitsPrivate
   const covering = coveringPeers(rule)
   const peers = all.filter(
-    (peer) => covering.includes(peer) || admitted.some(({ members }) => members.some((one) => admits(peer, one))),
+    (peer) => covering.has(peer) || admitted.some(({ members }) => members.some((one) => admits(peer, one))),
   )
   return { crowd, peers, isInternet, peerTitle: isInternet ? 'the internet' : crowd }
 }

@@ -12,6 +12,7 @@ import {
   holds,
   type NamespaceScope,
   namesService,
+  piecesIn,
   searchableTextOf,
 } from './group-pieces'
 import type { FailedSource, RenderFailure } from './list-unrendered'
@@ -47,8 +48,8 @@ export function doubtRendering(
   failed: readonly FailedSource[],
   scope: NamespaceScope,
 ): readonly string[] {
-  const pieces = possible.flat().flatMap((one) => one.pieces)
-  const suppliers = taken.flatMap((one) => one.pieces).filter((piece) => holds(repository, piece, scope))
+  const pieces = possible.flatMap(piecesIn)
+  const suppliers = piecesIn(taken).filter((piece) => holds(repository, piece, scope))
   const touchesNamespace = (piece: Piece): boolean =>
     holds(repository, piece, scope) || namesService(repository, piece, scope)
   const relevant = pieces.filter(

@@ -49,6 +49,14 @@ export type GroupedRepository = Traced & {
 export type NamespaceScope = { readonly namespace: string; readonly isOnly: boolean; readonly candidate?: number }
 
 export const slotsIn = ({ pieces }: EntryPoint): readonly Slot[] => pieces.flatMap(({ slots }) => slots)
+
+/** Each namespace goes through the same lists several times, and `flatMap` is slow. */
+export const piecesIn = memoize((entries: readonly EntryPoint[]): readonly Piece[] => {
+  const pieces: Piece[] = []
+  for (const entry of entries) for (const piece of entry.pieces) pieces.push(piece)
+  return pieces
+})
+
 const isRendered = ({ slots }: Piece): boolean => slots.some(({ kind }) => kind !== 'plain')
 
 export type Surroundings = Omit<GroupedRepository, keyof Traced | 'entryPoints'>
@@ -220,8 +228,24 @@ export function hasApplied({ marks }: GroupedRepository, piece: Piece, { namespa
 
 const holdings = memoize((_scope: NamespaceScope) => new Map<Piece, boolean>())
 
+/** The only namespaces that a piece can hold, unless the user has named one. It is undefined if that depends on more than names. */
+const possibleNamespacesIn = memoize((repository: GroupedRepository) =>
+  memoize((piece: Piece): ReadonlySet<string | undefined> | undefined => {
+    if (piece.failures.length > 0 || takesAnyNamespace(repository, piece)) return undefined
+    const [top] = piece.slots
+    return new Set([
+      ...namespacesIn(piece),
+      ...piece.slots.map(({ namespace }) => namespace),
+      (piece.by ?? piece.installed)?.namespace,
+      ...(repository.isOwnCluster ? placementsIn(repository)(piece) : []),
+      ...(top === undefined ? [] : relative(repository.root, top.directory).split('/').map(namespaceOfDirectory)),
+    ])
+  }),
+)
+
 /** Whether a piece has objects of the namespace, or could have if it were rendered. */
 export function holds(repository: GroupedRepository, piece: Piece, scope: NamespaceScope): boolean {
+  if (!scope.isOnly && possibleNamespacesIn(repository)(piece)?.has(scope.namespace) === false) return false
   return getOrAdd(holdings(scope), piece, () => mayHold(repository, piece, scope))
 }
 

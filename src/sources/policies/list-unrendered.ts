@@ -13,7 +13,7 @@ import { isTemplate } from '../repository/apply-gitops'
 import { isWithin } from '../repository/boundary'
 import { manifestsBeside } from '../repository/inspect-unrendered'
 import type { DeploymentSelection } from './choose-deployments'
-import { type GroupedRepository, holds, type NamespaceScope, place, searchableTextOf } from './group-pieces'
+import { type GroupedRepository, holds, type NamespaceScope, piecesIn, place, searchableTextOf } from './group-pieces'
 import type { Piece, Slot } from './trace-policies'
 
 export type RenderFailure = Piece['failures'][number]
@@ -38,8 +38,9 @@ export function listUnrendered(
   scope: NamespaceScope,
 ): UnrenderedSources {
   const entries = taken.length > 0 ? taken : possible.flat().filter(({ isRelated }) => isRelated)
-  const pieces = entries.flatMap((entry) => entry.pieces)
-  const failed = pieces.flatMap((piece) =>
+  const pieces = piecesIn(entries)
+  const failing = pieces.filter(({ failures }) => failures.length > 0)
+  const failed = failing.flatMap((piece) =>
     piece.failures
       .filter((failure) => isLocalFailure(piece, failure) && mayHidePolicyFiles(repository, { piece, failure }))
       .map((failure) => ({ piece, failure })),

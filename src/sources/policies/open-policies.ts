@@ -27,6 +27,7 @@ import { type Boundary, createBoundary, isWithin } from '../repository/boundary'
 import { isAtOrBelow } from '../repository/glob'
 import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
+import { createTreeReader } from '../tree-reader'
 import type { AppliedMarks } from './applied-marks'
 import { readDirectoryState, rejectChangedState } from './directory-state'
 import type { Ambiguity } from './doubt-choice'
@@ -170,7 +171,16 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
   const without = snapshots
     .flatMap((file) => (isWithin(top, file) ? relative(top, file) : []))
     .concat(tree?.without ?? [])
-  const reading = { releases, parse, baseSettings, without, rootName, reviewedDirectory: relative(top, given) }
+  const readBytes = createTreeReader()
+  const reading = {
+    releases,
+    parse,
+    readBytes,
+    baseSettings,
+    without,
+    rootName,
+    reviewedDirectory: relative(top, given),
+  }
   const options = { ...(isWithin(top, meantFor ?? top) && wanted), ...reading }
   const root = isAbsolute(given) ? top : relative('.', top) || '.'
   const directory = join(root, relative(top, given))
@@ -182,14 +192,15 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
   const isExcluded = (path: string): boolean => isAtOrBelow(exclude, boundary.nameOf(path))
   const isSkipped = (path: string): boolean => isExcluded(path) && !isExcluded(directory)
   const isRead = (path: string): boolean => mayRead(path) && !isSkipped(path)
-  await rejectExcessiveFiles(directory, isRead)
+  // The state comes before the first read, so that it shows every later change.
   const state = await readDirectoryState(directory, isRead)
+  await rejectExcessiveFiles(directory, isRead, readBytes)
   const rejectChanges: OpenedRepository['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
   const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
   const isBase = tree !== undefined && base === undefined
-  const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase).then(
+  const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase, readBytes).then(
     (files) => {
       const kept = [...files].filter(([key]) => !isSkipped(join(directory, key)))
       return { files: new Map(kept.filter(([key]) => key !== decisionsFile)), hasExcluded: kept.length < files.size }

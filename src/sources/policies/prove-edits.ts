@@ -14,6 +14,7 @@ import type { ReadOptions } from '../read-text'
 import { unrelatedNames } from '../render-cache'
 import { isWithin, realPathOf } from '../repository/boundary'
 import { withScratchDirectory } from '../run-render-tool'
+import { createTreeReader } from '../tree-reader'
 import { type GroupedRepository, groupPieces, type NamespaceScope } from './group-pieces'
 import { renderNamespace } from './render-namespace'
 import { isFile, tracePolicies } from './trace-policies'
@@ -42,7 +43,11 @@ export function proveEdits(
       (lstatSync(path).isSymbolicLink() || statSync(path).isDirectory() || isFile(path))
     cpSync(real, copy, { recursive: true, verbatimSymlinks: true, filter })
     writeFiles(copy, new Map([...edits].map(([path, text]) => [relative(copy, inCopy(path)), text])))
-    const traced = await tracePolicies(copy, { ...options, values: options.values?.map(inCopy) })
+    const traced = await tracePolicies(copy, {
+      ...options,
+      values: options.values?.map(inCopy),
+      readBytes: createTreeReader(),
+    })
     const after = groupPieces(traced, {
       root: copy,
       directory: inCopy(directory),

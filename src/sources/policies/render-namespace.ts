@@ -33,7 +33,15 @@ import { clusterOf, clustersOf, otherClustersOf, readsBelow } from './find-clust
 import { commonKeys } from './find-rivals'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
-import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, place, slotsIn } from './group-pieces'
+import {
+  type EntryPoint,
+  type GroupedRepository,
+  holds,
+  type NamespaceScope,
+  piecesIn,
+  place,
+  slotsIn,
+} from './group-pieces'
 import { keyOfPiece } from './lineage'
 import { listHidden } from './list-hidden'
 import { listUnread, listUnreadClusterWide, sourceOfFailure } from './list-unread'
@@ -76,9 +84,9 @@ export function renderNamespace(
         repository.ownPiecesIn(repository.root).some(({ entry }) => isWithin(entry, directory))),
   }
   const isHolding = (piece: Piece): boolean => holds(repository, piece, scope)
-  const pieces = taken.flatMap((entry) => entry.pieces)
+  const pieces = piecesIn(taken)
   const holding = pieces.filter(isHolding)
-  const mayHold = possible.flat().flatMap((entry) => entry.pieces.filter(isHolding))
+  const mayHold = possible.flatMap((group) => piecesIn(group).filter(isHolding))
   const hidden = listHidden(repository, mayHold, scope)
   const unrendered = listUnrendered(repository, choice, scope)
   const { failed, failedElsewhere, templates } = unrendered
@@ -121,10 +129,10 @@ function foreignDirectoriesOf(
       ...entries.flatMap(slotsIn),
       ...clustersOf(repository).filter((cluster) => cluster.entries.some((entry) => entries.includes(entry))),
     ].map(({ directory }) => directory)
+  const versions = holding.filter((entry) => !used.includes(entry) && isOtherVersion(entry))
+  if (versions.length === 0) return []
   const own = directoriesOf(used)
-  return directoriesOf(holding.filter((entry) => !used.includes(entry) && isOtherVersion(entry))).filter(
-    (directory) => !own.some((one) => isWithin(directory, one)),
-  )
+  return directoriesOf(versions).filter((directory) => !own.some((one) => isWithin(directory, one)))
 }
 
 /** Collects the policies of the chosen pieces, and chooses the slot that gets new files. */
@@ -301,9 +309,10 @@ function ownersOf(
   const owners = new Map<string, DeployerState>()
   const applied = repository.marks.get(scope.namespace)
   for (const piece of pieces) {
+    const own = markOfPiece(piece)
+    if (own === undefined && !holds(repository, piece, scope)) continue
     const marks =
-      markOfPiece(piece) ??
-      objectsIn(repository, { pieces: [piece] }, scope).flatMap((one) => applied?.get(keyOfObject(one)) ?? [])
+      own ?? objectsIn(repository, { pieces: [piece] }, scope).flatMap((one) => applied?.get(keyOfObject(one)) ?? [])
     for (const mark of [marks].flat())
       owners.set(mark, {
         isRead: isRead(piece) && owners.get(mark)?.isRead !== false,

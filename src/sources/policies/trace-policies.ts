@@ -134,12 +134,13 @@ export async function tracePolicies(root: string, options: TraceOptions): Promis
   const reader = await openRepository(root, { ...options, namespace: unplaced }, options.baseSettings)
   const repository = await reader.readRoot(root, options.without)
   const { layout, deliveries } = repository
+  const { readBytes = readFileSync } = layout
   const texts = new Map<string, string | undefined>()
   const textOf = (file: string): string | undefined => {
     if (!texts.has(file))
       texts.set(
         file,
-        layout.boundary.contains(file) && isExactFile(file) ? decodeLeniently(readFileSync(file)) : undefined,
+        layout.boundary.contains(file) && isExactFile(file) ? decodeLeniently(readBytes(file)) : undefined,
       )
     return texts.get(file)
   }

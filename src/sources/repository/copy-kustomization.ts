@@ -10,6 +10,7 @@ import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
 import { basename, dirname } from '#system/paths'
 import { pathIn } from '../path-spelling'
 import type { RenderCopy } from '../render-directory'
+import type { ReadBytes } from '../tree-reader'
 import { type Boundary, findGitRoot, isWithin, realPathOf } from './boundary'
 import { whyExcessive } from './excessive-file'
 import { printRemote } from './print-remote'
@@ -24,6 +25,7 @@ import {
 } from './read-kustomizations'
 
 export type CopySource = {
+  readonly readBytes?: ReadBytes | undefined
   readonly boundary: Boundary
   readonly fileAt: Kustomizations['fileAt']
   /** Undefined if the kustomization is not valid YAML. */
@@ -258,7 +260,7 @@ function locate(entry: string, place: KustomizationInCopy): string {
 
 function copyFile(path: string, place: KustomizationInCopy, noun = 'file'): string {
   const name = place.draft.boundary.nameOf(path)
-  const excess = undefinedOnError(() => whyExcessive(path))
+  const excess = undefinedOnError(() => whyExcessive(path, place.draft.readBytes))
   if (excess !== undefined) throw new CopyRefusal(`its ${noun} ${name} ${excess}`)
   return addFile(readApproved(path, place, noun), name, place)
 }
@@ -269,7 +271,7 @@ function readApproved(path: string, { draft }: KustomizationInCopy, noun: string
   let problem: string
   try {
     const stats = statSync(path, { throwIfNoEntry: false })
-    if (stats?.isFile() === true) return readFileSync(path)
+    if (stats?.isFile() === true) return (draft.readBytes ?? readFileSync)(path)
     problem = stats === undefined ? 'does not exist' : 'is neither a file nor a kustomization'
     if (isInAbsentSubmodule(path, draft.boundary)) problem = 'is in a Git submodule that is not checked out'
   } catch (error) {

@@ -10,6 +10,7 @@ import { listDirectory, manifestFileName } from '../list-directory'
 import { pathIn } from '../path-spelling'
 import type { InstalledRelease } from '../read-text'
 import { isRenderRoot } from '../render-directory'
+import type { ReadBytes } from '../tree-reader'
 import { type Boundary, createBoundary } from './boundary'
 import { isAtOrBelow } from './glob'
 import {
@@ -76,6 +77,7 @@ export type TracedRepository = Repository & {
 
 export type RepositoryLayout = Omit<Kustomizations, 'isComponent' | 'downloadOf'> & {
   readonly boundary: Boundary
+  readonly readBytes?: ReadBytes | undefined
   readonly isExcluded: (path: string) => boolean
   readonly roots: readonly RenderRoot[]
   /** The file of every kustomization, even if another one includes it. */

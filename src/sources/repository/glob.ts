@@ -1,4 +1,5 @@
 /** Matches paths against the glob patterns of Argo CD, Flux and `.portolan.yaml`. */
+import { memoize } from '#base/memoize'
 import { posix } from '#system/paths'
 
 /** True if the path matches a glob with `*`, `?`, `[a-z]`, `{a,b}`, or `**`, which also matches slashes. */
@@ -37,7 +38,18 @@ function isInClass(members: string, character: string): boolean {
 
 /** Whether a pattern matches the path or one of its parent directories. */
 export function isAtOrBelow(patterns: readonly string[], path: string): boolean {
-  return patterns
-    .map((pattern) => pattern.replace(/\/$/, ''))
-    .some((pattern) => pattern === '.' || matchesGlob(pattern, path) || matchesGlob(`${pattern}/**`, path))
+  const { plain, globs } = splitPatterns(patterns)
+  if (plain.has('.') || plain.has(path)) return true
+  for (let end = path.indexOf('/'); end >= 0; end = path.indexOf('/', end + 1))
+    if (plain.has(path.slice(0, end))) return true
+  return globs.some((pattern) => matchesGlob(pattern, path) || matchesGlob(`${pattern}/**`, path))
 }
+
+/** Most patterns are plain paths, which a lookup of each parent directory finds. */
+const splitPatterns = memoize((patterns: readonly string[]) => {
+  const all = patterns.map((pattern) => pattern.replace(/\/$/, ''))
+  const isPlain = (pattern: string): boolean =>
+    pattern === '.' || (!/[*?[{]/.test(pattern) && !/^\.$|\/$/.test(posix.normalize(pattern)))
+  const plain = all.filter(isPlain).map((pattern) => posix.normalize(pattern))
+  return { plain: new Set(plain), globs: all.filter((pattern) => !isPlain(pattern)) }
+})

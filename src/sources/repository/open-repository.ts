@@ -37,7 +37,8 @@ export async function openRepository(
   const silentHosts = new Set<string>()
   const readWith = async (used: Settings, root: string, entryDirectory?: string): Promise<TracedRepository> => {
     const { allowedHosts, downloadTimeoutSeconds: timeoutSeconds } = used
-    const layout = (await kindOfPath(root)) === 'folder' ? await findUnits(root, used.exclude) : await findUnitAt(root)
+    const found = (await kindOfPath(root)) === 'folder' ? await findUnits(root, used.exclude) : await findUnitAt(root)
+    const layout = { ...found, readBytes: options.readBytes }
     const tree = entryDirectory === undefined ? path : await findRoot(path)
     const given = await readValueFlags(options.values ?? [], layout, tree)
     return readRepository(layout, {

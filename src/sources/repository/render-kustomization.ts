@@ -213,9 +213,9 @@ function tryCopy(
   layout: RepositoryLayout,
   objectsFor: ObjectsFor,
 ): KustomizationCopy | Unrendered {
-  const { boundary, fileAt } = layout
+  const { boundary, fileAt, readBytes } = layout
   try {
-    return copyKustomization(root, { boundary, fileAt, specOf: (file) => specs.get(file), objectsFor })
+    return copyKustomization(root, { boundary, fileAt, readBytes, specOf: (file) => specs.get(file), objectsFor })
   } catch (error) {
     if (!(error instanceof CopyRefusal)) throw error
     return { reason: error.message, isBroken: error.isBroken || layout.hasInvalidYaml(root), isRefused: true }

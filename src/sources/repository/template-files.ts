@@ -23,13 +23,14 @@ const hint = 'render the templates, and pass the directory with the result'
 export async function readTemplateFiles({
   templateFiles,
   boundary,
+  readBytes,
 }: RepositoryLayout): Promise<readonly TemplateFile[]> {
   const found: TemplateFile[] = []
   for (const path of templateFiles) {
     const name = boundary.nameOf(path)
     if (isSideline(name)) continue
     try {
-      const { decoded } = await readTreeFile(path, {}, progressFromOptions({}))
+      const { decoded } = await readTreeFile(path, { readBytes }, progressFromOptions({}))
       const text = decoded.kind === 'text' ? decoded.text : (decoded.lossyText ?? decoded.excerpt ?? '')
       const kinds = kindsIn(text)
       if (kinds.some((kind) => kind.endsWith('NetworkPolicy'))) found.push({ name, text, holds: 'policies' })

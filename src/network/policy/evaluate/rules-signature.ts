@@ -1,5 +1,6 @@
 /** Computes a cache key for one direction without selecting its rules. Equal keys imply equal decisions. */
 import type { Direction, PeerMatch } from '#network/policy/rules/policy-rule'
+import { candidatePeers } from './candidate-peers'
 import { candidateRules } from './candidates'
 import type { EndpointClass } from './endpoint'
 import type { IndexedRule, PolicyIndex } from './policy-index'
@@ -47,7 +48,9 @@ function matchOf(policyIndex: PolicyIndex, { peers, numbers }: IndexedRule, of: 
   if (peers === 'any') return 'yes'
   const row = policyIndex.memory.peerMatches[of.id]
   let best: Match = 'no'
-  for (let at = 0; at < peers.length; at++) {
+  const places = candidatePeers(peers, of.ip)
+  for (let next = 0; next < (places ?? peers).length; next++) {
+    const at = places?.[next] ?? next
     const peer = peers[at]
     if (peer === undefined || row?.[numbers[at] ?? -1] === 1) continue
     const match = matchPeer(policyIndex, peer, of)

@@ -9,6 +9,7 @@ import type {
   PeerMatch,
   PolicyRule,
 } from '#network/policy/rules/policy-rule'
+import { candidatePeers } from './candidate-peers'
 import { candidatePolicies, candidateRules } from './candidates'
 import type { EndpointClass, Locality } from './endpoint'
 import { mayContainPods } from './pod-address-space'
@@ -124,7 +125,9 @@ function matchRule(
   if (known !== undefined && missesAll(numbers, known)) return undefined
   const sure: PeerMatch[] = []
   const open: PeerMatch[] = []
-  for (let at = 0; at < peers.length; at++) {
+  const places = candidatePeers(peers, of.ip)
+  for (let next = 0; next < (places ?? peers).length; next++) {
+    const at = places?.[next] ?? next
     const peer = peers[at]
     const code = known?.[numbers[at] ?? -1]
     if (code === noMatch || peer === undefined) continue

@@ -105,7 +105,10 @@ export type Semantics = {
   /** Whether CIDRs can match this kind of endpoint. If so, endpoints in different CIDRs are evaluated separately. */
   readonly seesAddressOf: (kind: EndpointClass['kind']) => boolean
   readonly matchSubject: (subject: SubjectMatch, of: EndpointClass) => boolean
-  /** Whether a rule's peer matches an endpoint. The result is cached for each group of equivalent endpoints. */
+  /**
+   * Whether a rule's peer matches an endpoint. The result is cached for each group of equivalent endpoints.
+   * A peer of the kind `addresses` must not match an endpoint whose IP is outside its CIDR.
+   */
   readonly matchPeer: (peer: PeerMatch, of: EndpointClass) => MatchCertainty
   /** For an engine in which one rule can cancel another. `directionText` must reflect the result. */
   readonly narrowRules?: (directionRules: DirectionRules, cluster: Cluster) => DirectionRules

@@ -246,23 +246,29 @@ function idleParts(examined: Examined): readonly IdlePart[] {
   const hasSparedPort = ports !== 'any' && ports.some(isRarelyRecorded)
   const covering = coveringPeers(rule)
   const isPartOfInternet = (peer: PeerOrAll): boolean =>
-    prefixOf(peer)?.length === 0 || covering.some((one) => one === peer)
+    prefixOf(peer)?.length === 0 || (peer !== undefined && covering.has(peer))
+  const areAllIdle = peers.every(isIdle)
+  const usedBlocks = blocksOfUsedRanges(examined)
+  const isPartOfUsedRange = (peer: PeerOrAll): boolean => {
+    const prefix = prefixOf(peer)
+    return prefix !== undefined && usedBlocks.some((blocks) => blocks.has(printPrefix(prefix)))
+  }
   const idlePeers = peers.filter(
     (peer) =>
       !hasSparedPort &&
       isIdle(peer) &&
       isAppliedFor(peer, ports) &&
       !mayWake(examined, peer) &&
-      !isPartOfUsedRange(examined, peer) &&
+      !isPartOfUsedRange(peer) &&
       // A rule for the internet has a range for each IP family, or many ranges, of which most are idle.
-      (!isPartOfInternet(peer) || peers.every(isIdle)),
+      (!isPartOfInternet(peer) || areAllIdle),
   )
   const isIdlePort = (port: PortMatch): boolean =>
     !isRarelyRecorded(port) &&
     !isUsed(port.path) &&
     !isPartOfUsedPorts(examined.view, examined, port, isUsed) &&
     peers.some((peer) => isAppliedFor(peer, [port]))
-  const idlePorts = ports === 'any' || (!hasSparedPort && peers.every(isIdle)) ? [] : ports.filter(isIdlePort)
+  const idlePorts = ports === 'any' || (!hasSparedPort && areAllIdle) ? [] : ports.filter(isIdlePort)
   const keepsPorts = idlePorts.length === 0 || peers.some((peer) => mayWake(examined, peer))
   return [
     ...idlePeers.map((peer) => idlePart(examined, peer?.path ?? pathOfRule(rule), [peer], ports)),
@@ -280,7 +286,7 @@ function idlePart(
   const titleOfPeers = (describe: (peer: PeerMatch) => string): string => {
     const titles = peers.map((peer) => {
       if (peer === undefined) return 'everyone'
-      return covering.includes(peer) ? 'the internet' : (soleTitle(usage.ownersAt(peer)) ?? describe(peer))
+      return covering.has(peer) ? 'the internet' : (soleTitle(usage.ownersAt(peer)) ?? describe(peer))
     })
     return [...new Set(titles)].join(', ')
   }
@@ -299,15 +305,13 @@ function idlePart(
 }
 
 /** A range with exceptions can be written as many blocks, as on EKS. They are one decision, which is in use if any of them is. */
-function isPartOfUsedRange({ view, usage, policy, rule }: Examined, peer: PeerOrAll): boolean {
-  const prefix = prefixOf(peer)
-  if (prefix === undefined || rule.peers === 'any') return false
+function blocksOfUsedRanges({ view, usage, policy, rule }: Examined): readonly ReadonlySet<string>[] {
+  if (rule.peers === 'any') return []
   const used = rule.peers.flatMap(
     (other) => (usage.used.has(keyOfPart({ policy, path: other.path })) && prefixOf(other)) || [],
   )
-  return blocksOfStoredRanges(view.decisions).some(
-    (blocks) => blocks.has(printPrefix(prefix)) && used.some((other) => blocks.has(printPrefix(other))),
-  )
+  if (used.length === 0) return []
+  return blocksOfStoredRanges(view.decisions).filter((blocks) => used.some((other) => blocks.has(printPrefix(other))))
 }
 
 /** Whether a peer without traffic can still need the rule. */
@@ -367,11 +371,13 @@ function isApplied(
   const titlesOf = (some: PolicyRule['ports']): readonly string[] =>
     some === 'any' ? [some] : some.map(portMatchTitle)
   const hasPeer = ({ peers }: PolicyRule): boolean =>
-    peers === 'any' || (peer !== undefined && peers.map(textOfPeer).includes(textOfPeer(peer)))
+    peers === 'any' || (peer !== undefined && textsOfPeers(peers).has(textOfPeer(peer)))
   return (policiesByName(applied).get(printRef(source.object)) ?? [])
     .flatMap((policy) => (policy.direction === direction ? policy.rules : []))
     .some((rule) => hasPeer(rule) && titlesOf(ports).some((title) => titlesOf(rule.ports).includes(title)))
 }
+
+const textsOfPeers = memoize((peers: readonly PeerMatch[]) => new Set(peers.map(textOfPeer)))
 
 const policiesByName = memoize(({ policies }: PolicyIndex) =>
   groupBy(policies, ({ source }) => printRef(source.object)),
@@ -382,9 +388,12 @@ function isNode({ index }: PodInventory, peer: PeerMatch): boolean {
   if (prefix === undefined) return isNodeEntity(peer)
   return (
     prefix.length === addressBitsOf(prefix.ip.family) &&
-    index.nodes
-      .flatMap(({ addresses, podNetworks = [] }) => [...addresses, ...podNetworks])
-      .flatMap((text) => parsePrefixOrIp(text) ?? [])
-      .some((range) => containsIp(range, prefix.ip))
+    rangesOfNodes(index).some((range) => containsIp(range, prefix.ip))
   )
 }
+
+const rangesOfNodes = memoize(({ nodes }: PodInventory['index']) =>
+  nodes
+    .flatMap(({ addresses, podNetworks = [] }) => [...addresses, ...podNetworks])
+    .flatMap((text) => parsePrefixOrIp(text) ?? []),
+)

@@ -13,7 +13,7 @@ import { isFile, type Piece, type Slot } from '../trace-policies'
 /** Returns paths relative to the repository. They are below the reviewed directory, or below a directory that it deploys. */
 export async function differingFiles(base: GroupedRepository, head: GroupedRepository): Promise<readonly string[]> {
   const names = new Set([...(await filesOf(base)), ...(await filesOf(head))])
-  return [...names].filter((name) => !isSameFile(join(base.root, name), join(head.root, name))).sort()
+  return [...names].filter((name) => !isSameFile(name, base, head)).sort()
 }
 
 export function relatedPiecesOf({ entryPoints }: GroupedRepository): readonly Piece[] {
@@ -58,9 +58,11 @@ async function filesOf(repository: GroupedRepository): Promise<readonly string[]
 }
 
 /** Git can change the line ends of a checkout. A file that cannot be read counts as different, unless that is so on both sides. */
-function isSameFile(first: string, second: string): boolean {
-  if (isFile(first) !== isFile(second)) return false
-  const [old, next] = [first, second].map((path) => undefinedOnError(() => readFileSync(path)))
+function isSameFile(name: string, base: GroupedRepository, head: GroupedRepository): boolean {
+  if (isFile(join(base.root, name)) !== isFile(join(head.root, name))) return false
+  const [old, next] = [base, head].map(({ root, layout }) =>
+    undefinedOnError(() => (layout?.readBytes ?? readFileSync)(join(root, name))),
+  )
   if (old === undefined || next === undefined) return old === next
   return old.equals(next) || (Math.max(old.length, next.length) < maxTextBytes && textOf(old) === textOf(next))
 }
