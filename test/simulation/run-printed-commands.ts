@@ -1,6 +1,6 @@
 /** The sixth invariant: the printed `kubectl` commands cut no wanted connection, if they are run from top to bottom. */
 import { readdirSync, readFileSync, statSync } from 'node:fs'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { parsePolicies } from '../support/plain-network-policy'
 import { isGivenUp, recordedConnections } from './check-claims'
 import { evaluatorOf, type Policy } from './evaluator'
@@ -65,6 +65,11 @@ function wordsOf(command: string): string[] {
 }
 
 function readManifests(path: string, recursive: boolean): string[] {
+  const [, prefix] = /^(.*)\*\.yaml$/.exec(path) ?? []
+  if (prefix !== undefined)
+    return readdirSync(dirname(path))
+      .map((name) => join(dirname(path), name))
+      .flatMap((file) => (file.startsWith(join(prefix)) ? readManifests(file, false) : []))
   const files = statSync(path).isDirectory()
     ? readdirSync(path, { recursive, encoding: 'utf8' }).map((name) => join(path, name))
     : [path]

@@ -1,11 +1,12 @@
 /** The kubectl and Helm commands that apply the files of one namespace, in an order that denies no allowed connection. */
 
+import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { parseInput, rootOf } from '#policies/assessment/workspace'
 import { isReviewFile } from '#policies/decisions/decisions'
 import { plainPoliciesOf } from '#policies/files/list-plain-directory'
-import { enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
+import { deletedFile, enforcesGuarantee, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
 import { defaultDenyLabel } from '#policies/reconcile/own-policies'
 import { posix } from '#system/paths'
 import { isUnplaced } from '../policies/group-pieces'
@@ -45,12 +46,44 @@ export function applyCommands(applying: Applying, tops: readonly Top[]): readonl
   if (directory !== undefined)
     return kubectlCommands(applying, filenameOption(directory === '.' ? view.directory : view.pathOf(directory)))
   const pathsOf = (some: readonly RawObject[]): string =>
-    [...new Set(lackedOf(applying, some).map(({ origin }) => filenameOption(view.pathOf(origin.file))))].join('')
+    shortestPathsOf(view, filesOf(lackedOf(applying, some)), filesOf(some))
+      .map((path) => filenameOption(view.pathOf(path)))
+      .join('')
   return kubectlCommands(
     applying,
     pathsOf(policies.own),
     pathsOf(isBaselineFirst ? policies.closing : allowingOf(policies)),
   )
+}
+
+function filesOf(policies: readonly RawObject[]): readonly string[] {
+  return [...new Set(policies.map(({ origin }) => origin.file))]
+}
+
+/** A list of more files is too long to read. */
+const maxListedFiles = 3
+
+/**
+ * Returns the `wanted` files, with a pattern such as `shop.*.yaml` in place of those that share a prefix. kubectl expands it.
+ * A pattern matches only `permitted` files.
+ */
+function shortestPathsOf(
+  view: OpenedNamespace,
+  wanted: readonly string[],
+  permitted: readonly string[],
+): readonly string[] {
+  if (wanted.length <= maxListedFiles || view.hasExcluded) return wanted
+  const prefixOf = (path: string): string => /^(?:.*\/)?[^./]+\.(?=.*\.yaml$)/.exec(path)?.[0] ?? ''
+  const present = groupBy(presentFilesOf(view), prefixOf)
+  return [...groupBy(wanted, prefixOf)].flatMap(([prefix, same]) => {
+    const isExact = present.get(prefix)?.every((path) => permitted.includes(path))
+    const isLiteral = prefix !== '' && !/[*?[\\]/.test(view.pathOf(prefix))
+    return same.length > 1 && isExact && isLiteral ? `${prefix}*.yaml` : same
+  })
+}
+
+function presentFilesOf({ files }: OpenedNamespace): readonly string[] {
+  return [...files].flatMap(([path, text]) => (text === deletedFile ? [] : path))
 }
 
 /** Returns the commands that apply Portolan's own directory in a repository. */
@@ -96,10 +129,7 @@ function wholeDirectoryOf(applying: Applying): string | undefined {
   const isLabeled = lackedOf(applying, closing).every(({ value }) =>
     JSON.stringify(value.metadata).includes(defaultDenyLabel),
   )
-  return !view.hasExcluded &&
-    others.length === 0 &&
-    ![...view.files.keys()].some(isForeign) &&
-    (isLabeled || isUnordered)
+  return !view.hasExcluded && others.length === 0 && !presentFilesOf(view).some(isForeign) && (isLabeled || isUnordered)
     ? directory
     : undefined
 }
