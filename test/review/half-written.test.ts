@@ -94,6 +94,17 @@ describe('the conflict of two branches in a policy', () => {
   })
 })
 
+test('the first decision only adds lines to the default deny, so that both sides of a conflict are valid together', async () => {
+  const { review, read } = writerCase('search')
+  const defaultDeny = () => read('policies/zz-shop.default-deny-ingress.networkpolicy.yaml').split('\n')
+  await review('--allow', 'febf6d34')
+  const before = defaultDeny()
+  await review('--deny', 'b1aaefc1')
+  const added = defaultDeny().filter((line) => !before.includes(line))
+  expect(added.join('\n')).toMatch(/portolan.dev\/decisions/)
+  expect(defaultDeny().filter((line) => !added.includes(line))).toEqual(before)
+})
+
 test('a line of the stored access with millions of combinations is refused', async () => {
   const { review, read, write } = await begun()
   const ends = (key: string): string => Array.from({ length: 3000 }, (_, at) => `shop/${key}=v${at}`).join(' or ')

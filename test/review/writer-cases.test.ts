@@ -1,6 +1,7 @@
 /** The policies depend only on the decisions: neither on their order, nor on the flows that the record still has. */
 import { cpSync, rmSync } from 'node:fs'
 import { describe, expect, test } from 'vitest'
+import { statedCluster } from '../support/stated-cluster'
 import { writerCase } from '../support/writer-cases'
 
 const group = 'shop/role=search'
@@ -109,6 +110,31 @@ test('a group gets an allowed connection whose flows have left the record', asyn
   expect(unrecorded.text('pods-search')).toContain('10.30.0.5')
 })
 
+test('a new group lists what its members gain from a connection whose flows have left the record', async () => {
+  const { review, later } = writerCase('search')
+  await review(...allow('usual'))
+  const { summary } = await later('--group', group)
+  expect(summary.patterns.groups[0].opens).toEqual({
+    count: 2,
+    examples: ['shop/cold → shop/app=db:5432', 'shop/cold → 10.30.0.5/32:8200'],
+  })
+})
+
+test('a guarantee against cluster DNS refuses the default deny, and says how to go on', async () => {
+  const { review, read, write } = statedCluster({
+    workloads: ['shop/web', 'kube-system/coredns'],
+    calls: [['shop/web', 'kube-system/coredns', 53]],
+  })
+  write('cluster.yaml', read('cluster.yaml').replaceAll('app: coredns', 'k8s-app: kube-dns'))
+  write('flows.jsonl', read('flows.jsonl').replaceAll('"app":"coredns"', '"k8s-app":"kube-dns"'))
+  const policy = 'apiVersion: networking.k8s.io/v1\nkind: NetworkPolicy\nmetadata: {name: quiet, namespace: shop}\n'
+  write('policies/quiet.yaml', `${policy}spec: {podSelector: {matchLabels: {app: web}}, policyTypes: [Egress]}\n`)
+  write('policies/portolan-decisions.txt', 'deny shop/* -> kube-system/coredns:53\n')
+  const close = (...words: string[]) => review('--start', 'shop', ...allow('usual'), ...words)
+  expect((await close()).err).toMatch(/Delete the guarantee in \S+portolan-decisions.txt:1/)
+  expect((await close('--direction', 'ingress')).err).toBe('')
+})
+
 test('the same decisions give the same bytes in any order', async () => {
   const [together, apart] = [writerCase('search'), writerCase('search')]
   await together.review(...allow(...idsOfSearch))
@@ -171,6 +197,21 @@ describe('a repository of 0.11.0', () => {
     expect(withoutCopy(policies())).toEqual(withoutCopy(before))
   })
 
+  test("keeps the names and the DNS rules of Cilium's policies when they are printed anew", async () => {
+    const { review, path, text, read } = released('names', 'cdn')
+    const withCilium = (...words: string[]) => review('--from', path('cilium.yaml'), ...words)
+    const rulesIn = (yaml: string) => yaml.match(/toFQDNs: .*\]|rules: \{dns: .*\}|^ {2}name: .*/gm)?.sort()
+    const before = rulesIn(text())
+    expect(before).toContain("rules: {dns: [{matchPattern: '*'}]}")
+    expect(await withCilium('--group', group)).toMatchObject({ err: '', status: 'ready' })
+    expect(rulesIn(text('pods-search'))).toEqual(
+      expect.arrayContaining(before.filter((one) => !one.includes('  name'))),
+    )
+    expect(await withCilium('--remove', group)).toMatchObject({ err: '', status: 'ready' })
+    expect(rulesIn(text())).toEqual(before)
+    expect(read('policies/portolan-access.txt')).toMatch(/^format 2$/m)
+  })
+
   test('loses the rules of its group without their flows, also in a handwritten policy', async () => {
     const { later, text, evaluate } = released('edited', 'search')
     const ofGroup = 'matchLabels: {role: search}'
@@ -188,4 +229,14 @@ test('a deleted file stays deleted when its group is removed', async () => {
     rmSync(path(`policies/${file}`))
   await review('--remove', group)
   expect(await evaluate('hot', 'db:5432')).toBe('denied')
+})
+
+test('the steps of an apply name no single file of a directory that also has other files', async () => {
+  const { run, write } = writerCase('search')
+  write('policies/settings.yaml', 'apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, namespace: shop}\n')
+  const { out } = await run(
+    'policy review ./policies -n shop --flows ./flows.jsonl --from ./objects.yaml --allow usual',
+  )
+  const paths = [...out.matchAll(/ -f '?\S*\/policies\/([^\s']+)/g)].map(([, name]) => name)
+  expect(new Set(paths)).toEqual(new Set(['shop.*.yaml', 'zz-shop.*.yaml']))
 })

@@ -100,6 +100,7 @@ async function tryChoices(session: Session): Promise<void> {
     for (const { args, effect } of choices)
       await session.undoAfter(async () => {
         const refusal = await session.decide(...args)
+        if (forbidsDefaultDeny(refusal)) return
         if (refusal !== undefined) throw new Violation('listed-choice-refused', `${code} ${effect.kind}: ${refusal}`)
         if (JSON.stringify(session.files()) === before && session.review.items.some((item) => item.id === id))
           throw new Violation('listed-choice-does-nothing', `${code} ${effect.kind}`)
@@ -109,7 +110,12 @@ async function tryChoices(session: Session): Promise<void> {
 async function decideListed(session: Session, decisions: readonly Decision[], args?: readonly string[]): Promise<void> {
   if (decisions.length === 0) return
   const refusal = await makeDecisions(session, decisions, { args })
-  if (refusal !== undefined) throw new Violation('listed-choice-refused', refusal)
+  if (refusal !== undefined && !forbidsDefaultDeny(refusal)) throw new Violation('listed-choice-refused', refusal)
+}
+
+/** A typed guarantee against cluster DNS outranks the DNS rule of a default deny, so the first write must be refused. */
+function forbidsDefaultDeny(refusal = ''): boolean {
+  return /against the guarantee '[^']+:53\b[^']*'\s+A default deny lets every pod reach cluster DNS/.test(refusal)
 }
 
 /** Passes an id after the record has grown. The review may refuse it, but must not write more than it had offered. */

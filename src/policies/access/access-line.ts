@@ -113,3 +113,8 @@ export function namespacesOfLine({ clients, servers }: AccessSet): readonly stri
 export function outranksWiderDenial({ verb, by }: LineFacts): boolean {
   return verb === 'allow' && (by === 'id' || by === 'answer')
 }
+
+/** A pattern and a baseline name their pods themselves, and a rule in a handwritten policy stays as it is. */
+export function canBeWidened({ by, title, host }: LineFacts): boolean {
+  return title !== undefined && host === undefined && !['pattern', 'baseline', 'platform', 'accepted'].includes(by)
+}

@@ -21,7 +21,11 @@ export function printAccess({ client, server, ports }: Access): string {
 }
 
 export function printAccessSet({ clients, servers, ports }: AccessSet): string {
-  return `${printAccessEnds(clients)} -> ${printAccessEnds(servers)} on ${sortedOnce(ports.map(printPort)).join()}`
+  return `${printAccessEnds(clients)} -> ${printAccessEnds(servers)} on ${printAccessPorts(ports)}`
+}
+
+export function printAccessPorts(ports: AccessSet['ports']): string {
+  return sortedOnce(ports.map(printPort)).join()
 }
 
 export function printAccessEnds(ends: readonly AccessEnd[]): string {

@@ -149,7 +149,7 @@ export function recordedUsesOf(today: Ledger, need: Need): readonly ClassifiedUs
   // A call to a Service can have reached a backend that is allowed.
   return today
     .usesOf(need)
-    .filter(({ fact }) => fact !== undefined && (fact.peer.identity.kind !== 'service' || need.group === undefined))
+    .filter(({ fact }) => fact !== undefined && (fact.peer.identity.kind !== 'service' || need.bundle === undefined))
 }
 
 export function idOfBreach(need: Need): string {

@@ -33,7 +33,7 @@ function patternsOfCall({ inventory }: Stating, { needs: [need], groups }: Group
   // The rule for a mesh's tunnel opens every port of each member.
   const isTunnel = need.uses.some((use) => carriedPortsOf(inventory, use, 'possible').length > 0)
   return clients
-    .flatMap((source) => patternOfNeed(inventory, need, need.group?.widening, { ...ends, source }) ?? [])
+    .flatMap((source) => patternOfNeed(inventory, need, need.bundle?.widening, { ...ends, source }) ?? [])
     .map((text) => parsePattern(text, 'a group'))
     .map((pattern): Pattern => (isTunnel ? { ...pattern, ports: { ranges: 'any', protocol: 'TCP' } } : pattern))
 }

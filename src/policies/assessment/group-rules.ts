@@ -65,7 +65,7 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
   )
   const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
     const { groupCall } = need
-    if (groupCall === undefined || need.group?.isStandard) return undefined
+    if (groupCall === undefined || need.bundle?.isStandard) return undefined
     if (isForbidden(groupCall) || isLeftOutOfRange(sources, need, sources.decisions.denials)) return 'forbidden'
     const recorded = need.follows ?? need
     const isDecided = sources.decisions.acceptances.has(idOfMemberRule(recorded))
@@ -95,8 +95,8 @@ function hasRecordOfMembers({ namespaces }: GroupRuleSources, { groups }: GroupC
 }
 
 /** True if the need is one port of a range, whose rule can leave it out. */
-function isInRange({ group }: Need): boolean {
-  return group?.widening?.ports !== undefined
+function isInRange({ bundle }: Need): boolean {
+  return bundle?.widening?.ports !== undefined
 }
 
 /** The id of the line that keeps a rule for one member, also once the record no longer shows its call as unusual. */

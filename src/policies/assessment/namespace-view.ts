@@ -172,7 +172,7 @@ export function ownDirections({ namespace }: Pick<Assessed, 'namespace'>, need: 
 
 /** The directions that a decision about a need edits: both, if the files have the policies of both ends. */
 export function editableDirections(assessed: EditScope, need: Need): readonly Direction[] {
-  if (need.serverGroup !== undefined) return ownDirections(assessed, need)
+  if (need.serverBundle !== undefined) return ownDirections(assessed, need)
   // A repair also adds to the policies of a reviewed namespace that has no files yet.
   const isRepairable = (namespace: string): boolean =>
     assessed.namespaces.has(namespace) &&

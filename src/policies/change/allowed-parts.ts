@@ -42,7 +42,7 @@ export function findWiderSelectors(view: Assessed, added: readonly PeerOnPort[])
   if (unlisted.length === 0) return () => false
   const known = [
     ...view.needs.flatMap((need) => {
-      const rule = { widening: need.group?.widening, groups: view.namedGroupsOf(need) }
+      const rule = { widening: need.bundle?.widening, groups: view.namedGroupsOf(need) }
       return [...accessOfNeed(view, need, rule), ...accessOfNeed(view, need, { ...rule, adds: 'later' })]
     }),
     ...dnsAccessOf(view, view.namespace),

@@ -121,7 +121,7 @@ function leadsToSamePort({ head }: Change, old: Entrance, other: Entrance): bool
 /** Public clients get one title, so that the next visitor does not end an acceptance. */
 function titlesOf(needs: readonly Need[]): readonly string[] {
   const titles = needs.map((need) =>
-    need.group?.widening === everyPublicClient
+    need.bundle?.widening === everyPublicClient
       ? needTitle({ ...need, source: { ...need.source, title: publicClients } })
       : needTitle(need),
   )

@@ -175,7 +175,7 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
     const isAdmitted = grants.some(isNew) && view.verdictOf(need).kind === 'allowed'
     if (
       isAdmitted &&
-      need.group?.widening === undefined &&
+      need.bundle?.widening === undefined &&
       !isVisitor(need) &&
       isUnexplained(view, need) &&
       !waitOf(view, need)
@@ -203,10 +203,10 @@ function examineRules(view: Assessed, before: NamespacePolicies, isNew: (grant: 
  * True unless a range of ports or a wildcard admits more than was used.
  * A connection that keeps changing in the record explains such a rule.
  */
-function isFullyExplained({ peer, port }: PeerOnPort, { group }: Need, usedPorts: ReadonlySet<number>): boolean {
+function isFullyExplained({ peer, port }: PeerOnPort, { bundle }: Need, usedPorts: ReadonlySet<number>): boolean {
   const hasUnusedPorts = port?.kind === 'range' && port.range.to - port.range.from >= usedPorts.size
-  if (hasUnusedPorts && group?.widening?.ports === undefined) return false
-  return peer === undefined || !hasWildcard(peer) || group?.widening?.peer !== undefined
+  if (hasUnusedPorts && bundle?.widening?.ports === undefined) return false
+  return peer === undefined || !hasWildcard(peer) || bundle?.widening?.peer !== undefined
 }
 
 function hasWildcard(peer: PeerMatch): boolean {

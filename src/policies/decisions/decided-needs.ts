@@ -32,18 +32,18 @@ export function isDecided(deciding: Deciding, need: Need): boolean {
   const stillHolds = ({ verb, time = 0, isUndeclared }: Decision): boolean =>
     verb !== 'retire' || (need.lastSeen <= time && !(isUndeclared && isDeclared(need)))
   if (decisionsOf(deciding, need).some(stillHolds)) return true
-  const { follows, standIn, group } = need
+  const { follows, standIn, bundle } = need
   if (standIn !== undefined && isDecided(deciding, standIn)) return true
   // A summary of the memory has other connections besides the one that it follows.
   return (
-    follows !== undefined && (group?.isStandard || !isDeniedByUser(deciding, follows)) && isDecided(deciding, follows)
+    follows !== undefined && (bundle?.isStandard || !isDeniedByUser(deciding, follows)) && isDecided(deciding, follows)
   )
 }
 
 /** True if the need is a guess at the next port of a range, and an allowed pattern says what the ports really are. */
-function isOutsideStatedPorts({ decisions, inventory }: Deciding, { follows, group, facts, uses }: Need): boolean {
+function isOutsideStatedPorts({ decisions, inventory }: Deciding, { follows, bundle, facts, uses }: Need): boolean {
   const pair = uses[0]?.pair
-  if (follows === undefined || pair === undefined || facts.length > 0 || !group?.widening?.portSource) return false
+  if (follows === undefined || pair === undefined || facts.length > 0 || !bundle?.widening?.portSource) return false
   return decisions.patterns.some(({ verb, pattern: { client, server, ports } }) => {
     if (verb !== 'allow' || ports?.protocol !== pair.protocol || ports.ranges === 'any') return false
     // Release 0.9.0 offered such a pattern for the port of one run, which no later run has.
@@ -58,7 +58,7 @@ function isOutsideStatedPorts({ decisions, inventory }: Deciding, { follows, gro
 
 /** The id under which the choice of only the recorded addresses or ports of a need's group is stored. */
 export function idOfDeclinedRange(need: Need): string {
-  return itemId('fragile', homeOf(need), `only the recorded ${need.group?.key}`)
+  return itemId('fragile', homeOf(need), `only the recorded ${need.bundle?.key}`)
 }
 
 /** True if the user prefers the recorded addresses or ports of a need to the range that has the next ones too. */
@@ -71,7 +71,7 @@ export function hasDeclinedRange({ acceptances }: Decisions, need: Need): boolea
  * The denial of the public clients of a range is stored once, with the id of their item.
  */
 function isInDeniedRange({ decisions }: Deciding, need: Need): boolean {
-  const { key, widening } = need.group ?? {}
+  const { key, widening } = need.bundle ?? {}
   if (key === undefined || widening?.ports === undefined || widening.peer?.kind !== 'world') return false
   return decisions.byId.get(itemId('denied', homeOf(need), key))?.verb === 'deny'
 }

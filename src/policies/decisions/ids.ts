@@ -72,12 +72,12 @@ function idsIn(namespaces: readonly string[], need: Need, kind: ItemKind, change
 
 /** Returns the need of a mesh proxy as releases up to 0.9.0 had it, with the key of its group. They named its peer differently. */
 export function formerProxyNeeds(need: Need): readonly (NeedEnds & { readonly groupKey: string })[] {
-  const { source, target, port, group } = need
+  const { source, target, port, bundle } = need
   if (ambientProbeAddresses.includes(source.key)) {
     const nodes = { ...namedEnd(theNodes, 'moving'), title: `the node-local address ${source.key}` }
     return [{ ...need, source: nodes, groupKey: `from ${nodes.key}${portTitle(need)}` }]
   }
-  if (port !== istiodPort || !group?.isStandard || target.owner === undefined) return []
+  if (port !== istiodPort || !bundle?.isStandard || target.owner === undefined) return []
   const istiod = namedEnd(`app=istiod in ${target.owner.namespace}`, 'guess')
   return [{ ...need, target: istiod, groupKey: `declared ${istiod.key}${portTitle(need)}` }]
 }
@@ -119,20 +119,20 @@ export const dnsProxyId = itemId('fragile', '', 'dns proxy')
 
 /** The id under which the access of a need is stored. The addresses or ports of a range share one for each pair of workloads. */
 export function idOfAccess(need: Need, widening: Widening | undefined): string {
-  const { source, target, protocol, group } = need
-  if (widening === undefined || group?.widening === undefined) return idOfNeed(need)
-  const { ports, peer, portSource } = group.widening
-  if (ports === undefined || peer !== undefined || portSource === undefined) return idOfRange(need, group.key)
+  const { source, target, protocol, bundle } = need
+  if (widening === undefined || bundle?.widening === undefined) return idOfNeed(need)
+  const { ports, peer, portSource } = bundle.widening
+  if (ports === undefined || peer !== undefined || portSource === undefined) return idOfRange(need, bundle.key)
   // The key of a port range has the groups of its ends, on which a line must not depend.
   return idOfRange(need, `${source.key} ${target.key} ${protocol}${portSource === 'kernel' ? '' : ` ${ports.from}`}`)
 }
 
 /** Every id under which a release has stored the range of a need, or named it in the comment of a rule. */
 export function idsOfRange(need: Need): readonly string[] {
-  const { group } = need
-  if (group?.widening === undefined) return []
-  const ofOffer = itemId('denied', homeOf(need.standIn ?? need), group.key)
-  return [...new Set([idOfAccess(need, group.widening), idOfRange(need, group.key), ofOffer])]
+  const { bundle } = need
+  if (bundle?.widening === undefined) return []
+  const ofOffer = itemId('denied', homeOf(need.standIn ?? need), bundle.key)
+  return [...new Set([idOfAccess(need, bundle.widening), idOfRange(need, bundle.key), ofOffer])]
 }
 
 /** Every id under which the access of a need can be stored. */

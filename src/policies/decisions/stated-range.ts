@@ -11,9 +11,9 @@ export function hasStatedRange(
   { decisions, inventory, clusterNeeds }: Deciding & { readonly clusterNeeds: ClusterNeeds },
   need: Need,
 ): boolean {
-  const { group, source, port, protocol } = need
+  const { bundle, source, port, protocol } = need
   const client = need.uses[0]?.pair.source.endpoint
-  const isOfAddresses = group?.widening?.peer?.kind === 'ranges' && group.widening.ports === undefined
+  const isOfAddresses = bundle?.widening?.peer?.kind === 'ranges' && bundle.widening.ports === undefined
   if (!isOfAddresses || client === undefined || outerSideOf(need) !== 'target') return false
   const ranges = decisions.patterns.flatMap(({ verb, pattern: { server, ports, ...pattern } }) => {
     if (verb !== 'allow' || server.kind !== 'range' || ports?.protocol !== protocol) return []
@@ -23,7 +23,7 @@ export function hasStatedRange(
   })
   if (ranges.length === 0) return false
   const ips = (clusterNeeds.byNamespace.get(homeOf(need)) ?? [])
-    .filter((other) => other.group === group && other.source.key === source.key && isRecorded(other))
+    .filter((other) => other.bundle === bundle && other.source.key === source.key && isRecorded(other))
     .flatMap(({ uses }) => uses)
     .flatMap(({ pair: { target }, fact }) => (fact && target.endpoint.kind === 'address' ? target.endpoint.ip : []))
   return ips.length > 0 && ips.every((ip) => ranges.some((range) => containsIp(range, ip)))

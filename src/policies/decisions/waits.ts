@@ -96,7 +96,7 @@ export function presentTimeOf({ clock, now }: { readonly clock: Instant | undefi
 /** Returns the id of the wait whose range has a need, also if the record has lost the addresses or ports that were asked about. */
 export function waitIdOfRange({ decisions, inventory }: Deciding, need: Need): string | undefined {
   if (decisions.waits.length === 0) return undefined
-  const { group, source, target, protocol, port } = need
+  const { bundle, source, target, protocol, port } = need
   const hasOwner = (ends: readonly AccessEnd[], { owner }: End): boolean =>
     owner !== undefined && endsOfOwner(inventory, owner).some((own) => ends.some((end) => containsEnd(end, own)))
   const ofRange = idsOfRange(need).flatMap((id) => linesWithId(decisions, id))
@@ -104,7 +104,7 @@ export function waitIdOfRange({ decisions, inventory }: Deciding, need: Need): s
     containsPorts(ports, [accessPort(protocol, port)]) &&
     hasOwner(clients, source) &&
     hasOwner(servers, target) &&
-    ![...ofRange, ...(group?.widening ? [] : linesWithId(decisions, idOfNeed(need)))].some(
+    ![...ofRange, ...(bundle?.widening ? [] : linesWithId(decisions, idOfNeed(need)))].some(
       ({ verb }) => verb === 'allow',
     )
   const line =

@@ -31,11 +31,11 @@ export function completeDrafts(
 }
 
 /** A range admits more than the cluster has today, so only the user can choose one, in the review. */
-function unrecordedUsesOf({ uses, standIn, follows, group }: Need): readonly Use[] {
+function unrecordedUsesOf({ uses, standIn, follows, bundle }: Need): readonly Use[] {
   if (follows !== undefined) return []
   const isOfKnownNode = ({ peer }: Use): boolean =>
     peer?.kind === 'recorded' && peer.identity.kind === 'host' && peer.identity.node !== null
-  if (group?.widening !== undefined) return uses.filter((use) => use.fact === undefined && isOfKnownNode(use))
+  if (bundle?.widening !== undefined) return uses.filter((use) => use.fact === undefined && isOfKnownNode(use))
   return uses.filter(({ fact, peer, isProbe, isGuess, addresses }) => {
     if (isProbe || isGuess || addresses !== undefined) return false
     return fact === undefined ? peer?.kind === 'recorded' : standIn !== undefined && fact.isAllowed

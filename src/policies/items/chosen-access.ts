@@ -61,7 +61,7 @@ type ChosenRule = Pick<Item, 'widening' | 'adds'> & { readonly groups: GroupEnds
 /** Returns the id and the title under which a need is stored. */
 export function nameOfLine(need: Need, widening: Widening | undefined): Required<Pick<LineFacts, 'id' | 'title'>> {
   const id = idOfAccess(need, widening)
-  const { client, server, ports } = id === idOfNeed(need) || !need.group ? nameOfNeed(need) : need.group.name
+  const { client, server, ports } = id === idOfNeed(need) || !need.bundle ? nameOfNeed(need) : need.bundle.name
   const nameOf = (end: End, ofRange: string | null): string => (end.owner === undefined && ofRange) || end.title
   return { id, title: `${nameOf(need.source, client)} → ${nameOf(need.target, server)}${ports}` }
 }

@@ -40,7 +40,7 @@ export function cautionsOf(
   assessed: EditScope & Pick<Assessed, 'inventory' | 'namedGroupsOf'>,
   need: Need,
 ): readonly Caution[] {
-  const isStandard = need.group?.isStandard === true
+  const isStandard = need.bundle?.isStandard === true
   const cautions: Caution[] = []
   for (const owner of selectedOwnersOf(assessed, need)) {
     if (owner.kind === 'Pod' && owner.childName === undefined && !isStandard)

@@ -31,9 +31,11 @@ import {
   workloadEnd,
 } from '#policies/needs/need'
 import { isMember, membersOfSet, type PodGroup, printGroup } from '#policies/record/pod-groups'
+import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
 import { isOfLastingRule, lastingRuleOf } from './lasting-offer'
 import { allowingRules } from './rule-parts'
+import { unrecordedPairsOf } from './unrecorded-pairs'
 import { wideRulesAdmitting } from './wide-rules'
 
 /** Returns the needs whose rules name a group, or would if the user took its offer. */
@@ -104,15 +106,13 @@ export function openedPairs(assessment: ClusterAssessment, group: PodGroup, whol
   const needs = namedNeedsOf(assessment, group, whole).filter(({ need }) =>
     ['allowed', 'denied', 'obsolete'].includes(assessment.standingOf(need)),
   )
-  const present = memoize((one: PodGroup) =>
-    membersOfSet(assessment.inventory, one)
-      .filter(({ running, isScheduled }) => running.size > 0 || isScheduled)
-      .map(workloadEnd),
-  )
+  const membersOf = (one: PodGroup): readonly PodOwner[] =>
+    membersOfSet(assessment.inventory, one).filter(({ running, isScheduled }) => running.size > 0 || isScheduled)
+  const present = memoize((one: PodGroup) => membersOf(one).map(workloadEnd))
   const examples: string[] = []
   let count = 0
   for (const [call, [{ need, groups }]] of groupBy(needs, ({ need }) => need.groupCall)) {
-    if (need.group?.isStandard) continue
+    if (need.bundle?.isStandard) continue
     const [clients = [], servers = []] = sides.map((side) => (groups[side] ? present(groups[side]) : [need[side]]))
     const recorded = new Set(call?.needs.map(({ source, target }) => `${source.owner?.key} ${target.owner?.key}`))
     for (const client of clients)
@@ -121,14 +121,15 @@ export function openedPairs(assessment: ClusterAssessment, group: PodGroup, whol
         if (count++ < maxExamples) examples.push(`${client.title} → ${server.title}${portsOfCall(need)}`)
       }
   }
-  return { count, examples }
+  const unrecorded = unrecordedPairsOf(assessment, membersOf(group), allNeedsOfGroup(assessment, whole))
+  return { count: count + unrecorded.length, examples: [...examples, ...unrecorded].slice(0, maxExamples) }
 }
 
 /** Returns the wider rule that the user has chosen for an allowed need, so that another subject can get the same. */
 export function chosenWidening(view: Assessed, need: Need): Widening | undefined {
-  const offered = need.group?.widening
-  if (view.verdictOf(need).kind !== 'allowed' || need.group?.isStandard) return offered
-  const isOfRange = (other: Need): boolean => other.group?.key === need.group?.key
+  const offered = need.bundle?.widening
+  if (view.verdictOf(need).kind !== 'allowed' || need.bundle?.isStandard) return offered
+  const isOfRange = (other: Need): boolean => other.bundle?.key === need.bundle?.key
   // A range leaves out a recorded call that the user has denied. The denial of a predicted one refuses the range itself.
   const isTaken = (other: Need): boolean =>
     judgeNeed(view, other).kind === 'allowed' || (isDeniedByUser(view, other) && !isPrediction(other))

@@ -4,21 +4,21 @@ import { groupBy } from '#base/group-by'
 import { pluralize } from '#base/text'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import {
+  type BundleName,
   failedPublicClients,
-  type GroupName,
   hasOnlyFailed,
   homeOf,
   isGuessed,
   isRecorded,
   type Need,
-  type NeedGroup,
+  type NeedBundle,
   needTitle,
   portTitle,
 } from '#policies/needs/need'
 import { beganWithScan, findScan } from './find-scan'
 import { minSharing } from './listing'
 
-export type Grouped = Omit<NeedGroup, 'name'> & {
+export type Grouped = Omit<NeedBundle, 'name'> & {
   readonly title: string
   readonly needs: readonly [Need, ...Need[]]
   readonly isScan?: boolean
@@ -38,13 +38,13 @@ export function groupNeeds(
   const scanned = new Set(scans.flatMap((scan) => scan.needs))
   const groups: Grouped[] = []
   const rest = needs.filter((need) => !scanned.has(need))
-  const groupOf = (need: Need): NeedGroup | undefined =>
-    (homeOf(need) === assessed.namespace ? undefined : need.serverGroup) ?? need.group
-  const grouped = groupBy(rest, (need) => (groupOf(need) ?? sharedGroup(assessed, need, isPlain))?.key ?? need.key)
+  const bundleOf = (need: Need): NeedBundle | undefined =>
+    (homeOf(need) === assessed.namespace ? undefined : need.serverBundle) ?? need.bundle
+  const grouped = groupBy(rest, (need) => (bundleOf(need) ?? sharedGroup(assessed, need, isPlain))?.key ?? need.key)
   for (const same of grouped.values()) {
     const [first] = same
-    const own = groupOf(first)
-    const home = own && first.serverGroup === undefined && { home: homeOf(first.standIn ?? first) }
+    const own = bundleOf(first)
+    const home = own && first.serverBundle === undefined && { home: homeOf(first.standIn ?? first) }
     const group = own ?? sharedGroup(assessed, first, isPlain)
     const least = own?.widening ? 1 : own || !isRecorded(first) ? 2 : minSharing
     if (group !== undefined && same.length >= least)
@@ -58,7 +58,7 @@ export function groupNeeds(
 /** Returns a group with only this need. A name at an assumed address has no narrower rule than its group. */
 export function alone(need: Need): Grouped {
   return {
-    ...(isGuessed(need) && need.group),
+    ...(isGuessed(need) && need.bundle),
     key: need.key,
     title: needTitle(need),
     needs: [need],
@@ -66,7 +66,7 @@ export function alone(need: Need): Grouped {
   }
 }
 
-function titleOfGroup({ client, server, ports }: GroupName, needs: readonly [Need, ...Need[]]): string {
+function titleOfGroup({ client, server, ports }: BundleName, needs: readonly [Need, ...Need[]]): string {
   const count = (side: 'source' | 'target'): number => new Set(needs.map((need) => need[side].key)).size
   const clients = client ?? (count('source') === 1 ? needs[0].source.title : `${count('source')} workloads`)
   return `${clients} → ${server ?? `${count('target')} workloads`}${ports}`
@@ -80,7 +80,7 @@ function sharedGroup(
   { namespace }: Pick<Assessed, 'namespace'>,
   need: Need,
   isPlain: (need: Need) => boolean,
-): NeedGroup | undefined {
+): NeedBundle | undefined {
   const { source, target, facts } = need
   const [isFromOutside, isToOutside] = [source, target].map(({ owner }) => owner?.namespace !== namespace)
   const port = portTitle(need)

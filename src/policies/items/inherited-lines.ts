@@ -35,7 +35,7 @@ export function inheritedLinesOf(assessment: ClusterAssessment, replacement: Rep
     : linesOfMarks(markedAccessIn(workspace, former.namespace))
   const recorded = new Map(
     needsOfOwner(assessment, former).flatMap((need) =>
-      [undefined, need.group?.widening].map((widening) => [idOfAccess(need, widening), { need, widening }] as const),
+      [undefined, need.bundle?.widening].map((widening) => [idOfAccess(need, widening), { need, widening }] as const),
     ),
   )
   return [...decisions.access.lines, ...older]

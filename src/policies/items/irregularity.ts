@@ -30,6 +30,6 @@ export function isUnexplained(
   need: Need,
   facts = need.facts,
 ): boolean {
-  if (!isRecorded(need) || isDeclared(need) || need.group?.isStandard) return false
+  if (!isRecorded(need) || isDeclared(need) || need.bundle?.isStandard) return false
   return lacksExplanation(irregularityOf(assessed, need, facts))
 }

@@ -43,12 +43,12 @@ export function isListedHere(assessed: Assessed, need: Need): boolean {
   const denying = new Set(
     assessed.verdictOf(need).obstacles.map(({ direction }) => (direction === 'egress' ? client : server)),
   )
-  if (need.serverGroup !== undefined && denying.size > 0) return denying.has(namespace)
+  if (need.serverBundle !== undefined && denying.size > 0) return denying.has(namespace)
   const awaited = awaitedWorkload(assessed, need) ?? ownersOf(need).find((owner) => trialOf(assessed, owner))
   if (awaited !== undefined) return namespace === awaited.namespace
-  if (need.standIn !== undefined && need.group?.widening) return namespace === homeOf(need.standIn)
+  if (need.standIn !== undefined && need.bundle?.widening) return namespace === homeOf(need.standIn)
   // The ports of a range are one item, whichever end denies each of them.
-  if (hasOnlyFailed(need) || need.group?.widening?.ports !== undefined) return namespace === client
+  if (hasOnlyFailed(need) || need.bundle?.widening?.ports !== undefined) return namespace === client
   if (denying.size === 1) return denying.has(namespace)
   const isFanOut = (fanOutsOf(assessed.clusterNeeds).get(fanOutKey(need))?.length ?? 0) >= minSharing
   // An unusual connection stays with its client, where it can be part of a scan. Both ends must judge that by one record.
@@ -103,7 +103,7 @@ export const unseenOf = memoize(unseenWorkloads)
  * One that a guarantee forbids has its own item too, because its rule would make the workload's whole edit fail.
  */
 export function awaitedWorkload(assessed: Assessed, need: Need): PodOwner | undefined {
-  if (isRecorded(need) || need.group?.widening || need.group?.isStandard || !canBeAllowed(assessed, need))
+  if (isRecorded(need) || need.bundle?.widening || need.bundle?.isStandard || !canBeAllowed(assessed, need))
     return undefined
   const awaited = ownersOf(need).find(
     (owner) =>

@@ -80,7 +80,7 @@ function sharesAddress(first: Need, second: Need): boolean {
 function canWidenTo(wanted: Need, denied: Need): boolean {
   if (isGuessed(wanted)) return true
   if (parseIp(denied.target.key) !== undefined) return false
-  const widening = wanted.group?.widening
+  const widening = wanted.bundle?.widening
   return widening === undefined ? isPublic(wanted) && isPublic(denied) : isInWidening(widening, denied, 'target')
 }
 

@@ -35,7 +35,7 @@ export function isNewBehindWiderRule(view: Assessed, need: Need): boolean {
 
   const isLarge = (countUse([need])?.bytes ?? 0) >= largeTransferBytes
   // Each address or port of a peer that keeps changing is new by itself.
-  if (!isLarge && (need.group?.widening !== undefined || beganWithWorkload(view, need))) return false
+  if (!isLarge && (need.bundle?.widening !== undefined || beganWithWorkload(view, need))) return false
   if (!isUnexplained(homeViewOf(view, need), need) || allowedLinesOfNeed(view, need).length > 0) return false
 
   const rules = allowingRules(view, need, editableDirections(view, need))

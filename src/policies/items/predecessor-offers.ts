@@ -33,7 +33,7 @@ export function predecessorOffers(view: Assessed, owner: PodOwner, item: Item): 
     const written = needs
       .map((need) => ({
         need,
-        patterns: patternsOfNeed(view, need, need.group?.widening, {
+        patterns: patternsOfNeed(view, need, need.bundle?.widening, {
           ...endsOfGroups(view.namedGroupsOf(need)),
           source,
         }),
@@ -55,7 +55,7 @@ export function predecessorOffers(view: Assessed, owner: PodOwner, item: Item): 
 function isCallOfDeletedJob(view: Assessed, need: Need): boolean {
   const [client, server] = [need.source.owner, need.target.owner]
   if (client?.kind !== 'CronJob' || client.namespace !== view.namespace || !isGone(view, client)) return false
-  if (need.group?.isStandard || (server !== undefined && isGone(view, server))) return false
+  if (need.bundle?.isStandard || (server !== undefined && isGone(view, server))) return false
   return (
     hasWorked(need) &&
     (view.verdictOf(need).kind === 'allowed' || !isUnexplained(view, need)) &&
@@ -64,10 +64,10 @@ function isCallOfDeletedJob(view: Assessed, need: Need): boolean {
 }
 
 function describeServer(view: Assessed, need: Need): string {
-  const { group, target } = need
+  const { bundle, target } = need
   const { target: pods } = view.namedGroupsOf(need)
-  if (group?.widening === undefined) return (pods ? printGroup(pods) : target.title) + portTitle(need)
-  return `${group.name.server ?? target.title}${group.name.ports} (${group.widening.text})`
+  if (bundle?.widening === undefined) return (pods ? printGroup(pods) : target.title) + portTitle(need)
+  return `${bundle.name.server ?? target.title}${bundle.name.ports} (${bundle.widening.text})`
 }
 
 function failsFor(view: Assessed, owner: PodOwner, need: Need): boolean {

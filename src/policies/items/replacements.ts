@@ -131,8 +131,17 @@ export function counterpartOf(assessment: ClusterAssessment, { former, successor
     // The Service that the flow names leads to the former workload.
     return isReplaced('target') && need.source.owner !== undefined ? { pair, lastSeen: use.lastSeen } : { ...use, pair }
   })
-  const { facts, lastSeen, group, reasons } = need
-  return { ...ends, key: keyOfNeed(ends), uses, facts, reasons, lastSeen, inheritedFrom: need, ...(group && { group }) }
+  const { facts, lastSeen, bundle, reasons } = need
+  return {
+    ...ends,
+    key: keyOfNeed(ends),
+    uses,
+    facts,
+    reasons,
+    lastSeen,
+    inheritedFrom: need,
+    ...(bundle && { bundle }),
+  }
 }
 
 /** Returns the connections of the former workload that the user has allowed, and whose other end still exists. */
@@ -173,7 +182,7 @@ export function isNameOf(end: PatternEnd, owner: PodOwner): boolean {
 /** True if the user has decided that a need should work, and no guarantee forbids it now. */
 function wasAllowed(assessment: ClusterAssessment, need: Need): boolean {
   if (guaranteeAgainst(assessment, need) !== undefined) return false
-  if (need.group?.isStandard || waitOf(assessment, need) !== undefined) return true
+  if (need.bundle?.isStandard || waitOf(assessment, need) !== undefined) return true
   if (assessment.decisions.acceptances.has(idOfWideAcceptance(need))) return true
   const related = [need, need.follows, need.inheritedFrom].filter((one) => one !== undefined)
   return related.some((one) => allowedLinesOfNeed(assessment, one).length > 0) || hasRuleOfItsOwn(assessment, need)

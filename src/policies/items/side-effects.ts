@@ -59,7 +59,7 @@ export function sideEffectsOf(setting: RuleSetting, need: Need): readonly Risk[]
   if (isUnnamable(setting, need)) risks.push({ kind: 'admits-everyone-for-nodes' })
   if (isGuessed(need)) risks.push({ kind: 'admits-every-address', server: `${need.target.title}:${need.port}` })
   for (const end of [need.source, need.target])
-    if (end.kind === 'guess' && !need.group?.isStandard) risks.push(riskOfGuessedEnd(setting, need, end))
+    if (end.kind === 'guess' && !need.bundle?.isStandard) risks.push(riskOfGuessedEnd(setting, need, end))
   return risks
 }
 
@@ -129,7 +129,7 @@ export function unusualAdmitted(
   widening: Widening,
 ): readonly Risk[] {
   const [first] = needs
-  const { group } = first
+  const { bundle } = first
   const admitted = [...new Set(needs.flatMap(ownersOf))].map((owner) =>
     getOrAdd(knownUnusual(assessed)(widening), `${owner.key} ${outerSideOf(first)}${portTitle(first)}`, () =>
       findUnusual(assessed, owner, first, widening),
@@ -137,7 +137,7 @@ export function unusualAdmitted(
   )
   const own = new Set([
     ...needs,
-    ...(group === undefined ? [] : admitted.flatMap(({ byGroup }) => byGroup.get(group) ?? [])),
+    ...(bundle === undefined ? [] : admitted.flatMap(({ byBundle }) => byBundle.get(bundle) ?? [])),
   ])
   const count = admitted.reduce((sum, { all }) => sum + all.size - [...own].filter((need) => all.has(need)).length, 0)
   const connections: string[] = []
@@ -149,7 +149,7 @@ export function unusualAdmitted(
   return count === 0 ? [] : [{ kind: 'admits-unusual', connections, ...(count > maxListed && { count }) }]
 }
 
-type UnusualNeeds = { readonly all: ReadonlySet<Need>; readonly byGroup: ReadonlyMap<Need['group'], readonly Need[]> }
+type UnusualNeeds = { readonly all: ReadonlySet<Need>; readonly byBundle: ReadonlyMap<Need['bundle'], readonly Need[]> }
 
 const knownUnusual = memoize((_assessed: UnusualSources) =>
   memoize((_widening: Widening) => new Map<string, UnusualNeeds>()),
@@ -172,7 +172,7 @@ function findUnusual(assessed: UnusualSources, owner: PodOwner, example: Need, w
       !isLeftOut(need) &&
       irregularityOf(assessed, need) !== undefined,
   )
-  return { all: new Set(all), byGroup: groupBy(all, ({ group }) => group) }
+  return { all: new Set(all), byBundle: groupBy(all, ({ bundle }) => bundle) }
 }
 
 export function isInWidening({ peer }: Widening, need: Need, side: Side): boolean {

@@ -25,7 +25,7 @@ import {
   isDeclared,
   isRecorded,
   keyOfNeed,
-  type Need,
+  type NeedDraft,
   type NeedEnds,
   namedEnd,
   nodesEnd,
@@ -33,15 +33,15 @@ import {
   type Use,
   workloadEnd,
 } from './need'
-import { endOf, type NeedSources, serviceGroup } from './recorded-needs'
+import { endOf, type NeedSources, serviceBundle } from './recorded-needs'
 
 type PortOfPair = Pick<EndpointPair, 'protocol' | 'port'>
 export type EndOnPort = { readonly end: End; readonly endpoint: AuditEndpoint; readonly port: number }
 
-const daysOf = ({ facts }: Need): number => new Set(facts.flatMap(({ days }) => [...days])).size
+const daysOf = ({ facts }: NeedDraft): number => new Set(facts.flatMap(({ days }) => [...days])).size
 
 export function addDeclaredNeeds(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   sources: NeedSources,
   declared: readonly DeclaredTraffic[],
 ): void {
@@ -49,7 +49,7 @@ export function addDeclaredNeeds(
     [...needs.values()].filter((need) => !hasOnlyFailed(need)),
     ({ source, target }) => `${source.key} ${target.key}`,
   )
-  const behind = new Map<string, Need[]>()
+  const behind = new Map<string, NeedDraft[]>()
   // The port of a URL says nothing about another setting with the same host, which can be for another protocol.
   const claimedPorts = new Set(
     declared.flatMap(({ source, target, port }) =>
@@ -68,7 +68,7 @@ export function addDeclaredNeeds(
       [80, 443].some((port) => claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port])))
     )
       continue
-    const declare = (need: Need): void => {
+    const declare = (need: NeedDraft): void => {
       need.isFromAbsentProxy =
         traffic.isFromAbsentProxy === true && (!isDeclared(need) || need.isFromAbsentProxy === true)
       need.reasons.add(comment)
@@ -86,14 +86,14 @@ export function addDeclaredNeeds(
         const client = traffic.isFromApiServer ? theApiServer : source.end.key
         const isAnyPort = traffic.isPortGuessed === true || at.port === 0 || target.key === theApiServer
         // A host without a port stands for a port of its Service, or else for the one that is used on the most days.
-        const isOffered = ({ port }: Need): boolean =>
+        const isOffered = ({ port }: NeedDraft): boolean =>
           isAnyPort
             ? !target.owner ||
               server.kind !== 'pod' ||
               at.port === 0 ||
               (bySetting.get(comment) ?? []).some((one) => one.port?.port === port)
             : port === at.port
-        const isClaimed = ({ port }: Need): boolean =>
+        const isClaimed = ({ port }: NeedDraft): boolean =>
           omitted !== undefined &&
           !omitted.isLink &&
           claimedPorts.has(JSON.stringify([traffic.source, omitted.host, port]))
@@ -135,14 +135,14 @@ export function addDeclaredNeeds(
         const key = `${source.end.key} ${service} ${target.port}`
         if (service !== undefined) behind.set(key, [...(behind.get(key) ?? []), need])
         for (const one of new Set(behind.get(key)).size > 1 ? (behind.get(key) ?? []) : [])
-          one.group ??= serviceGroup(one, service ?? '')
+          one.bundle ??= serviceBundle(one, service ?? '')
       }
     }
   }
 }
 
 function addPossibleUses(
-  need: Need,
+  need: NeedDraft,
   sources: NeedSources,
   client: EndOnPort,
   { absentService }: DeclaredTraffic,
@@ -172,7 +172,11 @@ function withKnownEndpoints({ evaluator }: NeedSources, server: DeclaredEnd): De
  * The recorded need that a declaration about any node is about. Only a flow between two nodes shows the address
  * that the policies see.
  */
-function recordedOfNodes(needs: Map<string, Need>, { evaluator }: NeedSources, ends: NeedEnds): Need | undefined {
+function recordedOfNodes(
+  needs: Map<string, NeedDraft>,
+  { evaluator }: NeedSources,
+  ends: NeedEnds,
+): NeedDraft | undefined {
   const side = ends.source.owner === undefined ? 'source' : 'target'
   if (ends[side].role !== 'any-node' || evaluator.policyIndex.semantics.hasEntities) return undefined
   const need = needs.get(keyOfNeed({ ...ends, [side]: nodesEnd }))
@@ -188,7 +192,7 @@ function recordedOfNodes(needs: Map<string, Need>, { evaluator }: NeedSources, e
  * of their own, so only a recorded client shows that the ranges reach the pod.
  */
 function withSourceRanges(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   { inventory }: NeedSources,
   declared: readonly DeclaredTraffic[],
 ): readonly DeclaredTraffic[] {

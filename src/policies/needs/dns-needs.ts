@@ -14,8 +14,8 @@ import { addDeclaredNeeds, declaredPlaces } from './declared-needs'
 import {
   addNeed,
   hasOnlyFailed,
-  type Need,
-  type NeedGroup,
+  type NeedBundle,
+  type NeedDraft,
   namedEnd,
   type Use,
   type UsePeer,
@@ -30,12 +30,12 @@ const clusterDns = 'cluster DNS'
 const everyPod: RulePeer = { kind: 'pods', namespace: anyNamespace, labels: {}, expressions: [] }
 
 const dnsPorts = ':53/UDP and TCP'
-const used: NeedGroup = {
+const used: NeedBundle = {
   key: 'dns client',
   name: { client: null, server: clusterDns, ports: dnsPorts },
   isStandard: true,
 }
-const served: NeedGroup = {
+const served: NeedBundle = {
   key: 'dns server',
   name: { client: 'every pod', server: clusterDns, ports: dnsPorts },
   isStandard: true,
@@ -43,23 +43,28 @@ const served: NeedGroup = {
 }
 
 /** Adds the needs of cluster DNS as a server for every pod, and groups the recorded queries. */
-export function addDnsServerNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addDnsServerNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const servers = needsOfService(sources)
   const keys = new Set(servers.map(({ target, port }) => `${target.key} ${port}`))
   for (const need of needs.values()) {
     if (!keys.has(`${need.target.key} ${need.port}`) && (hasOnlyFailed(need) || !need.uses.some(isQuery))) continue
     if (need.source.owner === undefined && hasOnlyFailed(need)) continue
-    need.group = need.source.owner === undefined ? served : used
-    need.serverGroup = served
+    need.bundle = need.source.owner === undefined ? served : used
+    need.serverBundle = served
   }
-  for (const need of servers) if (need.target.owner) needs.set(need.key, { ...need, group: served })
+  for (const need of servers) if (need.target.owner) needs.set(need.key, { ...need, bundle: served })
 }
 
 /** Gives each workload a need for the resolver that its neighbors use. `needs` are those whose home is the namespace. */
-export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, namespace: string): void {
+export function addDnsNeeds(needs: Map<string, NeedDraft>, sources: NeedSources, namespace: string): void {
   const servers = needsOfService(sources)
   const all = [...needs.values()].filter((need) => !hasOnlyFailed(need))
-  const add = (owner: PodOwner, { target, port, uses }: Need, protocol: 'UDP' | 'TCP', follows?: Need): void => {
+  const add = (
+    owner: PodOwner,
+    { target, port, uses }: NeedDraft,
+    protocol: 'UDP' | 'TCP',
+    follows?: NeedDraft,
+  ): void => {
     const need = addNeed(needs, { source: workloadEnd(owner), target, protocol, port })
     if (follows === undefined) need.reasons.add(clusterDns)
     if (need.uses.length > 0) return
@@ -68,7 +73,7 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
     Object.assign(need, { group: used, serverGroup: served }, follows && { follows }).reasons.add(clusterDns)
     need.uses.push(...uses.map(({ pair, peer }) => ({ pair: { ...pair, source, protocol }, peer, lastSeen: 0 })))
   }
-  const own = all.filter(({ group }) => group === used)
+  const own = all.filter(({ bundle }) => bundle === used)
   // A large answer is repeated over TCP.
   for (const need of own) if (need.source.owner) add(need.source.owner, need, 'TCP', need)
   const recent = own.filter(({ lastSeen }) => lastSeen >= sources.since)
@@ -108,18 +113,18 @@ export function addDnsNeeds(needs: Map<string, Need>, sources: NeedSources, name
 }
 
 /** Whether these are the DNS needs of more than one workload. */
-export function isDnsOfEveryone(connections: readonly Need[]): boolean {
+export function isDnsOfEveryone(connections: readonly NeedDraft[]): boolean {
   const clients = new Set(connections.filter(isClusterDns).map(({ source }) => source.owner))
   return (
     connections.every(isClusterDns) && (clients.size > 1 || connections.some(({ source }) => source.kind === 'guess'))
   )
 }
 
-export function isClusterDns({ group }: Need): boolean {
-  return group?.key === used.key || group?.key === served.key
+export function isClusterDns({ bundle }: NeedDraft): boolean {
+  return bundle?.key === used.key || bundle?.key === served.key
 }
 
-function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: PodOwner, address: string): void {
+function addNameserver(needs: Map<string, NeedDraft>, sources: NeedSources, owner: PodOwner, address: string): void {
   if (isLoopback(address)) return
   const { inventory, evaluator } = sources
   const service = inventory.index.services.find(({ addresses }) => addresses.includes(address))
@@ -138,8 +143,8 @@ function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: Po
       // A public address can change, but not one that the spec names.
       if (end.kind === 'public') Object.assign(need, { target: { ...end, kind: 'fixed' } })
       need.reasons.add(isShared ? clusterDns : 'dnsConfig.nameservers')
-      need.group = isShared ? used : { key: `dns ${owner.key} ${address}`, name, isStandard: true }
-      if (isShared) need.serverGroup = served
+      need.bundle = isShared ? used : { key: `dns ${owner.key} ${address}`, name, isStandard: true }
+      if (isShared) need.serverBundle = served
       const peer: UsePeer = { kind: 'declared', end: server, at }
       if (need.uses.length === 0) need.uses.push({ pair: { source, target, protocol, port }, peer, lastSeen: 0 })
     }
@@ -147,12 +152,12 @@ function addNameserver(needs: Map<string, Need>, sources: NeedSources, owner: Po
 }
 
 /** The needs of any pod that calls the DNS Service. Without one in the input, it has the usual labels. */
-const needsOfService = memoize((sources: NeedSources): readonly Need[] => {
+const needsOfService = memoize((sources: NeedSources): readonly NeedDraft[] => {
   const service = dnsServiceKeys.find((key) => sources.inventory.index.servicesByName.has(key))
   const usual = { ...everyPod, namespace: 'kube-system', labels: { 'k8s-app': 'kube-dns' } }
   const target: DeclaredEnd = service ? { kind: 'service', service, port: dnsPort } : { kind: 'peer', peer: usual }
   const source = { kind: 'peer', peer: everyPod } as const
-  const needs = new Map<string, Need>()
+  const needs = new Map<string, NeedDraft>()
   const traffic = protocols.map((protocol) => ({
     source,
     target,

@@ -4,13 +4,13 @@ import { getOrAdd } from '#base/get-or-add'
 import { stableLabels } from '#flows/stable-labels'
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Lifetimes } from './lifetime'
-import { type EndedUse, type Need, type PlainEndpoint, sides, type Use } from './need'
+import { type EndedUse, type NeedDraft, type PlainEndpoint, sides, type Use } from './need'
 
 /**
  * Moves each use that cannot happen again to the `endedUses` of its need.
  * Only a need that also has a recent use can have ended ones. The lifetime of any other is that of the whole need.
  */
-export function setEndedUsesApart(needs: readonly Need[], lifetimes: Lifetimes): void {
+export function setEndedUsesApart(needs: readonly NeedDraft[], lifetimes: Lifetimes): void {
   const isRecent = ({ lastSeen }: Use): boolean => lastSeen >= lifetimes.since
   const aged = needs.filter(({ uses }) => !uses.every(isRecent) && uses.some((use) => isRecent(use) && !use.isProbe))
   if (aged.length === 0) return
@@ -37,7 +37,7 @@ export function setEndedUsesApart(needs: readonly Need[], lifetimes: Lifetimes):
 /** `recentLabels` has the labels of the recent pods of the owners that have no running pod and no template. */
 type Present = Lifetimes & { readonly recentLabels: ReadonlyMap<PodOwner, ReadonlySet<string>> }
 
-function proofOfEnd(present: Present, need: Need, { pair, fact }: Use): EndedUse['proof'] | undefined {
+function proofOfEnd(present: Present, need: NeedDraft, { pair, fact }: Use): EndedUse['proof'] | undefined {
   if (present.isSinceGiven) return 'before-since'
   const peer = fact?.peer.identity
   if (fact?.isFormerPort || (peer?.kind === 'service' && peer.service?.deletedAt !== null)) return 'service-moved'

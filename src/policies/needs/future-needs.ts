@@ -22,8 +22,8 @@ import {
   isPing,
   isRecorded,
   keyOfServerPort,
-  type Need,
-  type NeedGroup,
+  type NeedBundle,
+  type NeedDraft,
   namedEnd,
   nameOfNeed,
   portTitle,
@@ -45,7 +45,7 @@ const minChanging = { addresses: 3, names: 10, firstDays: 8 }
  * Adds what the recorded needs predict: the next node, address or port.
  * `needs` have one home, so that the result is the same whichever other namespaces were read. Only `moved` comes from all.
  */
-export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources, moved: MovedNames): void {
+export function addFutureNeeds(needs: Map<string, NeedDraft>, sources: NeedSources, moved: MovedNames): void {
   const evaluable = [...needs.values()].filter((need) => need.uses.length > 0 && !isPing(need))
   const all = evaluable.filter((need) => !hasOnlyFailed(need))
   // The repair of a blocked connection must last too. Only what has worked shows that addresses or ports keep changing.
@@ -55,7 +55,7 @@ export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources, m
   if (sources.evaluator.policyIndex.semantics.view?.lacksEntityRules)
     for (const need of needs.values()) judgeAsAddress(sources, need)
   addPortRangesOfVisitors(needs, sources)
-  const recent = all.filter(({ lastSeen, group }) => lastSeen >= sources.since && lastSeen > 0 && group === undefined)
+  const recent = all.filter(({ lastSeen, bundle }) => lastSeen >= sources.since && lastSeen > 0 && bundle === undefined)
   const pools = groupBy(recent, (need) => {
     const { source, target, port, protocol } = need
     const [own, peer] = source.owner === undefined ? [target, source] : [source, target]
@@ -85,7 +85,7 @@ export function addFutureNeeds(needs: Map<string, Need>, sources: NeedSources, m
  * Makes a call to a link-local address a call to a plain address, with an unknown result.
  * Without CiliumNetworkPolicy, only an ipBlock can name a link-local address, and it may not match.
  */
-function judgeAsAddress(sources: NeedSources, need: Need): void {
+function judgeAsAddress(sources: NeedSources, need: NeedDraft): void {
   const peer =
     need.source.owner && !need.target.owner ? rulesOfUse(sources.inventory, need.uses[0])[0]?.peer : undefined
   const address = peer?.kind === 'host' ? peer.address : recordedAddressOf(need.uses[0])
@@ -101,7 +101,7 @@ const metadataProxy = /(?:^|-)(?:nmi|kube2iam|kiam|gke-metadata-server)(?:-|$)/
  * Marks a call to the metadata address as unknown if the cluster has a proxy for it.
  * A proxy on the node redirects the call before a policy applies. Only a flow with its backend shows where to.
  */
-function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, need: Need): void {
+function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, need: NeedDraft): void {
   if (policyIndex.semantics.hasEntities || need.port !== 80) return
   if (!need.uses.some((use) => recordedAddressOf(use) === metadataAddress)) return
   const proxy = index.workloads.find(({ name, isHostNetwork }) => isHostNetwork && metadataProxy.test(name))
@@ -110,14 +110,19 @@ function noteInterception({ evaluator: { index, policyIndex } }: NeedSources, ne
   need.unevaluated ??= { kind: 'unknown', why }
 }
 
-function byAddress(needs: readonly Need[]): ReadonlyMap<string, readonly ObservedConnection[]> {
+function byAddress(needs: readonly NeedDraft[]): ReadonlyMap<string, readonly ObservedConnection[]> {
   const facts = needs.flatMap(({ uses }) =>
     uses.flatMap((use) => (recordedAddressOf(use) && use.fact?.isAllowed ? use.fact : [])),
   )
   return groupBy(facts, ({ peer }) => (peer.identity as AddressIdentity).address)
 }
 
-function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: string, pool: readonly Need[]): void {
+function addChangingPeers(
+  needs: Map<string, NeedDraft>,
+  sources: NeedSources,
+  key: string,
+  pool: readonly NeedDraft[],
+): void {
   const names = pool.filter(({ target }) => target.kind === 'name')
   const isManyNames = keepsChangingNames(names, sources)
   const members = isManyNames ? pool : withoutStrays(pool.filter(({ target }) => target.kind !== 'name'))
@@ -143,20 +148,20 @@ function addChangingPeers(needs: Map<string, Need>, sources: NeedSources, key: s
   const peer = namedEnd(isCrowd ? publicClients : widening.text, 'guess')
   const side = first.source.owner === undefined ? 'source' : 'target'
   const ends = { ...first, [side]: peer }
-  const group: NeedGroup = {
+  const group: NeedBundle = {
     key,
     name: { ...nameOfNeed(ends), client: side === 'target' ? null : peer.title },
     evidence: `${pluralize(addresses.size, 'address', 'addresses')}${isChanging ? ', and new ones keep appearing' : ''}`,
     widening,
   }
-  for (const need of members) need.group = group
+  for (const need of members) need.bundle = group
   const unrecorded = { kind: 'address', address: next, ...(isManyNames && { dnsName: 'any.invalid' }) } as const
   for (const [need] of isChanging ? groupBy(members, ({ source }) => source.owner).values() : [])
     Object.assign(addNeed(needs, { ...need, [side]: peer }), { group }).uses.push(...usesAt(sources, need, unrecorded))
 }
 
 /** A crawler calls many names, each for a short time, and begins to call new ones on many days. */
-function keepsChangingNames(names: readonly Need[], { since }: Pick<NeedSources, 'since'>): boolean {
+function keepsChangingNames(names: readonly NeedDraft[], { since }: Pick<NeedSources, 'since'>): boolean {
   if (names.length < minChanging.names) return false
   if (names.filter(({ facts }) => facts.every(({ days }) => days.size <= 2)).length >= minChanging.names) return true
   const uses = names.flatMap((need) => countUse([need]) ?? [])
@@ -167,7 +172,7 @@ function keepsChangingNames(names: readonly Need[], { since }: Pick<NeedSources,
 }
 
 /** Leaves out one or two public servers far from the small range of all others, which would turn that range into the internet. */
-function withoutStrays(pool: readonly Need[]): readonly Need[] {
+function withoutStrays(pool: readonly NeedDraft[]): readonly NeedDraft[] {
   if (pool[0]?.target.kind !== 'public') return pool
   const networks = groupBy(pool, ({ target }) => {
     const ip = parseIp(target.key)
@@ -183,11 +188,11 @@ function withoutStrays(pool: readonly Need[]): readonly Need[] {
  * Adds the earlier public clients of a port to the group of its recent ones.
  * Only the recent record shows that a port is public. Its rule then admits the earlier visitors too.
  */
-function joinEarlierVisitors(needs: readonly Need[]): void {
+function joinEarlierVisitors(needs: readonly NeedDraft[]): void {
   const visits = needs.filter(({ source, reasons }) => source.kind === 'public' && reasons.size === 0)
   for (const same of groupBy(visits, keyOfServerPort).values()) {
-    const crowd = same.find(({ group }) => group?.widening === everyPublicClient)?.group
-    if (crowd !== undefined) for (const need of same) need.group ??= crowd
+    const crowd = same.find(({ bundle }) => bundle?.widening === everyPublicClient)?.bundle
+    if (crowd !== undefined) for (const need of same) need.bundle ??= crowd
   }
 }
 
@@ -197,8 +202,8 @@ function joinEarlierVisitors(needs: readonly Need[]): void {
  */
 function addAddressesOfName(
   sources: NeedSources,
-  needs: readonly [Need, ...Need[]],
-  recent: readonly Need[],
+  needs: readonly [NeedDraft, ...NeedDraft[]],
+  recent: readonly NeedDraft[],
   present: ReadonlyMap<string, readonly Traffic[]> = new Map(),
 ): void {
   const dnsName = needs[0].target.title
@@ -218,12 +223,12 @@ function addAddressesOfName(
       const { uses = [], group } = assumeAddresses(sources, need, needs, recent) ?? {}
       if (group !== undefined) guesses.push(...need.uses.splice(0, need.uses.length, ...uses))
       need.uses.push(...guesses.map((use) => ({ ...use, isGuess: true })))
-      if (group !== undefined) need.group ??= group
-      else if (looksPublic(need)) need.group ??= { key: need.key, name: nameOfNeed(need), widening: theInternet }
+      if (group !== undefined) need.bundle ??= group
+      else if (looksPublic(need)) need.bundle ??= { key: need.key, name: nameOfNeed(need), widening: theInternet }
       continue
     }
     const own = new Set(need.uses.map(recordedAddressOf))
-    const others = [...addresses.keys(), ...(range && !need.group ? [range.next] : [])].filter((one) => !own.has(one))
+    const others = [...addresses.keys(), ...(range && !need.bundle ? [range.next] : [])].filter((one) => !own.has(one))
     const uses = others.flatMap((address) => {
       const atAddress = usesAt(sources, need, { kind: 'address', address, dnsName })
       return addresses.has(address) ? atAddress : atAddress.map((use) => ({ ...use, isPredicted: true }))
@@ -232,7 +237,12 @@ function addAddressesOfName(
     need.uses.splice(0, !isRecorded(need) ? need.uses.length : 0, ...uses)
     if (range === undefined) continue
     const evidence = 'new addresses of the name keep appearing'
-    need.group ??= { key: need.key, name: { ...nameOfNeed(need), server: dnsName }, evidence, widening: range.widening }
+    need.bundle ??= {
+      key: need.key,
+      name: { ...nameOfNeed(need), server: dnsName },
+      evidence,
+      widening: range.widening,
+    }
   }
 }
 
@@ -241,7 +251,7 @@ const privateLabel =
   /(?:^|[.-])(?:internal|intranet|private|privatelink|vpce|vpc|corp|local|localdomain|lan|home|svc|consul)(?:[.-]|$)/
 
 /** True for a name that is probably on the internet. That only chooses the first offer, which says what happens otherwise. */
-function looksPublic({ target: { title }, port }: Need): boolean {
+function looksPublic({ target: { title }, port }: NeedDraft): boolean {
   return [80, 443].includes(port) && title.includes('.') && !privateLabel.test(title)
 }
 
@@ -252,10 +262,10 @@ function looksPublic({ target: { title }, port }: Need): boolean {
  */
 function assumeAddresses(
   sources: NeedSources,
-  need: Need,
-  declaring: readonly Need[],
-  recent: readonly Need[],
-): { readonly uses: readonly Use[]; readonly group: NeedGroup } | undefined {
+  need: NeedDraft,
+  declaring: readonly NeedDraft[],
+  recent: readonly NeedDraft[],
+): { readonly uses: readonly Use[]; readonly group: NeedBundle } | undefined {
   const clients = new Set(declaring.map(({ source }) => source.key))
   const unnamed = recent.filter(
     ({ source, target, port, protocol }) =>
@@ -264,9 +274,9 @@ function assumeAddresses(
       port === need.port &&
       protocol === need.protocol,
   )
-  const countClients = (some: readonly Need[]): number => new Set(some.map(({ source }) => source.key)).size
+  const countClients = (some: readonly NeedDraft[]): number => new Set(some.map(({ source }) => source.key)).size
   const [peer, other] = [
-    ...groupBy(unnamed, ({ group, target }) => group?.widening?.text ?? target.key).values(),
+    ...groupBy(unnamed, ({ bundle, target }) => bundle?.widening?.text ?? target.key).values(),
   ].filter((same) => countClients(same) === countClients(unnamed))
   const days = new Set(peer?.flatMap(({ facts }) => facts.flatMap((fact) => [...fact.days])))
   // One client can call anything on a web port.
@@ -274,7 +284,7 @@ function assumeAddresses(
   const addresses = [...byAddress(peer).keys()]
   const [address] = addresses
   if (address === undefined) return undefined
-  const { widening = { text: address, peer: { kind: 'address', address } } } = peer[0].group ?? {}
+  const { widening = { text: address, peer: { kind: 'address', address } } } = peer[0].bundle ?? {}
   const key = `workloads → ${need.target.title}${portTitle(need)}`
   const evidence = `the record has no names, but the clients of this one call ${widening.text} on that port`
   const uses = addresses.flatMap((one) => usesAt(sources, need, { kind: 'address', address: one }))

@@ -12,7 +12,7 @@ import {
   type GroupCall,
   type GroupEnds,
   isRecorded,
-  type Need,
+  type NeedDraft,
   portTitle,
   type Side,
   sides,
@@ -22,7 +22,7 @@ import { activityOf } from './owner-activity'
 /** Sets `groupCall` on each need that has a member at either end. */
 export function markGroupCalls(clusterNeeds: ClusterNeeds, inventory: PodInventory): void {
   if (!inventory.groups?.length) return
-  const ofMembers = [...clusterNeeds.all.values()].filter(
+  const ofMembers: readonly NeedDraft[] = [...clusterNeeds.all.values()].filter(
     (need) => need.unevaluated === undefined && Object.keys(groupsOf(inventory, need)).length > 0,
   )
   const membersOfGroup = memoize((group: PodGroup) => membersOfSet(inventory, group))
@@ -38,7 +38,7 @@ export function markGroupCalls(clusterNeeds: ClusterNeeds, inventory: PodInvento
 }
 
 /** Returns a need that has left the record, as part of the call that other members of its group still have. */
-export function withGroupCall(clusterNeeds: ClusterNeeds, inventory: PodInventory, need: Need): Need {
+export function withGroupCall(clusterNeeds: ClusterNeeds, inventory: PodInventory, need: NeedDraft): NeedDraft {
   if (Object.keys(groupsOf(inventory, need)).length === 0) return need
   const [endsKey, ports] = [endsKeyOf(inventory, need), portsOfCall(need)]
   const call = [...clusterNeeds.all.values()].find(
@@ -47,7 +47,7 @@ export function withGroupCall(clusterNeeds: ClusterNeeds, inventory: PodInventor
   return call === undefined ? need : { ...need, groupCall: call }
 }
 
-function groupsOf(inventory: PodInventory, need: Need): GroupEnds {
+function groupsOf(inventory: PodInventory, need: NeedDraft): GroupEnds {
   return Object.fromEntries(
     sides.flatMap((side) => {
       const group = groupOf(inventory, need[side].owner)
@@ -56,26 +56,26 @@ function groupsOf(inventory: PodInventory, need: Need): GroupEnds {
   )
 }
 
-function endsKeyOf(inventory: PodInventory, need: Need): string {
+function endsKeyOf(inventory: PodInventory, need: NeedDraft): string {
   const groups = groupsOf(inventory, need)
   return JSON.stringify(sides.map((side) => keyOfEnd(need, side, groups[side])))
 }
 
-function keyOfEnd(need: Need, side: Side, group: PodGroup | undefined): string {
+function keyOfEnd(need: NeedDraft, side: Side, group: PodGroup | undefined): string {
   const { key, kind, owner } = need[side]
-  const widening = need.group?.widening
+  const widening = need.bundle?.widening
   if (group !== undefined) return printGroup(group)
   return owner !== undefined || kind === 'name' || widening?.peer === undefined ? key : widening.text
 }
 
 /** Returns the port or the range of a need as a title has it, such as `:443`. */
-export function portsOfCall(need: Need): string {
-  return need.group?.widening?.ports === undefined ? portTitle(need) : need.group.name.ports
+export function portsOfCall(need: NeedDraft): string {
+  return need.bundle?.widening?.ports === undefined ? portTitle(need) : need.bundle.name.ports
 }
 
 function isOfMost(
   clusterNeeds: ClusterNeeds,
-  needs: readonly Need[],
+  needs: readonly NeedDraft[],
   side: Side,
   members: readonly PodOwner[],
 ): boolean {
@@ -93,7 +93,7 @@ const minDaysWithout = 3
  * Returns the traffic of all members, if a new one only does what they do. It returns undefined for a member that had done
  * without the call for days, because an intruder in one member looks like that.
  */
-export function trafficOfGroup(clusterNeeds: ClusterNeeds, need: Need): Need['facts'] | undefined {
+export function trafficOfGroup(clusterNeeds: ClusterNeeds, need: NeedDraft): NeedDraft['facts'] | undefined {
   const { groupCall } = need
   if (!groupCall?.isCommon || !isRecorded(need)) return undefined
   const { all, byPair } = trafficOfCall(groupCall)
@@ -104,23 +104,23 @@ export function trafficOfGroup(clusterNeeds: ClusterNeeds, need: Need): Need['fa
 }
 
 /** Returns the traffic of a need, with that of its other ports or addresses in one range. */
-export function trafficOfMember(need: Need): Need['facts'] {
+export function trafficOfMember(need: NeedDraft): NeedDraft['facts'] {
   const same = need.groupCall && trafficOfCall(need.groupCall).byPair.get(keyOfOwners(need))
   return same?.flatMap(({ facts }) => facts) ?? need.facts
 }
 
-const keyOfOwners = ({ source, target }: Need): string => `${source.owner?.key} ${target.owner?.key}`
+const keyOfOwners = ({ source, target }: NeedDraft): string => `${source.owner?.key} ${target.owner?.key}`
 
 const trafficOfCall = memoize(({ needs }: GroupCall) => ({
   all: needs.flatMap(({ facts }) => facts),
   byPair: groupBy(needs, keyOfOwners),
 }))
 
-export function statedGroupsOf({ groupCall }: Need): GroupEnds {
+export function statedGroupsOf({ groupCall }: NeedDraft): GroupEnds {
   return Object.fromEntries(Object.entries(groupCall?.groups ?? {}).filter(([, group]) => isStated(group)))
 }
 
 /** Returns the call of a need's group, if the user has stated a group at either end. */
-export function statedCallOf({ groupCall }: Need): GroupCall | undefined {
+export function statedCallOf({ groupCall }: NeedDraft): GroupCall | undefined {
   return groupCall && Object.values(groupCall.groups).some(isStated) ? groupCall : undefined
 }

@@ -6,10 +6,10 @@ import { endpointOfOwner } from '#policies/record/revisions'
 import { dayMicros } from '#policies/record/traffic'
 import { countUse, isRegular, longestPause } from './count-use'
 import { type Lifetimes, lifetimeOf, type OwnerHistory, ownerHistoryOf } from './lifetime'
-import { addNeed, type End, hasWorked, keyOfNeed, type Need, type Side, type Use, workloadEnd } from './need'
+import { addNeed, type End, hasWorked, keyOfNeed, type NeedDraft, type Side, type Use, workloadEnd } from './need'
 import type { NeedSources } from './recorded-needs'
 
-export function addInheritedNeeds(needs: Map<string, Need>, sources: NeedSources, lifetimes: Lifetimes): void {
+export function addInheritedNeeds(needs: Map<string, NeedDraft>, sources: NeedSources, lifetimes: Lifetimes): void {
   const history = ownerHistoryOf(lifetimes, needs.values())
   const heirsOf = memoize((owner: PodOwner): readonly End[] => {
     const lifetime = lifetimeOf(history, owner)
@@ -35,14 +35,14 @@ export function addInheritedNeeds(needs: Map<string, Need>, sources: NeedSources
 }
 
 /** True if a regular call has paused for twice as long as it ever did. The successor does not inherit such a call. */
-function isDiscontinued({ until }: OwnerHistory, need: Need): boolean {
+function isDiscontinued({ until }: OwnerHistory, need: NeedDraft): boolean {
   const use = countUse([need])
   return use !== undefined && isRegular(use) && until - need.lastSeen > 2 * longestPause(use.days) * dayMicros
 }
 
 function inheritedUse(
   { inventory, evaluator }: NeedSources,
-  { former, need }: Readonly<Record<'former' | 'need', Need>>,
+  { former, need }: Readonly<Record<'former' | 'need', NeedDraft>>,
   use: Use,
 ): Use {
   const endpointAt = (side: Side): Use['pair'][Side] => {

@@ -9,7 +9,7 @@ import {
   addNeed,
   addressesOf,
   anyAddress,
-  type Need,
+  type NeedDraft,
   namedEnd,
   portTitle,
   publicClients,
@@ -25,7 +25,7 @@ const maxPublicBits = { ipv4: 10, ipv6: 80 }
 /** The memory keeps this many addresses of one name. */
 const maxAddressesOfName = 16
 
-export function addMergedNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addMergedNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   // A connection that never worked, such as a scan, cannot break.
   for (const need of [...needs.values()])
     for (const use of need.uses)
@@ -33,9 +33,9 @@ export function addMergedNeeds(needs: Map<string, Need>, sources: NeedSources): 
         if (merged.count > 1) addSummary(needs, sources, { need, use, merged })
 }
 
-type MergedUse = { readonly need: Need; readonly use: Use; readonly merged: MergedConnections }
+type MergedUse = { readonly need: NeedDraft; readonly use: Use; readonly merged: MergedConnections }
 
-function addSummary(needs: Map<string, Need>, sources: NeedSources, summary: MergedUse): void {
+function addSummary(needs: Map<string, NeedDraft>, sources: NeedSources, summary: MergedUse): void {
   const { need, use, merged } = summary
   const [from = need.port, to = from] = merged.ports
   const side = need.source.owner === undefined ? 'source' : 'target'
@@ -62,11 +62,11 @@ function addSummary(needs: Map<string, Need>, sources: NeedSources, summary: Mer
     return
   }
   const widening: Widening = { ...peers?.widening, text: texts.join(' on '), ...(from < to && { ports: { from, to } }) }
-  const offered = need.group?.widening
+  const offered = need.bundle?.widening
   const isInOffer = peers === undefined && offered?.ports && offered.ports.from <= from && to <= offered.ports.to
   const isSame = isInOffer || offered?.text === widening.text
-  added.group = isSame && need.group ? need.group : { key, name: groupName, evidence, widening }
-  need.group ??= added.group
+  added.bundle = isSame && need.bundle ? need.bundle : { key, name: groupName, evidence, widening }
+  need.bundle ??= added.bundle
   added.uses.push(...(peers?.uses ?? []))
   const { pair, peer } = peers?.uses[0] ?? use
   if (from < to) added.uses.push({ pair, peer, lastSeen: Number.POSITIVE_INFINITY, ports: { from, to } })
@@ -107,7 +107,7 @@ function peersOf(
  * True if the recorded addresses of this name explain the merged range, so that no wider rule is needed.
  * The broker also merges the many runs of one client, so a range does not prove that the name has further addresses.
  */
-function hasKnownAddresses({ since }: NeedSources, need: Need, cidr: Prefix): boolean {
+function hasKnownAddresses({ since }: NeedSources, need: NeedDraft, cidr: Prefix): boolean {
   const known = addressesOf(need).flatMap((address) => parseIp(address) ?? [])
   if (need.target.kind !== 'name' || need.lastSeen < since || known.length >= maxAddressesOfName) return false
   const halves = known.filter((ip) => containsIp(cidr, ip)).map((ip) => printPrefix(prefixOf(ip, cidr.length + 1)))

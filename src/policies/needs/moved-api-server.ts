@@ -9,7 +9,7 @@ import {
   apiServerEnd,
   type HasWrittenRule,
   keyOfNeed,
-  type Need,
+  type NeedDraft,
   type NeedEnds,
   outerSideOf,
   ownersOf,
@@ -24,7 +24,7 @@ import type { NeedSources } from './recorded-needs'
  * The evidence is another flow that has the address as the API server, or a rule that was written for the API server.
  */
 export function joinFormerEndpoints(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   sources: NeedSources,
   hasWrittenRule: HasWrittenRule,
 ): void {
@@ -53,12 +53,12 @@ export function joinFormerEndpoints(
 }
 
 /** Returns the other end of a workload's need, if the flows have only its address. */
-export function plainAddressOf(need: Need): string | undefined {
+export function plainAddressOf(need: NeedDraft): string | undefined {
   const { key } = need[outerSideOf(need)]
   return ownersOf(need).length === 1 && recordedAddressOf(need.uses[0]) === key ? key : undefined
 }
 
-function moveTraffic(needs: Map<string, Need>, { key, facts, lastSeen }: Need, ends: NeedEnds): Need {
+function moveTraffic(needs: Map<string, NeedDraft>, { key, facts, lastSeen }: NeedDraft, ends: NeedEnds): NeedDraft {
   needs.delete(key)
   const joined = addNeed(needs, ends)
   joined.facts.push(...facts)
@@ -71,7 +71,10 @@ function moveTraffic(needs: Map<string, Need>, { key, facts, lastSeen }: Need, e
  * Another machine can get the address afterwards. A client keeps its connection open, so the last flow that shows an address can
  * be long before the move.
  */
-function findFormerEndpoints({ apiServers }: DirectoryIndex, needs: readonly Need[]): ReadonlyMap<string, Instant> {
+function findFormerEndpoints(
+  { apiServers }: DirectoryIndex,
+  needs: readonly NeedDraft[],
+): ReadonlyMap<string, Instant> {
   const lastSeen = new Map<string, Instant>()
   const arrivals: Instant[] = []
   for (const { fact } of needs.flatMap(({ uses }) => uses)) {
@@ -85,7 +88,7 @@ function findFormerEndpoints({ apiServers }: DirectoryIndex, needs: readonly Nee
 }
 
 /** The next call of a client that has called a former endpoint goes to any of the present ones. */
-export function addPresentEndpoints(needs: Iterable<Need>, sources: NeedSources): void {
+export function addPresentEndpoints(needs: Iterable<NeedDraft>, sources: NeedSources): void {
   const { index } = sources.inventory
   for (const need of needs) {
     if (need.source.owner === undefined || need.target.key !== theApiServer) continue
@@ -102,7 +105,7 @@ export function addPresentEndpoints(needs: Iterable<Need>, sources: NeedSources)
 }
 
 /** The present endpoints that serve the port of a need, or whose ports are unknown. */
-function endpointsAt({ apiServers }: DirectoryIndex, { port, protocol }: Need): readonly string[] {
+function endpointsAt({ apiServers }: DirectoryIndex, { port, protocol }: NeedDraft): readonly string[] {
   return [...apiServers].flatMap(([address, ports]) =>
     ports.length === 0 || ports.some((one) => one.port === port && one.protocol === protocol) ? address : [],
   )

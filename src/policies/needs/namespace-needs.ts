@@ -16,7 +16,7 @@ import {
   addNeed,
   isRecorded,
   keyOfNeed,
-  type Need,
+  type NeedDraft,
   namedEnd,
   nameOfNeed,
   namespacesOf,
@@ -30,18 +30,18 @@ const nextNamespace = 'next-namespace'
 
 /** One namespace's part of a need. `labels` are those of the namespace, without its name. */
 type NamespaceShare = Period & {
-  readonly need: Need
+  readonly need: NeedDraft
   readonly use: Use
   readonly owner: PodOwner
   readonly labels: Labels
   readonly hasEnded: boolean
 }
 
-export function addNamespaceNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addNamespaceNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const isEmpty = (namespace: string): boolean =>
     (sources.inventory.byLabel.get(namespace) ?? []).every(({ running }) => running.size === 0)
   const across = [...needs.values()].filter(
-    (need) => isRecorded(need) && namespacesOf(need).length === 2 && need.serverGroup === undefined,
+    (need) => isRecorded(need) && namespacesOf(need).length === 2 && need.serverBundle === undefined,
   )
   if (!across.some((need) => namespacesOf(need).some(isEmpty))) return
   for (const side of ['source', 'target'] as const) {
@@ -93,7 +93,7 @@ function countReplaced(series: Series): number {
   return series.filter(({ hasEnded, until }) => hasEnded && until < newest).length
 }
 
-function addNextNamespace(needs: Map<string, Need>, sources: NeedSources, side: Side, series: Series): void {
+function addNextNamespace(needs: Map<string, NeedDraft>, sources: NeedSources, side: Side, series: Series): void {
   const { inventory } = sources
   const [{ need, use, owner }] = series
   const recorded = use.pair[side]
@@ -121,7 +121,7 @@ function addNextNamespace(needs: Map<string, Need>, sources: NeedSources, side: 
       : [],
   )
   const pods = labelsText(selector) ? `the pods with ${labelsText(selector)}` : 'every pod'
-  next.group = {
+  next.bundle = {
     key: next.key,
     name: nameOfNeed(next),
     evidence: `these namespaces replace each other: ${joinWithLimit(names.sort(), 3)}`,
@@ -135,7 +135,7 @@ function addNextNamespace(needs: Map<string, Need>, sources: NeedSources, side: 
   for (const member of series) {
     next.facts.push(...member.need.facts)
     next.lastSeen = Math.max(next.lastSeen, member.until)
-    member.need.group = next.group
+    member.need.bundle = next.bundle
     member.need.standIn = next
     if (member.hasEnded && member.until < newest)
       member.need.obsolete = `another namespace has replaced ${member.owner.namespace}`

@@ -93,9 +93,9 @@ export type Widening = {
 }
 
 /** Needs that are one decision, such as the changing addresses of one peer. */
-export type NeedGroup = {
+export type NeedBundle = {
   readonly key: string
-  readonly name: GroupName
+  readonly name: BundleName
   readonly evidence?: string
   readonly widening?: Widening
   /** Every cluster needs it, whatever the record shows. */
@@ -104,17 +104,20 @@ export type NeedGroup = {
   readonly crowd?: string
 }
 
-/** A null end stands for the workloads at that end of the group's needs, which a title counts. `ports` follows the server. */
-export type GroupName = { readonly client: string | null; readonly server: string | null; readonly ports: string }
+/** A null end stands for the workloads at that end of the bundle's needs, which a title counts. `ports` follows the server. */
+export type BundleName = { readonly client: string | null; readonly server: string | null; readonly ports: string }
 
-export function nameOfNeed(need: NeedEnds): GroupName {
+export function nameOfNeed(need: NeedEnds): BundleName {
   return { client: need.source.title, server: need.target.title, ports: portTitle(need) }
 }
 
 /** The standing of a need that no policy can be evaluated for. */
 export type Unevaluated = { readonly kind: 'exempt' | 'unknown'; readonly why: string }
 
-export type Need = {
+export type Need = Readonly<NeedDraft>
+
+/** A need while the passes of `buildNeeds` complete it. No other directory changes one. */
+export type NeedDraft = {
   readonly key: string
   readonly source: End
   readonly target: End
@@ -133,12 +136,10 @@ export type Need = {
   lookups?: Set<string>
   /** The same names as the settings have them, before the search list. */
   hosts?: Set<string>
-  /** The requests that Cilium's proxy denied, each with its flows. Such a need has no other flows, and no rule allows it. */
-  deniedRequests?: Map<string, Traffic[]>
   /** Zero if it was not recorded. */
   lastSeen: Instant
   unevaluated?: Unevaluated
-  group?: NeedGroup
+  bundle?: NeedBundle
   /** Set if an end is in a stated or an offered group. */
   groupCall?: GroupCall
   /** It is needed as long as this other need is. */
@@ -147,8 +148,8 @@ export type Need = {
   standIn?: Need
   /** The need of a deleted workload that one of its ends has replaced. The facts are those of that need. */
   inheritedFrom?: Need
-  /** The group in which the server's namespace decides it, if that is not `group`. Each end then has a rule of its own. */
-  serverGroup?: NeedGroup
+  /** The bundle in which the server's namespace decides it, if that is not `bundle`. Each end then has a rule of its own. */
+  serverBundle?: NeedBundle
   /** The Service in front of the server, if the flows name only its pod. */
   service?: DeclaredEnd
   /** Its flows name no Service, and none leads to its server on that port today. */
@@ -209,7 +210,7 @@ export function keyOfNeed({ source, target, port, protocol }: NeedEnds): string 
 }
 
 /** Returns the need with these ends and this port, and adds it if it is new. */
-export function addNeed(needs: Map<string, Need>, ends: NeedEnds): Need {
+export function addNeed(needs: Map<string, NeedDraft>, ends: NeedEnds): NeedDraft {
   const key = keyOfNeed(ends)
   return getOrAdd(needs, key, (): Need => {
     const { source, target, protocol, port } = ends
@@ -315,8 +316,8 @@ export const keyOfServerPort = ({ target, port, protocol }: Need): string => `${
 export const isGuessed = ({ uses }: Need): boolean => uses.some(({ isGuess }) => isGuess)
 
 /** True if the need only stands for the next address or port of a group whose recorded ones keep changing. */
-export function isPrediction({ facts, reasons, group }: Need): boolean {
-  return facts.length === 0 && reasons.size === 0 && group?.widening !== undefined
+export function isPrediction({ facts, reasons, bundle }: Need): boolean {
+  return facts.length === 0 && reasons.size === 0 && bundle?.widening !== undefined
 }
 
 /** True if a field of an object declares the need. */

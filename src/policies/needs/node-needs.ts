@@ -11,14 +11,14 @@ import type { ObservedConnection } from '#policies/record/gather-flows'
 import { dayMicros } from '#policies/record/traffic'
 import { networkOf, wideningToNetworks } from './address-ranges'
 import { keepsChanging, periodOf } from './keeps-changing'
-import { type Need, nameOfNeed, portTitle } from './need'
+import { type NeedDraft, nameOfNeed, portTitle } from './need'
 import { usesAt } from './other-peers'
 import type { NeedSources } from './recorded-needs'
 
 export const firstNodePort = 30_000
 
 /** Each of `needs` has one end that is not a pod. */
-export function addNodeUses(sources: NeedSources, needs: readonly Need[]): void {
+export function addNodeUses(sources: NeedSources, needs: readonly NeedDraft[]): void {
   const { hasEntities, view } = sources.evaluator.policyIndex.semantics
   for (const need of needs) {
     const facts = need.uses.flatMap(({ fact, isProbe }) => (fact === undefined || isProbe ? [] : fact))
@@ -51,7 +51,12 @@ export function presentNodes({ nodes }: DirectoryIndex, address: string): readon
   })
 }
 
-function addOtherNodes(sources: NeedSources, need: Need, facts: readonly ObservedConnection[], address: string): void {
+function addOtherNodes(
+  sources: NeedSources,
+  need: NeedDraft,
+  facts: readonly ObservedConnection[],
+  address: string,
+): void {
   if (isLinkLocal(address)) return
   const { index } = sources.evaluator
   const byAddress = groupBy(facts, (fact) => outerEndOf(fact)?.address ?? address)
@@ -72,7 +77,7 @@ function addOtherNodes(sources: NeedSources, need: Need, facts: readonly Observe
 }
 
 /** Whether a node joined after the first day of the need, so that a rule from that day lacks it. */
-function hasNewNode({ evaluator }: NeedSources, { facts }: Need): boolean {
+function hasNewNode({ evaluator }: NeedSources, { facts }: NeedDraft): boolean {
   const { from } = periodOf(facts)
   return [...evaluator.policyIndex.cluster.nodes.values()].some(
     ({ meta }) => (parseInstant(meta.creationTimestamp ?? '') ?? 0) > from + dayMicros,
@@ -80,7 +85,7 @@ function hasNewNode({ evaluator }: NeedSources, { facts }: Need): boolean {
 }
 
 /** A node has one of the first addresses of its pod range, such as that of its bridge. */
-function addOtherGateways(sources: NeedSources, need: Need, address: string): void {
+function addOtherGateways(sources: NeedSources, need: NeedDraft, address: string): void {
   const ip = parseIp(address)
   const ranges = podRangesOf(sources.evaluator.index).filter((range) => range.ip.family === ip?.family)
   const own = ip && ranges.find((range) => containsIp(range, ip))
@@ -90,7 +95,7 @@ function addOtherGateways(sources: NeedSources, need: Need, address: string): vo
   const gateways = ranges.map((range) => printIp(ipFromBigint(ip.family, ipToBigint(range.ip) + offset)))
   need.uses.push(...gateways.flatMap((one) => usesAt(sources, need, { kind: 'address', address: one })))
   const key = `the nodes → ${need.target.title}${portTitle(need)}`
-  need.group ??= {
+  need.bundle ??= {
     key,
     name: { ...nameOfNeed(need), client: 'the nodes' },
     evidence: 'a node has this address in its pod range',
@@ -103,13 +108,13 @@ function podRangesOf({ nodes }: DirectoryIndex): readonly Prefix[] {
 }
 
 /** No list of addresses has the next node, so the rule must name the subnets of these. */
-function addNextNode(sources: NeedSources, need: Need, addresses: readonly string[]): void {
+function addNextNode(sources: NeedSources, need: NeedDraft, addresses: readonly string[]): void {
   const ips = [...new Set(addresses)].flatMap((address) => parseIp(address) ?? [])
   const subnets = subnetsOfNodes(sources.evaluator.index, ips)
   for (const { next } of subnets) need.uses.push(...usesAt(sources, need, hostAt(printIp(next), null)))
-  need.group = {
-    key: need.group?.key ?? need.key,
-    name: need.group?.name ?? nameOfNeed(need),
+  need.bundle = {
+    key: need.bundle?.key ?? need.key,
+    name: need.bundle?.name ?? nameOfNeed(need),
     evidence: `the nodes change, and have had ${pluralize(ips.length, 'address', 'addresses')}`,
     widening: wideningToNetworks(
       sources.evaluator.index,

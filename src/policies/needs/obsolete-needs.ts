@@ -23,7 +23,7 @@ import {
   hasOnlyFailed,
   isDeclared,
   isRecorded,
-  type Need,
+  type NeedDraft,
   ownersOf,
   theApiServer,
 } from './need'
@@ -34,7 +34,7 @@ import { liveServicesOf } from './service-needs'
 const silence = { idle: 2, obsolete: 4 }
 
 export function markObsoleteNeeds(
-  needs: readonly Need[],
+  needs: readonly NeedDraft[],
   lifetimes: Lifetimes & Pick<ClusterNeeds, 'podStartsOf'>,
   hasWrittenRule: HasWrittenRule,
 ): void {
@@ -65,10 +65,10 @@ type History = OwnerHistory & {
   readonly podStartsOf: ClusterNeeds['podStartsOf']
   /** Also true if a successor has inherited the owner's needs. */
   readonly hasEnded: (owner: PodOwner) => boolean
-  readonly byClient: ReadonlyMap<string, readonly Need[]>
+  readonly byClient: ReadonlyMap<string, readonly NeedDraft[]>
 }
 
-function whyObsolete(history: History, need: Need): string | undefined {
+function whyObsolete(history: History, need: NeedDraft): string | undefined {
   const { source, target } = need
   const isRecent = need.lastSeen >= history.since
   // A blocked attempt can be that of an intruder, who does not stay.
@@ -98,7 +98,7 @@ function whyObsolete(history: History, need: Need): string | undefined {
  * A workload without replicas has no occasion to call.
  * Its rule for a server that can move must still lead there when it gets replicas again.
  */
-function lastOccasionOf({ activity, since, until, hasWrittenRule }: History, need: Need): Instant {
+function lastOccasionOf({ activity, since, until, hasWrittenRule }: History, need: NeedDraft): Instant {
   const { source, target } = need
   const canMove = target.kind === 'name' || target.key === theApiServer
   if (!canMove || source.owner === undefined || source.owner.running.size === 0) return until
@@ -119,7 +119,7 @@ function comesAndGoes({ inventory }: History, owner: PodOwner): boolean {
  * True if the need has never worked, and its client is gone for good.
  * Jobs, hooks and the pods of operators come back, and would fail again.
  */
-function isAbandoned(history: History, need: Need): boolean {
+function isAbandoned(history: History, need: NeedDraft): boolean {
   const { owner, key } = need.source
   if (owner === undefined || !hasOnlyFailed(need) || isDeclared(need) || need.obsolete !== undefined) return false
   if (owner.isScheduled || owner.members.size > 0 || !builtInKinds.includes(owner.kind)) return false
@@ -143,7 +143,7 @@ function wasDebugPod(history: History, owner: PodOwner): boolean {
  * True if all of this traffic was within half a day.
  * A pod without an owner that was active for longer can be one that a script starts every day.
  */
-const wasOneVisit = memoize((needs: readonly Need[]): boolean => {
+const wasOneVisit = memoize((needs: readonly NeedDraft[]): boolean => {
   const use = countUse(needs)
   return use !== undefined && use.lastSeen - use.firstSeen < dayMicros / 2
 })
@@ -152,7 +152,7 @@ const wasOneVisit = memoize((needs: readonly Need[]): boolean => {
  * True if the call has moved to another port of its server.
  * No Service leads to its port any more, and the regular call stopped when one began on the port of the server's Service.
  */
-function hasMovedPort({ byClient }: History, need: Need): boolean {
+function hasMovedPort({ byClient }: History, need: NeedDraft): boolean {
   const use = need.hasNoService ? countUse([need]) : undefined
   if (use === undefined || !isRegular(use)) return false
   const pause = longestPause(use.days) * dayMicros
@@ -169,7 +169,7 @@ function hasMovedPort({ byClient }: History, need: Need): boolean {
  * True if the need has been silent for so long that it keeps no rule in use.
  * A rule stays in use between the runs of a job, between replicas, from one start of a pod to the next, and through the usual pause of its call.
  */
-function isIdle(history: History, need: Need): boolean {
+function isIdle(history: History, need: NeedDraft): boolean {
   if (need.lastSeen >= history.since) return false
   const owners = ownersOf(need)
   if (need.obsolete !== undefined || hasOnlyFailed(need)) return true
@@ -185,10 +185,10 @@ function isIdle(history: History, need: Need): boolean {
  * The record has that call already if the client calls every day, or has called a workload with a label of the
  * old one on that port.
  */
-function mayReachOtherBackend({ inventory, byClient }: History, need: Need, server: PodOwner): boolean {
+function mayReachOtherBackend({ inventory, byClient }: History, need: NeedDraft, server: PodOwner): boolean {
   const use = countUse([need])
   if (use !== undefined && use.days.size >= minRegularDays && longestPause(use.days) === 1) return false
-  const isSuccessor = ({ target: { owner }, port }: Need): boolean =>
+  const isSuccessor = ({ target: { owner }, port }: NeedDraft): boolean =>
     port === need.port &&
     owner?.namespace === server.namespace &&
     owner.running.size > 0 &&

@@ -22,8 +22,8 @@ import {
   isPing,
   isRecorded,
   keyOfNeed,
-  type Need,
-  type NeedGroup,
+  type NeedBundle,
+  type NeedDraft,
   namedEnd,
   type PortSource,
   publicClients,
@@ -42,19 +42,19 @@ const minPoolPorts = 5
 const minChangingPorts = 5
 
 /** The needs between one client, or all public ones, and one server, with one protocol. */
-type Pair = readonly [Need, ...Need[]]
-type PortRangeOffer = { readonly ports: PortRange; readonly source: PortSource; readonly members: readonly Need[] }
+type Pair = readonly [NeedDraft, ...NeedDraft[]]
+type PortRangeOffer = { readonly ports: PortRange; readonly source: PortSource; readonly members: readonly NeedDraft[] }
 
 /**
  * Groups the needs whose ports keep changing, and adds the next ports of each range.
  * The ports of a stated group are counted over all of its members.
  */
-export function addPortRanges(needs: Map<string, Need>, inventory: PodInventory): void {
-  const keyOf = (need: Need, find: typeof groupOf): string => {
+export function addPortRanges(needs: Map<string, NeedDraft>, inventory: PodInventory): void {
+  const keyOf = (need: NeedDraft, find: typeof groupOf): string => {
     const ends = [need.source, need.target].map((end) => endInGroup(end, find(inventory, end.owner)).key)
     return [...ends, need.protocol].join(' ')
   }
-  const kernelRanges = new Map<string, NeedGroup | undefined>()
+  const kernelRanges = new Map<string, NeedBundle | undefined>()
   const candidates = candidatesOf(needs)
   // The members of an offered group count too, or stating it would take back a range that the user has just chosen.
   const atKernelPorts = groupBy(
@@ -65,12 +65,12 @@ export function addPortRanges(needs: Map<string, Need>, inventory: PodInventory)
   for (const [key, pair] of groupBy(candidates, (need) => keyOf(need, statedGroupOf)))
     for (const offer of offersOf(inventory, pair, fixed)) {
       addOffer(needs, key, offer)
-      if (offer.source === 'kernel') kernelRanges.set(keyOf(pair[0], groupOf), offer.members[0]?.group)
+      if (offer.source === 'kernel') kernelRanges.set(keyOf(pair[0], groupOf), offer.members[0]?.bundle)
     }
   // The blocked port of a new member is the next one of the range, which no single rule would repair for long.
   for (const need of kernelRanges.size === 0 ? [] : candidatesOf(needs)) {
     const range = hasOnlyFailed(need) && isIn(kernelPorts, need) && kernelRanges.get(keyOf(need, groupOf))
-    if (range) need.group = range
+    if (range) need.bundle = range
   }
 }
 
@@ -82,7 +82,7 @@ function endInGroup(end: End, group: PodGroup | undefined): End {
  * Adds the ranges of ports that public clients use.
  * Each visitor of a game or media server uses one port, so only all visitors together show that the ports change.
  */
-export function addPortRangesOfVisitors(needs: Map<string, Need>, sources: NeedSources): void {
+export function addPortRangesOfVisitors(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const visits = candidatesOf(needs).filter((need) => need.source.kind === 'public' && !hasOnlyFailed(need))
   for (const [key, same] of groupBy(visits, ({ target, protocol }) => `public ${target.key} ${protocol}`))
     for (const offer of offersOf(sources.inventory, same)) {
@@ -92,11 +92,11 @@ export function addPortRangesOfVisitors(needs: Map<string, Need>, sources: NeedS
     }
 }
 
-function candidatesOf(needs: ReadonlyMap<string, Need>): readonly Need[] {
+function candidatesOf(needs: ReadonlyMap<string, NeedDraft>): readonly NeedDraft[] {
   return [...needs.values()].filter(
     (need) =>
       need.port >= unprivilegedPorts.from &&
-      need.group === undefined &&
+      need.bundle === undefined &&
       isRecorded(need) &&
       need.uses.some(({ isProbe }) => !isProbe) &&
       !isPing(need),
@@ -107,7 +107,7 @@ function candidatesOf(needs: ReadonlyMap<string, Need>): readonly Need[] {
 function offersOf(
   inventory: PodInventory,
   pair: Pair,
-  fixed: ReadonlySet<Need> = new Set(),
+  fixed: ReadonlySet<NeedDraft> = new Set(),
 ): readonly PortRangeOffer[] {
   const byServer = [...groupBy(pair, ({ target }) => target.key).values()].map((same) => ({
     same,
@@ -126,7 +126,10 @@ function offersOf(
 }
 
 /** The ports of the server to which its Services lead. */
-function servicePortsOf({ index }: PodInventory, { target: { owner }, protocol, uses }: Need): ReadonlySet<number> {
+function servicePortsOf(
+  { index }: PodInventory,
+  { target: { owner }, protocol, uses }: NeedDraft,
+): ReadonlySet<number> {
   const endpoint = uses[0]?.pair.target.endpoint
   if (owner === undefined || endpoint?.kind !== 'pod') return new Set()
   return new Set(
@@ -161,7 +164,7 @@ function poolOffers(pair: Pair, served: ReadonlySet<number>): readonly PortRange
  * Offers a range for ports that keep changing, or that the kernel has chosen.
  * `needs` have ports that no setting, container or Service declares. A blocked one joins the range of those that worked.
  */
-function undeclaredOffer(needs: readonly Need[], fixed: ReadonlySet<Need>): PortRangeOffer | undefined {
+function undeclaredOffer(needs: readonly NeedDraft[], fixed: ReadonlySet<NeedDraft>): PortRangeOffer | undefined {
   const passed = needs.filter((need) => !hasOnlyFailed(need))
   const changing = new Set(changingOf(passed))
   if (![...changing].every((need) => isIn(kernelPorts, need))) {
@@ -169,7 +172,7 @@ function undeclaredOffer(needs: readonly Need[], fixed: ReadonlySet<Need>): Port
     return { ports: unprivilegedPorts, source: 'unknown', members }
   }
   const byPort = groupBy(passed, ({ port }) => port)
-  const isChosenByKernel = (need: Need): boolean =>
+  const isChosenByKernel = (need: NeedDraft): boolean =>
     isIn(kernelPorts, need) &&
     showsNoDeclaration(need) &&
     !fixed.has(need) &&
@@ -182,12 +185,12 @@ function undeclaredOffer(needs: readonly Need[], fixed: ReadonlySet<Need>): Port
 }
 
 /** True if the objects of the server lack the port. The pod of a run has no object once it has ended, which must not matter. */
-function showsNoDeclaration({ target: { owner }, uses }: Need): boolean {
+function showsNoDeclaration({ target: { owner }, uses }: NeedDraft): boolean {
   return owner !== undefined && (isCreatedAnew(owner) || uses.some(({ pair: { target } }) => target.hasPorts))
 }
 
 /** True if several pods have served one port, which the kernel has therefore not chosen. */
-function hasSeveralServers(needs: readonly Need[]): boolean {
+function hasSeveralServers(needs: readonly NeedDraft[]): boolean {
   const facts = needs.flatMap(({ uses }) => uses).flatMap(({ fact }) => fact ?? [])
   return (
     facts.some((fact) => fact.hasSeveralServers) ||
@@ -199,7 +202,7 @@ function hasSeveralServers(needs: readonly Need[]): boolean {
 const maxStep = 100
 
 /** Returns the range for ports that lie close together, and that have gained higher ones on at least two later days. */
-function risingOffer(needs: readonly Need[]): PortRangeOffer | undefined {
+function risingOffer(needs: readonly NeedDraft[]): PortRangeOffer | undefined {
   const byPort = [...factsByPort(needs.filter((need) => !hasOnlyFailed(need)))].sort(([a], [b]) => a - b)
   const runs: { port: number; firstDay: number }[][] = []
   for (const [port, facts] of byPort) {
@@ -220,11 +223,11 @@ function risingOffer(needs: readonly Need[]): PortRangeOffer | undefined {
 }
 
 /** The needs whose ports replace each other. A port with far more traffic than the others, or on several days, is a fixed one. */
-function changingOf(needs: readonly Need[]): readonly Need[] {
+function changingOf(needs: readonly NeedDraft[]): readonly NeedDraft[] {
   if (needs.length < minChangingPorts) return []
   const byPort = [...factsByPort(needs)]
-  const hitsOf = (facts: Need['facts']): number => facts.reduce((sum, { hits }) => sum + hits, 0)
-  const daysOf = (facts: Need['facts']): number => countUse([{ facts }])?.days.size ?? 0
+  const hitsOf = (facts: NeedDraft['facts']): number => facts.reduce((sum, { hits }) => sum + hits, 0)
+  const daysOf = (facts: NeedDraft['facts']): number => countUse([{ facts }])?.days.size ?? 0
   const typical = byPort.map(([, facts]) => hitsOf(facts)).sort((a, b) => a - b)[byPort.length >> 1] ?? 0
   // Among many runs, a few get the same port by chance.
   const maxDays = Math.max(2, daysOf(needs.flatMap(({ facts }) => facts)) / 4)
@@ -250,8 +253,8 @@ function spanWithoutOutliers(ports: readonly number[]): PortRange {
   return { from: near[0] ?? 0, to: near.at(-1) ?? 0 }
 }
 
-function isDeclaredPort({ reasons, uses, port, protocol }: Need): boolean {
-  const isListed = ({ pair: { target } }: Need['uses'][number]): boolean =>
+function isDeclaredPort({ reasons, uses, port, protocol }: NeedDraft): boolean {
+  const isListed = ({ pair: { target } }: NeedDraft['uses'][number]): boolean =>
     target.via !== undefined ||
     (target.endpoint.kind === 'pod' &&
       [...target.endpoint.pod.containers, ...target.endpoint.pod.initContainers].some(({ ports }) =>
@@ -260,9 +263,9 @@ function isDeclaredPort({ reasons, uses, port, protocol }: Need): boolean {
   return reasons.size > 0 || uses.some(isListed)
 }
 
-const isIn = ({ from, to }: PortRange, { port }: Need): boolean => port >= from && port <= to
+const isIn = ({ from, to }: PortRange, { port }: NeedDraft): boolean => port >= from && port <= to
 
-const factsByPort = (needs: readonly Need[]): ReadonlyMap<number, Need['facts']> =>
+const factsByPort = (needs: readonly NeedDraft[]): ReadonlyMap<number, NeedDraft['facts']> =>
   new Map([...groupBy(needs, ({ port }) => port)].map(([port, same]) => [port, same.flatMap(({ facts }) => facts)]))
 
 const maxNamedPorts = 6
@@ -280,10 +283,10 @@ const explanations: Readonly<Record<PortSource, string>> = {
  * With `usesOfNextVisitor`, the rule is for every public client.
  */
 function addOffer(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   key: string,
   { ports, source, members }: PortRangeOffer,
-  usesOfNextVisitor?: (need: Need) => readonly Use[],
+  usesOfNextVisitor?: (need: NeedDraft) => readonly Use[],
 ): void {
   const [latest] = members.filter((need) => !hasOnlyFailed(need)).sort((a, b) => b.lastSeen - a.lastSeen)
   if (latest === undefined) return
@@ -293,7 +296,7 @@ function addOffer(
   const peers = usesOfNextVisitor && { ...everyPublicClient, text: `${everyPublicClient.text} on ${text}` }
   const used = [...factsByPort(members).keys()].sort((a, b) => a - b)
   const span = used.length > maxNamedPorts ? ` between ${used[0]} and ${used.at(-1)}` : ` (${used.join(', ')})`
-  const group: NeedGroup = {
+  const group: NeedBundle = {
     key: source === 'kernel' ? key : `${key} ${from}`,
     name: {
       client: client.title,
@@ -303,14 +306,14 @@ function addOffer(
     evidence: `${pluralize(used.length, 'port')}${span} ${explanations[source]}`,
     widening: { text, ...peers, ports, portSource: source },
   }
-  for (const need of members) need.group = group
+  for (const need of members) need.bundle = group
   const isKnown = (port: number): boolean => needs.has(keyOfNeed({ ...latest, source: client, port }))
   let [lowest, highest] = [from, to]
   while (lowest <= to && isKnown(lowest)) lowest += 1
   while (highest > lowest && isKnown(highest)) highest -= 1
   for (const port of lowest > to ? [] : new Set([lowest, highest])) {
     const next = addNeed(needs, { ...latest, source: client, port })
-    next.group = group
+    next.bundle = group
     next.follows = latest
     for (const { pair, peer, lastSeen, isProbe } of usesOfNextVisitor?.(latest) ?? latest.uses)
       if (!isProbe) next.uses.push({ pair: { ...pair, port }, peer, lastSeen })

@@ -1,6 +1,5 @@
 /** Turns what Cilium's proxy denied into needs: one for each client and name, and one for the requests to each server. */
 
-import { addToGroup } from '#base/group-by'
 import { clusterDomainOf, resolverSettingsOf } from '#diagnosis/dependencies/look-up'
 import type { PeerIdentity } from '#flows/identify-peer'
 import { dnsSpecsOf } from '#network/dns/own-nameservers'
@@ -11,12 +10,12 @@ import { collectedConnections, type ObservedConnection } from '#policies/record/
 import type { PodOwner } from '#policies/record/pod-owners'
 import type { Revisions } from '#policies/record/revisions'
 import type { TrafficRecord } from '#policies/record/traffic-record'
-import { addNeed, type End, type Need, namedEnd } from './need'
+import { addNeed, type End, type NeedDraft, namedEnd } from './need'
 
 type Sources = { readonly record: TrafficRecord; readonly evaluator: FlowEvaluator; readonly revisions: Revisions }
 
 export function addProxyDenialNeeds(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   { record, evaluator, revisions }: Sources,
   endOf: (end: AuditEndpoint, identity?: PeerIdentity) => End,
 ): void {
@@ -29,8 +28,8 @@ export function addProxyDenialNeeds(
           const target = endOf(pair.target, isEgress ? peer.identity : undefined)
           const need = addNeed(needs, { source, target, protocol: 'HTTP', port: pair.port })
           need.unevaluated = { kind: 'exempt', why: 'the review does not evaluate HTTP rules' }
-          need.deniedRequests ??= new Map()
-          if (addFact(need, fact)) addToGroup(need.deniedRequests, denial.request, fact)
+          fact.deniedRequest = denial.request
+          addFact(need, fact)
         } else if (source.owner !== undefined) {
           const { name, queries } = lookupOf(evaluator.policyIndex.cluster, source.owner, denial.name)
           const need = addNeed(needs, { source, target: namedEnd(name, 'name'), protocol: 'DNS', port: 0 })
@@ -41,11 +40,10 @@ export function addProxyDenialNeeds(
       }
 }
 
-function addFact(need: Need, fact: ObservedConnection): boolean {
-  if (need.facts.at(-1) === fact) return false
+function addFact(need: NeedDraft, fact: ObservedConnection): void {
+  if (need.facts.at(-1) === fact) return
   need.facts.push(fact)
   need.lastSeen = Math.max(need.lastSeen, fact.lastSeen)
-  return true
 }
 
 /**

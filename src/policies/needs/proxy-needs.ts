@@ -11,13 +11,13 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import { endpointOfOwner } from '#policies/record/revisions'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { declaredPlaces } from './declared-needs'
-import { addNeed, type Need, portTitle, type Side, workloadEnd } from './need'
+import { addNeed, type NeedDraft, portTitle, type Side, workloadEnd } from './need'
 import type { NeedSources } from './recorded-needs'
 
 /** `side` is the side of `peer`. */
 type ProxyCall = { readonly side: Side; readonly peer: DeclaredEnd; readonly port: number; readonly reason: string }
 
-export function addProxyNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addProxyNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const owners = [...sources.inventory.byKey.values()].filter(
     ({ running, isScheduled, isHostNetwork }) => (running.size > 0 || isScheduled) && !isHostNetwork,
   )
@@ -96,7 +96,12 @@ function probesOf({ pod, membership }: EnrolledPod, addresses: readonly string[]
     )
 }
 
-function addCall(needs: Map<string, Need>, sources: NeedSources, owner: PodOwner, call: ProxyCall): readonly Need[] {
+function addCall(
+  needs: Map<string, NeedDraft>,
+  sources: NeedSources,
+  owner: PodOwner,
+  call: ProxyCall,
+): readonly NeedDraft[] {
   const at = { protocol: 'TCP', port: call.port } as const
   const own = {
     end: workloadEnd(owner),
@@ -110,7 +115,7 @@ function addCall(needs: Map<string, Need>, sources: NeedSources, owner: PodOwner
       const { key, title } = peer.end
       const ports = portTitle(at)
       need.reasons.add(call.reason)
-      need.group =
+      need.bundle =
         call.side === 'source'
           ? { key: `from ${key}${ports}`, name: { client: title, server: null, ports }, isStandard: true }
           : { key: `to ${key}${ports}`, name: { client: null, server: title, ports }, isStandard: true }

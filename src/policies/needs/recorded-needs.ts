@@ -21,7 +21,7 @@ import {
   apiServerEnd,
   type End,
   forwardedClientsEnd,
-  type Need,
+  type NeedDraft,
   namedEnd,
   nodesEnd,
   theNodes,
@@ -49,7 +49,7 @@ export type NeedSources = {
   readonly later?: readonly Cluster[]
 }
 
-export function addRecordedNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addRecordedNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const { collector, ownNode, setAside } = sources.record
   const { view } = sources.evaluator.policyIndex.semantics
   for (const recorded of collectedConnections(collector)) {
@@ -70,10 +70,10 @@ export function addRecordedNeeds(needs: Map<string, Need>, sources: NeedSources)
   addProxyDenialNeeds(needs, sources, (end, identity) => endOf(sources, end, identity))
 }
 
-type RecordedPort = Pick<Need, 'protocol' | 'port'>
+type RecordedPort = Pick<NeedDraft, 'protocol' | 'port'>
 
 function addConnection(
-  needs: Map<string, Need>,
+  needs: Map<string, NeedDraft>,
   sources: NeedSources,
   fact: ObservedConnection,
   at: RecordedPort,
@@ -82,7 +82,7 @@ function addConnection(
   const { inventory, evaluator, revisions } = sources
   const { own, peer, isEgress, lastSeen } = fact
   const { identity } = peer
-  const connect = (near: End, far: End, { protocol, port }: RecordedPort): Need =>
+  const connect = (near: End, far: End, { protocol, port }: RecordedPort): NeedDraft =>
     withTraffic(addNeed(needs, { source: isEgress ? near : far, target: isEgress ? far : near, protocol, port }), fact)
   const pairs = endpointPairsOfConnection(evaluator, fact.isFormerPort ? { ...fact, backendPort: fact.port } : fact)
   const service = serviceWithoutBackends(inventory, identity, fact)
@@ -109,12 +109,15 @@ function addConnection(
       : { kind: 'recorded', identity, at: fact }
     need.uses.push({ pair, lastSeen, peer: named, fact, isProbe: isProbe && near.owner !== undefined })
     if (identity.kind === 'service' && pairs.length > 1)
-      need.group ??= serviceGroup(need, `${identity.namespace}/svc/${identity.name}`)
+      need.bundle ??= serviceBundle(need, `${identity.namespace}/svc/${identity.name}`)
   }
 }
 
-/** Returns the group for a client's calls to the backends of one Service, among which it cannot choose. */
-export function serviceGroup({ source, port, protocol }: Need, service: string): NonNullable<Need['group']> {
+/** Returns the bundle of a client's calls to the backends of one Service, among which it cannot choose. */
+export function serviceBundle(
+  { source, port, protocol }: NeedDraft,
+  service: string,
+): NonNullable<NeedDraft['bundle']> {
   const key = `${source.key} ${service} ${port}/${protocol}`
   return {
     key,
@@ -122,7 +125,7 @@ export function serviceGroup({ source, port, protocol }: Need, service: string):
   }
 }
 
-function withTraffic(need: Need, traffic: Traffic): Need {
+function withTraffic(need: NeedDraft, traffic: Traffic): NeedDraft {
   if (need.facts.at(-1) !== traffic) need.facts.push(traffic)
   need.lastSeen = Math.max(need.lastSeen, traffic.lastSeen)
   return need
@@ -144,7 +147,7 @@ const setAsideStandings: Readonly<Record<SetAside['why'], Unevaluated>> = {
   'not-an-address': unknown('the peer address of the flow is invalid; record it again'),
 }
 
-function addSetAside(needs: Map<string, Need>, { inventory, probePortsOf }: NeedSources, traffic: SetAside): void {
+function addSetAside(needs: Map<string, NeedDraft>, { inventory, probePortsOf }: NeedSources, traffic: SetAside): void {
   const { flow, why, isEgress } = traffic
   const [namespace = '', ...name] = flow.pod.name.split('.')
   const pod =

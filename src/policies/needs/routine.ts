@@ -62,7 +62,7 @@ export function findIrregularity(
 ): Irregularity | undefined {
   const use = countUse([need])
   const { period } = routine
-  if (need.group?.isStandard) return undefined
+  if (need.bundle?.isStandard) return undefined
   if (use === undefined || period === undefined) return { code: 'only-declared' }
   if (need.inheritedFrom !== undefined) return { code: 'inherited', from: need.inheritedFrom }
   if (mostlyFails([need])) return { code: 'failing', attempts: use.count, failed: use.failed }

@@ -9,10 +9,10 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import { ownersMatching, type PodInventory, selectionOf } from '#policies/record/select-pods'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { declaredPlaces } from './declared-needs'
-import { addNeed, type End, hasOnlyFailed, isPing, type Need } from './need'
-import { type NeedSources, serviceGroup } from './recorded-needs'
+import { addNeed, type End, hasOnlyFailed, isPing, type NeedDraft } from './need'
+import { type NeedSources, serviceBundle } from './recorded-needs'
 
-export function addServiceNeeds(needs: Map<string, Need>, sources: NeedSources): void {
+export function addServiceNeeds(needs: Map<string, NeedDraft>, sources: NeedSources): void {
   const { inventory } = sources
   for (const need of [...needs.values()]) {
     const { source, target, protocol, facts } = need
@@ -27,11 +27,11 @@ export function addServiceNeeds(needs: Map<string, Need>, sources: NeedSources):
     const service: DeclaredEnd = { kind: 'service', service: `${namespace}/${name}`, port: front.port }
     if (front.isLasting) need.service = service
     if (front.backends.every((owner) => owner === target.owner)) continue
-    const group = serviceGroup(need, `${namespace}/svc/${name}`)
+    const group = serviceBundle(need, `${namespace}/svc/${name}`)
     for (const { end, endpoint, port } of declaredPlaces(sources, service, use.pair)) {
       if (end.owner === undefined) continue
       const other = addNeed(needs, { source, target: end, protocol, port })
-      other.group ??= group
+      other.bundle ??= group
       if (other.uses.length > 0) continue
       const { via: _, ...backend } = sources.revisions.current(endpoint)
       for (const own of need.uses)
@@ -57,7 +57,7 @@ function isBackendOf({ backends }: Front, { owner }: End): boolean {
 }
 
 /** Returns the Service with the fewest backends that leads to the need's server. Only that one is certain to be needed. */
-function narrowestService(inventory: PodInventory, need: Need, owner: PodOwner): Front | undefined {
+function narrowestService(inventory: PodInventory, need: NeedDraft, owner: PodOwner): Front | undefined {
   const labelSets = [...owner.labelSets.values()]
   const selecting = liveServicesOf(inventory.index, owner.namespace).filter(
     ({ selector }) => selector !== null && labelSets.some((labels) => labelsMatchSelector(selector, labels)),
@@ -74,7 +74,7 @@ function narrowestService(inventory: PodInventory, need: Need, owner: PodOwner):
   return fronts.sort((a, b) => a.backends.length - b.backends.length)[0]
 }
 
-function leadsToPort({ protocol, targetPort }: KnownServicePort, need: Need): boolean {
+function leadsToPort({ protocol, targetPort }: KnownServicePort, need: NeedDraft): boolean {
   if (protocol !== need.protocol) return false
   return need.uses.some(({ pair: { target } }) => {
     return target.endpoint.kind === 'pod' && resolvePort(target.endpoint.pod, targetPort) === need.port

@@ -12,7 +12,7 @@ import { alone } from '#policies/items/group-needs'
 import type { Item, ListedItem } from '#policies/items/item'
 import type { Need } from '#policies/needs/need'
 import { directions } from '#policies/standing/judge-need'
-import { lackingIn } from './check-edit'
+import { lackingIn, rejectLostPermits } from './check-edit'
 import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
 import type { ChosenRules } from './choose-rules'
@@ -86,6 +86,8 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
         leftOut,
       }
     }
+    for (const namespace of paths.keys())
+      rejectLostPermits(viewOf(before.assessment, namespace), viewOf(after, namespace))
     const effects = new Map(
       excess.toReversed().flatMap((one) => one.items.map((item) => [item, printInOneLine(one)] as const)),
     )

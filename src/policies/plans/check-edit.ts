@@ -3,6 +3,7 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
+import { badRequest } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Access } from '#policies/access/access'
 import { accessIn } from '#policies/access/access'
@@ -62,8 +63,17 @@ export function checkRules(before: Assessed, after: Assessed, withdrawn: readonl
   })
 }
 
+/** Throws if the rules of a namespace lack what its lines allow. That is a fault of Portolan, so no item is to blame. */
+export function rejectLostPermits(before: Assessed, after: Assessed): void {
+  const [lost] = findLostPermits(before, after)
+  if (lost !== undefined)
+    throw badRequest(
+      `no file was changed, because the ${lost.direction} rules of ${after.namespace} would lack ${printAccess(lost)}, which ${lost.facts.id} allows`,
+    )
+}
+
 /** Returns the stored access that the files lack after an edit, although they had it before, or the edit has added its line. */
-export function findLostPermits(before: Assessed, after: Assessed): readonly Permit[] {
+function findLostPermits(before: Assessed, after: Assessed): readonly Permit[] {
   const lacking = lackingIn(after, storedLinesOf(after).permits)
   if (lacking.length === 0) return []
   const stored = new Set(storedLinesOf(before).permits.map((permit) => keyOfPermit(permit)))

@@ -228,7 +228,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
         ({ item: { adds }, owner, other }) =>
           adds === 'later' && [owner, other.owner].every((one) => one && ownersOf(need).includes(one)),
       )
-    if (isSuccessor || near.some(isAnnounced) || need.group?.isStandard) return []
+    if (isSuccessor || near.some(isAnnounced) || need.bundle?.isStandard) return []
     return [
       {
         effect: `also allow ${title} (${idOfNeed(need)})`,

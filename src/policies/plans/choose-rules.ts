@@ -195,7 +195,7 @@ function declinedPortsOf(
   { widening, connections }: Item,
 ): readonly Need[] {
   if (widening?.ports === undefined || connections.some(isPrediction)) return []
-  const rangeOf = ({ group, source, target }: Need): string => `${group?.key} ${source.key} ${target.key}`
+  const rangeOf = ({ bundle, source, target }: Need): string => `${bundle?.key} ${source.key} ${target.key}`
   const ranges = new Set(connections.map(rangeOf))
   return [...clusterNeeds.all.values()].filter((need) => isPrediction(need) && ranges.has(rangeOf(need)))
 }

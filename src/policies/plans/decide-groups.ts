@@ -1,6 +1,7 @@
 /** States and withdraws groups: stores their lines, and notes them in the lines of their members. */
 
 import { badRequest } from '#diagnosis/context/query-error'
+import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { groupsOfLine } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
@@ -9,6 +10,7 @@ import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rule
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { Workspace } from '#policies/assessment/workspace'
 import { isStillDecided } from '#policies/assessment/written-rules'
+import { titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/decisions/decisions-text'
 import { idOfGroup } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
@@ -30,7 +32,14 @@ import { allowPermits, changeLines, heldNamespacesOf } from './change-lines'
 import type { ChosenGroups } from './choose-groups'
 import type { Choices } from './choose-items'
 import { chooseRules } from './choose-rules'
-import { type Edited, editDecisionFiles, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
+import {
+  type DecisionId,
+  type Edited,
+  editDecisionFiles,
+  editDecisions,
+  joinPaths,
+  removeDecisions,
+} from './edit-workspace'
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { rejectBrokenGuarantees } from './keep-guarantees'
@@ -143,10 +152,10 @@ function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGro
   const added = stated.filter((set) => !decisions.groups.some(({ id }) => id === idOfGroup(set)))
   const narrower = (given.inventory.groups ?? []).filter((group) => added.some((set) => includesPods(set, group)))
   const ids = [...added, ...narrower, ...removed].map(idOfGroup)
-  const cleared = removeDecisions(
-    workspace,
-    [...workspace.keys()].flatMap((namespace) => ids.map((id) => ({ namespace, id }))),
-  )
+  const cleared = removeDecisions(workspace, [
+    ...[...workspace.keys()].flatMap((namespace) => ids.map((id) => ({ namespace, id }))),
+    ...memberRulesOf(given, removed),
+  ])
   const stored = editDecisions(
     cleared.workspace,
     added.map((set) => ({
@@ -156,6 +165,24 @@ function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGro
     })),
   )
   return { workspace: stored.workspace, paths: joinPaths(cleared.paths, stored.paths) }
+}
+
+/** Returns the lines that keep a rule with one member of these groups. They end with the group, also without the call's flows. */
+function memberRulesOf(assessment: ClusterAssessment, removed: readonly LabeledPods[]): readonly DecisionId[] {
+  const groups = removed.map(endOfLabeledPods)
+  const isOfRemoved = (pods: AccessEnd | undefined): boolean =>
+    pods === undefined || groups.some((group) => containsEnd(group, pods))
+  const subjects = new Set(
+    assessment.decisions.access.lines
+      .filter(({ scope, memberOf = {} }) => scope === 'member' && Object.values(memberOf).every(isOfRemoved))
+      .map(({ title = '' }) => subjectOfMemberRule(title)),
+  )
+  const ended = removed.length === 0 ? [] : assessment.decisions.all.filter((one) => subjects.has(titleOfDecision(one)))
+  return [...assessment.workspace.keys()].flatMap((namespace) => ended.map(({ id }) => ({ namespace, id })))
+}
+
+function subjectOfMemberRule(title: string): string {
+  return `only this member: ${title}`
 }
 
 /**
@@ -196,7 +223,7 @@ export function updateGroupLines(
       line: printDecision({
         verb: 'accept',
         id: idOfMemberRule(need),
-        subject: `only this member: ${needTitle(need)}`,
+        subject: subjectOfMemberRule(needTitle(need)),
       }),
     }))
   const added = editDecisions(answered.workspace, [...questions, ...ofMembers])

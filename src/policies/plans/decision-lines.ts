@@ -3,10 +3,12 @@
 import { groupBy } from '#base/group-by'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { type DecidedConnection, type Decision, type Decisions, titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
+import { isPinnedToPublicAddresses } from '#policies/items/codes/connection-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import type { ListedItem } from '#policies/items/item'
 import { allowingRules, keyOfPart, partsOf } from '#policies/items/rule-parts'
@@ -36,6 +38,10 @@ export function decisionLines(before: Listing, after: ClusterAssessment, chosen:
   const decisions = [
     ...decide(chosen.deny, denialsOfItem).map((denial) => withAddressesOfWait(before.assessment.decisions, denial)),
     ...decide(chosen.allow, (item) => acceptancesOf(after, item)),
+    // A wider rule admits these connections today, and their own rules return without it.
+    ...decide(chosen.settled, (item) =>
+      item.connections.filter((need) => keepsAddresses(after, item, need)).map((need) => acceptanceOfMove(item, need)),
+    ),
     ...wideRulesOf(before, after, chosen),
     ...decide(chosen.remove, (item) =>
       item.connections
@@ -106,21 +112,34 @@ export function subjectOfNeed(need: Need): Decision['subject'] {
   return typeof subject === 'string' ? subject : { ...subject, addresses }
 }
 
-function acceptancesOf(after: Pick<ClusterAssessment, 'verdictOf'>, item: ListedItem): readonly PlacedDecision[] {
+function acceptancesOf(after: ClusterAssessment, item: ListedItem): readonly PlacedDecision[] {
   if (item.accepts)
     return item.accepts.map(({ namespace, ...rest }) => ({ ...rest, verb: 'accept', namespaces: [namespace] }))
   if (!item.isDecidedByNeed) return item.adds === undefined || item.kind === 'unseen' ? [ofItem('accept', item)] : []
   return item.connections.flatMap((need): readonly PlacedDecision[] => {
     const { kind, change } = after.verdictOf(need)
     if (item.kind === 'open') return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'open') }]
-    // Whoever prefers the recorded addresses to the internet has accepted that the server can move.
-    if (item.alternative?.widening === theInternet && item.widening === undefined && item.kind !== 'unseen')
-      return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }]
+    if (keepsAddresses(after, item, need)) return [acceptanceOfMove(item, need)]
     // The choice for a name without a known address says that a private one would fail.
     const isDoubtAccepted = item.kind === 'unseen' || (item.widening === theInternet && isGuessed(need))
     if (!isDoubtAccepted || kind !== 'unknown' || item.adds === 'later') return []
     return [{ ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'unseen', change) }]
   })
+}
+
+/** Whoever prefers the recorded addresses to the internet has accepted that the server can move. */
+function keepsAddresses(after: ClusterAssessment, { alternative, widening, kind }: ListedItem, need: Need): boolean {
+  if (widening !== undefined || kind === 'unseen') return false
+  if (alternative !== undefined) return alternative.widening === theInternet
+  // The item of a connection that passes already has no alternative.
+  return (
+    isPinnedToPublicAddresses(after.context, need) &&
+    allowedLinesOfNeed(after, need).some(({ hasNoRule }) => !hasNoRule)
+  )
+}
+
+function acceptanceOfMove(item: ListedItem, need: Need): PlacedDecision {
+  return { ...atBothEnds(item, need), verb: 'accept', id: idOfNeed(need, 'fragile') }
 }
 
 /** Returns an acceptance for each new open rule. Whoever allows a wide item has accepted its wide rule. */

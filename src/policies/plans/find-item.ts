@@ -182,7 +182,7 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
   const joined =
     need === undefined ? (findLastingRule(listing, id) ?? findJoinedItem(listing, id, findAllowedItem)) : undefined
   if (joined !== undefined) return joined
-  const isAlone = need !== undefined && (!need.group?.widening || isGuessed(need))
+  const isAlone = need !== undefined && (!need.bundle?.widening || isGuessed(need))
   return findInViews(listing, (view) => {
     const allowed = allowedNeedsOf(view)
     if (need !== undefined && !allowed.includes(need)) return undefined
@@ -200,7 +200,7 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
 
 /** Returns the item whose range has this id in the stored access. */
 function itemOfStoredRange(view: Assessed, id: string): Item | undefined {
-  const needs = allowedNeedsOf(view).filter((need) => idOfAccess(need, need.group?.widening) === id)
+  const needs = allowedNeedsOf(view).filter((need) => idOfAccess(need, need.bundle?.widening) === id)
   return deniedItems(view, needs)[0]
 }
 
@@ -214,7 +214,7 @@ function withStoredInternet(view: Assessed, item: Item): Item {
 /** Returns the item of one need. If it has a rule for its network, or is the only user of one for the internet, the item is about that whole rule. */
 function itemOfAllowedNeed(view: Assessed, need: Need): Item {
   const item = deniedItem(view, alone(need))
-  const stored = need.group?.widening ? undefined : storedWideningOf(need, allowedLinesOfNeed(view, need))
+  const stored = need.bundle?.widening ? undefined : storedWideningOf(need, allowedLinesOfNeed(view, need))
   if (stored !== undefined && stored !== theInternet) return { ...item, widening: stored }
   if (need.target.kind !== 'name') return item
   const rules = wideRulesAdmitting(view, need).filter(({ isInternet }) => isInternet)
@@ -258,7 +258,7 @@ function findJoinedItem(listing: Listing, id: string, find: typeof findOpenItem)
 const joinedIds = memoize(({ all }: ClusterNeeds): ReadonlyMap<string, readonly string[]> => {
   const needs = [...all.values()].filter(({ groupCall, obsolete }) => groupCall !== undefined && obsolete === undefined)
   const idOf = (need: Need): string =>
-    need.group?.widening ? itemId('denied', homeOf(need), need.group.key) : idOfNeed(need)
+    need.bundle?.widening ? itemId('denied', homeOf(need), need.bundle.key) : idOfNeed(need)
   const sets = [
     ...groupBy(needs, ({ groupCall }) => groupCall).values(),
     ...groupBy(needs, ({ groupCall }) => groupCall?.endsKey).values(),

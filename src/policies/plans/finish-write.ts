@@ -1,14 +1,13 @@
 /** The last step of every command that decides something: all of its edits pass the gate together, and its access is stored. */
 
 import { badRequest } from '#diagnosis/context/query-error'
-import { printAccess } from '#policies/access/access-text'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { rejectedPoliciesOf } from '#policies/assessment/rejected-policies'
 import type { Workspace } from '#policies/assessment/workspace'
 import { isReviewFile } from '#policies/decisions/decisions'
 import { deletedFile } from '#policies/files/policy-manifest'
-import { checkRules, findLostPermits } from './check-edit'
+import { checkRules, rejectLostPermits } from './check-edit'
 import type { Edited } from './edit-workspace'
 import { storeAccess } from './store-access'
 
@@ -29,11 +28,7 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
     if (view.input.staged === undefined) continue
     const [unchosen] = checkRules(before, view, view.input.staged.withdrawn)
     if (unchosen !== undefined) throw badRequest(`no file was changed, because the edit would ${unchosen.effect}`)
-    const [lost] = findLostPermits(before, view)
-    if (lost !== undefined)
-      throw badRequest(
-        `no file was changed, because the ${lost.direction} rules of ${view.namespace} would lack ${printAccess(lost)}, which ${lost.facts.id} allows`,
-      )
+    rejectLostPermits(before, view)
   }
   return withoutUnchanged(given.workspace, storeAccess(views, edited))
 }

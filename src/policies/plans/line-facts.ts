@@ -27,8 +27,8 @@ export function factsOfNeed(
 
 const needsByRange = memoize(({ all }: ClusterNeeds) =>
   groupBy(
-    [...all.values()].filter(({ group }) => group?.widening !== undefined),
-    (need) => idOfAccess(need, need.group?.widening),
+    [...all.values()].filter(({ bundle }) => bundle?.widening !== undefined),
+    (need) => idOfAccess(need, need.bundle?.widening),
   ),
 )
 

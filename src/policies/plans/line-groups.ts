@@ -7,7 +7,7 @@ import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import type { AccessEnd, SelectedPods } from '#policies/access/access'
 import { namespaceOfEnd, peerSideOf, podsIn, subjectSideOf } from '#policies/access/access'
 import type { AccessLine, LineFacts, LineSide } from '#policies/access/access-line'
-import { accessSides, allowedBy, groupsOfLine } from '#policies/access/access-line'
+import { accessSides, allowedBy, canBeWidened, groupsOfLine } from '#policies/access/access-line'
 import { printAccessEnd } from '#policies/access/access-text'
 import { beyond, containsEnd } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
@@ -25,11 +25,6 @@ import type { GroupEnds, Need } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
 import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
-
-/** A pattern and a baseline name their pods themselves, and a rule in a handwritten policy stays as it is. */
-export function canBeWidened({ by, title, host }: LineFacts): boolean {
-  return title !== undefined && host === undefined && !['pattern', 'baseline', 'platform', 'accepted'].includes(by)
-}
 
 /** Returns the permit with the groups of its ends. A group gets no rule before its default deny, because that would isolate open members. */
 export function withGroupsOfEnds(assessment: ClusterAssessment, permit: Permit): Permit {

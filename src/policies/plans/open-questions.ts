@@ -16,7 +16,7 @@ import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import type { Choices } from './choose-items'
 import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
-import { findDecidedItem, type Listing } from './find-item'
+import { findAllowedItem, findDecidedItem, type Listing } from './find-item'
 
 /**
  * Adds a line for each suspicious connection that now passes without a decision, and removes the settled ones.
@@ -29,7 +29,7 @@ export function updateQuestions(
   taken: readonly ListedItem[],
 ): Edited {
   const named = (choices.allow ?? []).flatMap((id) =>
-    id === 'usual' || id === 'all' ? [] : (findDecidedItem(before, id) ?? []),
+    id === 'usual' || id === 'all' ? [] : (findDecidedItem(before, id) ?? findAllowedItem(before, id) ?? []),
   )
   const wanted = new Set([...named, ...taken].flatMap(({ connections }) => connections))
   const isAdmitted = (need: Need): boolean => after.verdictOf(need).kind === 'allowed' && !isDeniedByUser(after, need)

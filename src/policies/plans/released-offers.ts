@@ -31,7 +31,7 @@ export function releasedOffers(assessment: ClusterAssessment, ids: readonly stri
       const [need] = same
       const item = { ...deniedItem(view, alone(need)), members: same.map((one) => deniedItem(view, alone(one))) }
       const outside = need.target.owner === undefined ? [theInternet, lastingRangeOf(inventory, need)] : []
-      const offers = [...new Set([undefined, need.group?.widening, ...outside])].flatMap((widening) =>
+      const offers = [...new Set([undefined, need.bundle?.widening, ...outside])].flatMap((widening) =>
         pairs.flatMap((ends) => labelOffers(item, patternsOfNeed(view, need, widening, ends), [])),
       )
       // The connection of merged workloads had the labels that they share.

@@ -16,7 +16,7 @@ import type { PolicyPort, RulePeer } from '#policies/rules/rule-draft'
 import { rulesOfSeenService } from '#policies/rules/seen-rules'
 
 export type WantedRules = {
-  readonly need: Pick<Need, 'protocol' | 'port' | 'facts' | 'reasons' | 'group'>
+  readonly need: Pick<Need, 'protocol' | 'port' | 'facts' | 'reasons' | 'bundle'>
   readonly direction: Direction
   readonly uses: readonly Use[]
   /** The selector of the other end, if that is a workload. */
@@ -66,7 +66,7 @@ function portsOf({ need, widePorts }: WantedRules, rule: Partial<Pick<PeerRule, 
   if (widePorts !== undefined)
     return widePorts.map(({ from, to }) => ({ protocol, port: from, ...(to > from && { endPort: to }) }))
   // The rule of a recorded query has its protocol, and DNS needs the other one too.
-  const isOwn = !isPing(need) && !need.group?.isStandard && (isRecorded(need) || isDeclared(need))
+  const isOwn = !isPing(need) && !need.bundle?.isStandard && (isRecorded(need) || isDeclared(need))
   return (isOwn ? rule.ports : undefined) ?? [{ protocol, port }]
 }
 

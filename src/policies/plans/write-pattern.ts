@@ -73,9 +73,11 @@ export function writePatternWhileClosing(
     return { lines: { ...lines, permits: lines.permits.filter((permit) => !isReplaced(permit)) }, allowed }
   })
   const after = assess(written.workspace, before.judged)
-  return findUnchosen(before, after, written) === undefined
-    ? withAcceptances(before, after, written, stated)
-    : undefined
+  if (findUnchosen(before, after, written) !== undefined) return undefined
+  const accepted = withAcceptances(before, after, written, stated)
+  const replaced = [...written.paths.keys()].flatMap((namespace) => endedAcceptances(before, after, namespace))
+  const { workspace, paths } = removeDecisions(accepted.workspace, replaced)
+  return { workspace, paths: joinPaths(accepted.paths, paths) }
 }
 
 /** Undoes an allowed pattern: removes its lines, and the acceptances of its rules. */

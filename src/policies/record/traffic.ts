@@ -20,6 +20,8 @@ export type Traffic = {
   lastAudited?: number
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
   mayBeDenied?: boolean
+  /** The request that Cilium's proxy denied. Such flows have a need of their own, which no rule allows. */
+  deniedRequest?: string
   /** The UTC days with traffic, counted from 1970. */
   days: ReadonlySet<number>
   /** Set for a call to a server outside the cluster, if its flows count bytes. */

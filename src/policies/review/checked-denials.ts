@@ -90,7 +90,7 @@ function hasOtherWayIn(assessment: ClusterAssessment, need: Need): boolean {
 
 const callsFromOutside = memoize(({ all }: ClusterAssessment['clusterNeeds']) =>
   groupBy(
-    [...all.values()].filter(({ source, group }) => source.owner === undefined && !group?.isStandard),
+    [...all.values()].filter(({ source, bundle }) => source.owner === undefined && !bundle?.isStandard),
     keyOfServerPort,
   ),
 )
@@ -111,9 +111,9 @@ const needsByDecision = memoize((assessment: ClusterAssessment): ReadonlyMap<str
   )
   for (const need of assessment.clusterNeeds.all.values()) {
     const ids = [...denialsOf(assessment, need), ...(needsIds ? decisionsOf(assessment, need) : [])].map(({ id }) => id)
-    if (needsIds && need.group?.widening) ids.push(itemId('denied', homeOf(need), need.group.key))
+    if (needsIds && need.bundle?.widening) ids.push(itemId('denied', homeOf(need), need.bundle.key))
     // The denial of an unrecorded workload is about all of its own calls.
-    if (needsIds && need.source.owner && !need.group?.isStandard) ids.push(unseenIdOf(need.source.owner))
+    if (needsIds && need.source.owner && !need.bundle?.isStandard) ids.push(unseenIdOf(need.source.owner))
     for (const id of new Set(ids)) addToGroup(found, id, need)
   }
   return found

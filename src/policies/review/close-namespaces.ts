@@ -254,7 +254,7 @@ function repeatableOf(review: Listing, { allow = [], ask = [], hasDecidedAhead }
     .flatMap((id) => (id === 'all' || id === 'usual' ? [] : (findOpenItem(review, id) ?? [])))
     .filter(({ kind, widening }) => kind === 'denied' && widening === undefined)
     .flatMap(({ connections }) => connections)
-    .filter((need) => ownersOf(need).length === 2 && !isDeclared(need) && !need.group?.isStandard)
+    .filter((need) => ownersOf(need).length === 2 && !isDeclared(need) && !need.bundle?.isStandard)
     .flatMap((need) => patternOfNeed(review.assessment.inventory, need) ?? [])
   return [...new Set(patterns)]
 }

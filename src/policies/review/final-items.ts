@@ -19,6 +19,7 @@ import type { AnySituation, ListedItem } from '#policies/items/item'
 import { patternsInScope } from '#policies/items/pattern-items'
 import { needTitle, portTitle } from '#policies/needs/need'
 import { singlePort } from '#policies/patterns/port-sets'
+import { isClusterDns } from '#policies/patterns/server-ports'
 import { labelsText } from '#policies/record/required-labels'
 import { claimsOf } from './state-claims'
 
@@ -78,10 +79,13 @@ export function withCounterexamples<Situation extends AnySituation>(
 export function rejectNewCounterexamples(before: ClusterAssessment, after: ClusterAssessment): void {
   for (const guarantee of patternsWith(after, 'deny')) {
     const [first] = counterexamplesOf(after, guarantee, { ...before, decisions: after.decisions })
-    if (first !== undefined)
-      throw badRequest(
-        `no file was changed, because the edit would allow the recorded connection ${titleOfConnection(after, first)}, against the guarantee '${guarantee.text}'; leave that connection out, or make it an exception`,
-      )
+    if (first === undefined) continue
+    const remedy = isClusterDns(after, first.pair.target.endpoint)
+      ? `A default deny lets every pod reach cluster DNS. Delete the guarantee in ${guarantee.places.join(' and ') || 'this command'}, or close only ingress with --direction ingress.`
+      : 'Leave that connection out, or make it an exception.'
+    throw badRequest(
+      `no file was changed, because the edit would allow the recorded connection ${titleOfConnection(after, first)}, against the guarantee '${guarantee.text}'\n${remedy}`,
+    )
   }
 }
 

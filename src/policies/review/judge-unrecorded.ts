@@ -185,16 +185,16 @@ function factsOfDenial({ assessment }: Assessed, { facts, connections }: Item): 
 /** Whether a setting states the connection. Every workload is assumed to use cluster DNS, which counts only if it calls something. */
 export function isDeclaredCall({ clusterNeeds }: Pick<ClusterAssessment, 'clusterNeeds'>, need: Need): boolean {
   const { owner } = need.source
-  if (!need.group?.isStandard || owner === undefined) return isStated(need)
+  if (!need.bundle?.isStandard || owner === undefined) return isStated(need)
   return (clusterNeeds.byNamespace.get(owner.namespace) ?? []).some(
     (one) => one.source.owner === owner && isStated(one),
   )
 }
 
 function isStated(need: Need): boolean {
-  const { reasons, group, source, target, uses } = need
+  const { reasons, bundle, source, target, uses } = need
   const isToItself = source.owner === target.owner && source.owner?.running.size === 1
-  if (reasons.size === 0 || group?.isStandard) return false
+  if (reasons.size === 0 || bundle?.isStandard) return false
   return isToItself ? uses.some(({ namesOwn }) => namesOwn === 'replicas') : !isOwnPublicUrl(need)
 }
 

@@ -78,7 +78,7 @@ export function describeFailures(applied: Ledger, need: Need): Blocked | undefin
     lastSuccess,
     attempts: failures.count,
     workedDays,
-    isExpected: workedDays >= minRegularDays || isExpectedBySetting || need.group?.isStandard === true,
+    isExpected: workedDays >= minRegularDays || isExpectedBySetting || need.bundle?.isStandard === true,
     denials: [...groupBy(recorded, ({ direction }) => direction)].map(([direction, [{ policies }]]) => ({
       direction,
       // The trial of another workload selects these pods too, but only adds access.

@@ -35,7 +35,7 @@ const departure = {
 /** Evaluates the packets that a need has after a change of enrollment. Returns nothing if they stay the same. */
 export function judgeEnrollment(judging: Judging, need: Need): readonly Later[] {
   const { mesh } = judging.inventory
-  if (mesh === undefined || need.protocol !== 'TCP' || need.group?.isStandard) return []
+  if (mesh === undefined || need.protocol !== 'TCP' || need.bundle?.isStandard) return []
   return [...judgeOtherPackets(judging, mesh, need), ...judgeLostWaypoint(judging, mesh, need)]
 }
 

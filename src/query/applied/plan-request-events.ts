@@ -13,7 +13,8 @@ const maxConnections = 20
 /** Everyone in the client's namespace can read the Event, so it has no path. */
 export function planRequestEvents(cluster: Cluster, needs: readonly Need[], now: Instant): WantedEvent[] {
   const denied = needs.filter(
-    ({ deniedRequests, source, lastSeen }) => deniedRequests && source.owner && now - lastSeen < recentMicros,
+    ({ facts, source, lastSeen }) =>
+      facts[0]?.deniedRequest !== undefined && source.owner && now - lastSeen < recentMicros,
   )
   return denied.slice(0, maxConnections).flatMap((need) => {
     const { source, target, facts, key } = need

@@ -34,7 +34,7 @@ export function createNeighborFinder(
   { clusterNeeds, standingOf }: Pick<ClusterAssessment, 'clusterNeeds' | 'standingOf'>,
   suspicious: ReadonlySet<string>,
 ): (connections: readonly ReviewConnection[]) => Neighbors | null {
-  const needs = [...clusterNeeds.all.values()].filter(({ group }) => !group?.isStandard)
+  const needs = [...clusterNeeds.all.values()].filter(({ bundle }) => !bundle?.isStandard)
   const isOrdinary = (need: Need): boolean =>
     hasWorked(need) && standingOf(need) !== 'decided' && !suspicious.has(idOfNeed(need))
   const byEnd = {

@@ -35,7 +35,7 @@ export function reportUnusual(
     const routine = { namespace, clusterNeeds: needs, namespaces: evidence.namespaces, ...evidence.recordOf(namespace) }
     for (const need of isTooShort(routine) ? [] : (needs.byNamespace.get(namespace) ?? [])) {
       const isDrafted = ownersOf(need).some((owner) => owner.namespace === namespace && drafted.has(owner.key))
-      if (!isDrafted || !hasWorked(need) || need.uses.length === 0 || need.group?.widening) continue
+      if (!isDrafted || !hasWorked(need) || need.uses.length === 0 || need.bundle?.widening) continue
       if (finder?.ofNeed(need) !== undefined) continue
       const irregularity = findIrregularity(routine, need, homeOf(need) !== namespace)
       if (irregularity !== undefined) unusual.set(need, `${needTitle(need)} (${wordIrregularity(irregularity.code)})`)
@@ -58,7 +58,7 @@ export function reportChanging(
 ): readonly Finding[] {
   const { verdictOf } = createLedger({ ...evidence, isPluginUnknown: false }, needs, policyIndex)
   const denied = [...needs.all.values()].filter(
-    (need) => need.group?.widening && isCurrent(need) && !isPing(need) && verdictOf(need).kind === 'denied',
+    (need) => need.bundle?.widening && isCurrent(need) && !isPing(need) && verdictOf(need).kind === 'denied',
   )
   if (denied.length === 0) return []
   const titles = [...new Set(denied.map(needTitle))]

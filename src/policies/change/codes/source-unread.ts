@@ -92,7 +92,7 @@ export function isRestricted({
     directions.some((direction) => {
       const { owner } = subjectOf(need, direction)
       return (
-        !need.group?.isStandard &&
+        !need.bundle?.isStandard &&
         owner &&
         isolatedDirections(policyIndex, endpointOf(owner).endpoint).includes(direction)
       )

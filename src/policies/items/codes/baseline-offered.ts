@@ -143,7 +143,7 @@ function sharedPeers({
   return getOrAdd(knownPeers, clusterNeeds, () => {
     if (namespaces.size < minNamespaces) return []
     const needs = [...clusterNeeds.all.values()].filter(
-      (need) => ownersOf(need).length === 2 && !need.obsolete && !need.group?.isStandard && isEstablished(need),
+      (need) => ownersOf(need).length === 2 && !need.obsolete && !need.bundle?.isStandard && isEstablished(need),
     )
     const scrapers = scrapersAmong(needs)
     return directions.flatMap((direction) => {

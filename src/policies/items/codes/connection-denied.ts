@@ -213,7 +213,7 @@ function traitsOf(assessed: Assessed, group: Grouped): Traits {
  */
 function unitsOfRange(needs: readonly Need[]): ReadonlyMap<Need, Need['facts']> {
   // The pods of such a range replace each other too.
-  const isOfNamespaces = needs[0]?.group?.widening?.peer?.kind === 'pods'
+  const isOfNamespaces = needs[0]?.bundle?.widening?.peer?.kind === 'pods'
   const recorded = needs.filter(isRecorded)
   const units = groupBy(recorded, ({ source }) => (isOfNamespaces ? undefined : source.owner))
   return new Map(
@@ -222,7 +222,7 @@ function unitsOfRange(needs: readonly Need[]): ReadonlyMap<Need, Need['facts']> 
 }
 
 function namedOwners(assessed: Assessed, needs: readonly Need[]): readonly PodOwner[] {
-  return [...new Set(needs.flatMap((need) => (need.group?.isStandard ? [] : selectedOwnersOf(assessed, need))))]
+  return [...new Set(needs.flatMap((need) => (need.bundle?.isStandard ? [] : selectedOwnersOf(assessed, need))))]
 }
 
 export function isPinnedToPublicAddresses(context: Context, need: Need): boolean {

@@ -94,9 +94,9 @@ function hasLostItsLine(view: Assessed, need: Need): boolean {
  * The servers of a client whose servers keep changing are one group, and only a large transfer among them is news.
  */
 function isNewOutsideCall(view: EditScope & Pick<Assessed, 'needs' | 'period' | 'since'>, need: Need): boolean {
-  const { group, lastSeen } = need
+  const { bundle, lastSeen } = need
   if (!isOutsideCallOf(view.namespace, need)) return false
-  const isNews = group?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
+  const isNews = bundle?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
   return isNews && lastSeen >= view.since && isUnexplained(view, need)
 }
 
@@ -121,11 +121,13 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
 /** Returns the ids of the port ranges between the ends of a need that have its port, also if that port now looks fixed. */
 function idsOfPortRanges({ needs }: Assessed, { source, target, protocol, port }: Need): readonly string[] {
   const ranges = needs.filter((other) => {
-    const { ports, peer } = other.group?.widening ?? {}
+    const { ports, peer } = other.bundle?.widening ?? {}
     if (ports === undefined || peer !== undefined || !hasPort(ports, port)) return false
     return other.source.key === source.key && other.target.key === target.key && other.protocol === protocol
   })
-  return [...groupBy(ranges, ({ group }) => group).values()].map(([first]) => idOfAccess(first, first.group?.widening))
+  return [...groupBy(ranges, ({ bundle }) => bundle).values()].map(([first]) =>
+    idOfAccess(first, first.bundle?.widening),
+  )
 }
 
 /**

@@ -85,8 +85,8 @@ export function isWaitingInTime({ situation, kind }: Item): boolean {
 
 /** Adds the later addresses or ports that the range of a waiting connection has admitted, unless that range is allowed for good. */
 function withWholeRanges({ needs, decisions }: Assessed, waiting: readonly Need[]): readonly Need[] {
-  const rangeOf = ({ group, source }: Need): string | undefined =>
-    group?.widening && `${group.key} ${source.owner?.key}`
+  const rangeOf = ({ bundle, source }: Need): string | undefined =>
+    bundle?.widening && `${bundle.key} ${source.owner?.key}`
   const isRangeAllowed = (need: Need): boolean =>
     idsOfRange(need).some((id) => linesWithId(decisions, id).some(({ verb }) => verb === 'allow'))
   const ranges = new Set(waiting.flatMap((need) => (!isRangeAllowed(need) && rangeOf(need)) || []))
@@ -171,7 +171,7 @@ function wideningOfWait(need: Need | undefined, stored: readonly AccessLine[]): 
   const ofAddresses = need && storedWideningOf(need, stored)
   // The user can have chosen the internet in place of the range that the record suggests.
   if (ofAddresses === theInternet && ofPorts === undefined) return ofAddresses
-  return need?.group?.widening ?? ofPorts ?? ofAddresses
+  return need?.bundle?.widening ?? ofPorts ?? ofAddresses
 }
 
 function risksOfAddresses(view: Assessed, connections: readonly Need[], isPinned: boolean): readonly Risk[] {

@@ -47,7 +47,7 @@ function keyOfItem(assessment: ClusterAssessment, item: ListedItem): string | un
   const call = first?.groupCall
   if (!first || !call || situation.kind !== 'connection-denied' || !verbsOf(item).includes('allow')) return undefined
   const isOfGroup = (need: Need): boolean =>
-    need.groupCall?.endsKey === call.endsKey && !need.group?.isStandard && assessment.whyMemberOnly(need) === undefined
+    need.groupCall?.endsKey === call.endsKey && !need.bundle?.isStandard && assessment.whyMemberOnly(need) === undefined
   const areAlike = Object.values(call.groups).every(({ offer }) => offer?.isAlike ?? true)
   if (!areAlike || !connections.every(isOfGroup) || item.facts.some(({ kind }) => kind === 'scan')) return undefined
   const shown = isNewcomer(assessment, item) ? 'question' : section
@@ -130,7 +130,7 @@ function titleOf(members: JoinedItems, groups: GroupEnds): string {
   const [client, server] = sides.map((side) => {
     const group = groups[side]
     if (group !== undefined && isStated(group)) return printGroup(group)
-    const crowd = widening?.peer && needs[0]?.[side].owner === undefined && needs[0]?.group?.name
+    const crowd = widening?.peer && needs[0]?.[side].owner === undefined && needs[0]?.bundle?.name
     return (crowd && (side === 'source' ? crowd.client : crowd.server)) || listEnds(needs, side, maxNamed)
   })
   const ports = new Set(needs.toSorted((a, b) => a.port - b.port).map(portsOfCall))

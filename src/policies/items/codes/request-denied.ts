@@ -19,17 +19,14 @@ export function deniedRequestItems(views: readonly Assessed[]): readonly ListedI
 /** The item belongs to the end whose proxy denied. Its id includes the requests, so that an acceptance hides no other. */
 function itemsOf({ namespace, needs, since }: Assessed): readonly Item<RequestDenied>[] {
   return needs.flatMap((need): readonly Item<RequestDenied>[] => {
-    if (need.deniedRequests === undefined || need.source.kind === 'public') return []
-    const recent = [...need.deniedRequests].flatMap(([request, facts]) =>
-      facts.some(
-        ({ isEgress, lastSeen }) =>
-          lastSeen >= since && (isEgress ? need.source : need.target).owner?.namespace === namespace,
-      )
-        ? request
+    if (need.source.kind === 'public') return []
+    const recent = need.facts.flatMap(({ deniedRequest, isEgress, lastSeen }) =>
+      lastSeen >= since && (isEgress ? need.source : need.target).owner?.namespace === namespace
+        ? (deniedRequest ?? [])
         : [],
     )
     if (recent.length === 0) return []
-    const requests = recent.filter((request) => request !== '').sort()
+    const requests = [...new Set(recent)].filter((request) => request !== '').sort()
     const id = idOfNeed(need, 'denied', ` requests ${requests.join(' ')}`)
     const title = needTitle(need)
     return [

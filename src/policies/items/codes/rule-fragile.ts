@@ -10,7 +10,7 @@ import type { EditScope } from '#policies/assessment/namespace-view'
 import { type Assessed, editableDirections, removableObstacles } from '#policies/assessment/namespace-view'
 import { idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
 import type { Stating } from '#policies/decisions/stated-patterns'
-import { type Need, type NeedGroup, needTitle, ownersOf, portTitle } from '#policies/needs/need'
+import { type Need, type NeedBundle, needTitle, ownersOf, portTitle } from '#policies/needs/need'
 import { passingKeys } from '#policies/record/revisions'
 import { selectionOf } from '#policies/record/select-pods'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
@@ -111,8 +111,8 @@ function labelsThatMatter(
 }
 
 /** The group of an item about the addresses of a server whose ports keep changing. */
-function portRangeOf({ situation, connections: [need] }: Item): NeedGroup | undefined {
-  return isAboutAddresses(situation) && need?.group?.widening?.ports !== undefined ? need.group : undefined
+function portRangeOf({ situation, connections: [need] }: Item): NeedBundle | undefined {
+  return isAboutAddresses(situation) && need?.bundle?.widening?.ports !== undefined ? need.bundle : undefined
 }
 
 /**
@@ -120,7 +120,7 @@ function portRangeOf({ situation, connections: [need] }: Item): NeedGroup | unde
  * The recorded ports are a sample of the range, so the id does not depend on them.
  */
 function rangeItem(
-  { key, name }: NeedGroup,
+  { key, name }: NeedBundle,
   same: readonly [Item<RuleFragile>, ...Item<RuleFragile>[]],
 ): Item<RuleFragile> {
   return {

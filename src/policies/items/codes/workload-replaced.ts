@@ -86,7 +86,7 @@ const hasOneName = ({ former, successor }: Replacement): boolean => former.name 
 function isAlike(assessment: ClusterAssessment, replacement: Replacement): boolean {
   const { former, successor } = replacement
   if (hasOneName(replacement) || takesOverService(assessment, replacement)) return true
-  const own = needsOfOwner(assessment, successor).filter(({ group }) => !group?.isStandard)
+  const own = needsOfOwner(assessment, successor).filter(({ bundle }) => !bundle?.isStandard)
   const counterparts = new Set(
     needsOfOwner(assessment, former).map((need) => counterpartOf(assessment, replacement, need)),
   )

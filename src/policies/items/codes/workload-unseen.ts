@@ -80,7 +80,7 @@ function allowingEffect(
   const [own, general] = [endpointOf(owner), unlabeledPod].map(
     ({ of }) => policiesSelecting(policyIndex, 'egress', of).rules.length,
   )
-  const hasCalls = needs.some(({ source, group }) => source.owner === owner && !group?.isStandard)
+  const hasCalls = needs.some(({ source, bundle }) => source.owner === owner && !bundle?.isStandard)
   return { kind: 'allow-declared', hasCalls, hasLabelRules: own !== general }
 }
 

@@ -29,7 +29,7 @@ export function findPrecedent(assessment: ClusterAssessment, other: OtherCluster
   if (offer !== undefined) return precedentOfOffer(other, offer)
   const isAboutConnections = kind === 'denied' || situation.kind === 'connection-undecided'
   if (!isAboutConnections || situation.kind === 'workload-replaced') return undefined
-  const needs = connections.filter((need) => !isPrediction(need) && !need.group?.isStandard)
+  const needs = connections.filter((need) => !isPrediction(need) && !need.bundle?.isStandard)
   const [first, ...rest] = needs.map((need) =>
     precedentOfNeed(assessment, other, need, section === 'suspicious' || section === 'blocked'),
   )

@@ -105,8 +105,8 @@ function otherCallsOf(assessment: ClusterAssessment, listed: readonly Need[]): Q
 
 /** Returns the calls of a workload that have worked, without those to cluster DNS. */
 export function callsOf({ clusterNeeds }: ClusterAssessment, client: PodOwner): readonly Need[] {
-  const isLookup = ({ port, target, group }: Need): boolean =>
-    group?.isStandard === true || (port === dnsPort && target.owner !== undefined)
+  const isLookup = ({ port, target, bundle }: Need): boolean =>
+    bundle?.isStandard === true || (port === dnsPort && target.owner !== undefined)
   return (clusterNeeds.byNamespace.get(client.namespace) ?? []).filter(
     (need) => need.source.owner === client && hasWorked(need) && !isLookup(need),
   )
