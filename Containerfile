@@ -1,6 +1,6 @@
 # One image for the agent, the controller and the broker.
 # Debian 12's nft 1.0.6 crashes on the named sets that a newer nft on the host writes.
-ARG BASE_IMAGE=docker.io/library/node:22-trixie-slim
+ARG BASE_IMAGE=docker.io/library/node:24-trixie-slim
 
 FROM ${BASE_IMAGE} AS build
 WORKDIR /src

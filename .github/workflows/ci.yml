@@ -21,7 +21,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ["22", "24"]
+        node: ["22", "24", "26"]
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
@@ -31,6 +31,16 @@ jobs:
         with: { node-version: "${{ matrix.node }}", package-manager-cache: false }
       - run: npm run check
       - run: npm test
+
+  audit:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v6
+        with: { persist-credentials: false }
+      - uses: actions/setup-node@v6
+        with: { node-version: "24", package-manager-cache: false }
+      - run: npm audit --omit=dev
 
   other-systems:
     if: ${{ !inputs.linux-only }}

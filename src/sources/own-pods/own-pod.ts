@@ -8,7 +8,7 @@ import type { ClusterClient } from '../cluster/client'
 import { type ApiObject, listObjects } from '../cluster/informer'
 
 /** The pods need only `node` on the PATH. */
-export const defaultNodeImage = 'docker.io/library/node:22.22.1-trixie-slim'
+export const defaultNodeImage = 'docker.io/library/node:24.24.0-trixie-slim'
 
 export type ClusterNode = {
   readonly name: string
