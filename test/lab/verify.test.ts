@@ -1,6 +1,7 @@
 /** `policy verify` with real packets, under the lab's enforcer and under faults of it. */
 import { dirname } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, type TestContext, test } from 'vitest'
+import { lifetimeAnnotation } from '#sources/verify/test-objects'
 import { installChart, portolan } from './chart'
 import { hubIps, type Json } from './control-plane'
 import { describeLab } from './describe-lab'
@@ -9,6 +10,7 @@ import { eventually } from './eventually'
 import { type KubeletApi, startKubeletApi } from './kubelet-api'
 import { type Lab, startLab } from './lab'
 import { type PodRunner, runPods } from './run-pods'
+import { watchObjects } from './watch-objects'
 
 /** `PORTOLAN_VERIFY_RUNS=20` repeats the test of a slow plugin. */
 const slowRuns = Number(process.env.PORTOLAN_VERIFY_RUNS ?? 1)
@@ -42,6 +44,29 @@ async function testNamespaces(): Promise<string[]> {
   )
 }
 
+/** Adds Node objects without a machine. */
+async function addNodes(onFinished: TestContext['onTestFinished'], names: string[], ready: string): Promise<void> {
+  for (const name of names) {
+    await lab.api('POST', '/api/v1/nodes', {
+      metadata: { name, labels: { 'kubernetes.io/hostname': name } },
+      status: { conditions: [{ type: 'Ready', status: ready }] },
+    })
+    onFinished(() => lab.api('DELETE', `/api/v1/nodes/${name}`))
+  }
+}
+
+/** Kills a run once its pods have started, and returns what it leaves. */
+async function killRun(): Promise<{ namespace: string; pods: Json[] }> {
+  const running = lab.hub.spawn([...portolan, 'policy', 'verify', '--yes'], { input: '' })
+  const left = await eventually('the pods of the test', async () => {
+    const [namespace] = await testNamespaces()
+    const pods = runner.pods().flatMap((pod) => (pod.namespace === namespace ? pod.object : []))
+    return namespace !== undefined && pods.length === 2 && { namespace, pods }
+  })
+  await running.stop('SIGKILL')
+  return left
+}
+
 describeLab('policy verify', () => {
   beforeAll(async () => {
     lab = await startLab({ nodes: [{ name: 'a' }, { name: 'b', proxy: 'nftables' }] })
@@ -61,22 +86,19 @@ describeLab('policy verify', () => {
     await lab?.stop()
   })
 
-  test('creates nothing without a confirmation or a permission', async () => {
+  test('creates nothing without a confirmation, a permission or a node', async () => {
     expect(await verify()).toMatchObject({ status: 2, output: expect.stringContaining('add --yes') })
     expect(await verify('--yes', '--as', 'nobody')).toMatchObject({
       status: 2,
       output: expect.stringContaining('list, create, delete namespaces in the whole cluster'),
     })
+    expect(await verify('--yes', '--nodes', 'pool=none')).toMatchObject({
+      status: 2,
+      output: expect.stringContaining('--nodes pool=none matches no node'),
+    })
   })
 
-  test('a drop and a rejection are both blocked, and an expired namespace is deleted', async () => {
-    await lab.api('POST', '/api/v1/namespaces', {
-      metadata: {
-        name: 'portolan-verify-old',
-        labels: { 'app.kubernetes.io/name': 'portolan-verify' },
-        annotations: { 'portolan.dev/lifetime-seconds': '-1' },
-      },
-    })
+  test('a drop and a rejection are both blocked', async () => {
     const { status, stdout } = await verify('--yes', '-o', 'json')
     const tests = JSON.parse(stdout).nodes.flatMap(({ node, tests }: Json) =>
       tests.map(({ direction, family, by }: Json) => `${node} ${direction} ${family} ${by}`),
@@ -86,7 +108,19 @@ describeLab('policy verify', () => {
     expect([status, tests]).toEqual([0, [...expected('a', 'drop'), ...expected('b', 'rejection')]])
   })
 
-  test('names exactly the nodes and the directions that let packets through', async () => {
+  test('names exactly the nodes and the directions that let packets through, and the likely setting', async ({
+    onTestFinished,
+  }) => {
+    const labels = { 'k8s-app': 'cilium' }
+    const containers = [{ name: 'cilium-agent', image: 'cilium/cilium:v1.19.4', args: ['--policy-audit-mode=true'] }]
+    const daemonSets = '/apis/apps/v1/namespaces/portolan/daemonsets'
+    // The runner starts no pod of this namespace.
+    await lab.addNamespace('portolan')
+    await lab.api('POST', daemonSets, {
+      metadata: { name: 'cilium', labels },
+      spec: { selector: { matchLabels: labels }, template: { metadata: { labels }, spec: { containers } } },
+    })
+    onTestFinished(() => lab.api('DELETE', `${daemonSets}/cilium`))
     const isIngress = ({ spec }: Json): boolean => spec.policyTypes.includes('Ingress')
     await enforcer.distort((objects, node) => ({
       ...objects,
@@ -100,6 +134,7 @@ describeLab('policy verify', () => {
         'FAIL 1 of 1 node let a denied connection through. Open a: ingress and egress over IPv4 and IPv6',
       ),
     })
+    expect(ofOne.output).toMatch(/ Likely .*Cilium runs with --policy-audit-mode=true/)
   })
 
   test('a link that is down proves nothing', async ({ onTestFinished }) => {
@@ -112,24 +147,51 @@ describeLab('policy verify', () => {
     expect(await results()).toEqual([3, [...both('a', 'not-tested'), ...both('b', 'not-tested')]])
   })
 
-  test('a node that cannot start the pod is not tested, and its neighbor is', async ({ onTestFinished }) => {
-    const status = { conditions: [{ type: 'Ready', status: 'True' }] }
-    await lab.api('POST', '/api/v1/nodes', {
-      metadata: { name: 'c', labels: { 'kubernetes.io/hostname': 'c' } },
-      status,
-    })
-    onTestFinished(() => lab.api('DELETE', '/api/v1/nodes/c'))
-    const running = verify('--yes', '--nodes', 'kubernetes.io/hostname in (b,c)')
-    const { metadata } = await eventually('the pod of node c', async () => {
-      const { items } = await lab.api('GET', '/api/v1/pods?fieldSelector=spec.nodeName=c')
-      return items[0] ?? false
-    })
-    await lab.api('PATCH', `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}/status`, {
-      status: { phase: 'Failed', reason: 'OutOfpods', message: 'the node has no room' },
-    })
-    const { status: exit, output } = await running
-    expect([exit, output]).toEqual([3, expect.stringContaining('UNKNOWN 1 of 2 nodes blocked')])
-    expect(output).toContain('c: ingress and egress, because its pod did not start: OutOfpods')
+  test('tests 26 selected nodes in two batches, beside nodes that cannot start the pod', async ({ onTestFinished }) => {
+    const full = Array.from({ length: 24 }, (_, at) => `full-${at}`)
+    await addNodes(onTestFinished, [...full, 'other'], 'True')
+    const watching = new AbortController()
+    onTestFinished(() => watching.abort())
+    const rejectPod = ({ metadata, spec, status }: Json, isDeleted: boolean): void => {
+      if (isDeleted || !full.includes(spec.nodeName) || status.phase !== 'Pending') return
+      void lab.api('PATCH', `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}/status`, {
+        status: { phase: 'Failed', reason: 'OutOfpods', message: 'the node has no room' },
+      })
+    }
+    await watchObjects(lab, '/api/v1/pods', rejectPod, watching.signal)
+
+    const { status, stdout, output } = await verify('--yes', '--nodes', 'kubernetes.io/hostname!=other', '-o', 'md')
+
+    expect(status, output).toBe(3)
+    expect(output).toMatch(/one pod on each of 26 nodes.*batch 1 of 2.*batch 2 of 2/)
+    expect(stdout).toMatch(/^### UNKNOWN: 2 of 26 nodes blocked every denied connection\. 24 could not/)
+    expect(stdout).toContain('ingress and egress, because its pod did not start: OutOfpods')
+    expect(stdout).toMatch(/only the nodes that match .*!=other, at \d{4}-\d\d-\d\dT[\d:]{8}Z/)
+    expect(stdout).toContain('**Left out:**\n- UDP and SCTP\n- Pods on the host network\n')
+    expect(stdout).toMatch(/^\| b \| egress \| IPv6 \| blocked( \| portolan-verify-\w+\/verify-\w+ on b){2} \|$/m)
+    expect(stdout).not.toContain('| other |')
+  })
+
+  test('after a kill, the pods end by themselves, and a later run deletes the namespace once it has expired', async ({
+    onTestFinished,
+  }) => {
+    const { namespace, pods } = await killRun()
+    const path = `/api/v1/namespaces/${namespace}`
+    const lifetime = Number((await lab.api('GET', path)).metadata.annotations[lifetimeAnnotation])
+    for (const { spec } of pods) expect(spec.activeDeadlineSeconds).toBeLessThan(lifetime)
+    // The pod's own command, with timers that are a thousand times as fast.
+    const fastClock = 'const wait = setTimeout; globalThis.setTimeout = (run, ms) => wait(run, ms / 1000)'
+    const [, ...words] = pods[0].spec.containers[0].command
+    await lab.hub.run([process.execPath, `--import=data:text/javascript,${fastClock}`, ...words])
+
+    // A node that is not ready gets no pod, which makes the later runs short.
+    await addNodes(onTestFinished, ['down'], 'False')
+    const later = () => verify('--yes', '--nodes', 'kubernetes.io/hostname=down')
+    expect(await later()).toMatchObject({ status: 3, output: expect.stringContaining('because it is not ready') })
+    expect(await testNamespaces()).toEqual([namespace])
+    await lab.api('PATCH', path, { metadata: { annotations: { [lifetimeAnnotation]: '0' } } })
+    expect((await later()).output).toContain(`It also deletes what an earlier test has left: ${namespace}`)
+    expect(await testNamespaces()).toEqual([])
   })
 
   test('waits for a plugin that takes 10 s for a new pod', { timeout: 600_000 + slowRuns * 60_000 }, async () => {
@@ -148,6 +210,8 @@ describeLab('policy verify', () => {
   test('an installed Portolan records none of its connections, but any other from such a namespace', async () => {
     const release = await installChart(lab)
     expect((await verify('--yes')).status).toBe(0)
+    // The broker also sees the pods and the policies of a test that is still there.
+    const killed = await killRun()
     // The runner would start these pods a second time.
     runner.stop()
     const namespace = 'portolan-verify-posing'
@@ -156,6 +220,11 @@ describeLab('policy verify', () => {
       lab.addPod({ namespace, name: 'neighbor', node: 'b' }),
       lab.addPod({ name: 'victim', node: 'b' }),
     ])
+    await lab.api('POST', '/apis/networking.k8s.io/v1/namespaces/default/networkpolicies', {
+      metadata: { name: 'default-deny' },
+      spec: { podSelector: {}, policyTypes: ['Ingress'] },
+    })
+    await enforcer.settle()
     const recorded = async (): Promise<string[]> => {
       for (const target of [`${neighbor.ip}:18471`, `${neighbor.ip}:22`, `${victim.ip}:18471`])
         await poser.spawn(['curl', '-m', '2', target]).ended
@@ -165,9 +234,20 @@ describeLab('policy verify', () => {
       return [...new Set(calls.map(({ pod, peer }) => `${pod.name} ${peer.name}:${peer.port}`))].sort()
     }
     await expect.poll(recorded).toEqual(['poser neighbor:22', 'poser victim:18471'])
-    expect(await lab.kubectl(['get', 'events', '-A', '--field-selector=type=Warning'])).not.toMatch(
-      /verify-[0-9a-f]{8}/,
-    )
-    await lab.kubectl(['delete', 'namespace', namespace, '--wait=false'])
+    const headers = { authorization: `Bearer ${await release.token('read')}` }
+    const read = async (path: string): Promise<string> => (await fetch(release.brokerUrl + path, { headers })).text()
+    const blockedClients = async (): Promise<string[]> => {
+      await poser.spawn(['curl', '-m', '2', `${victim.ip}:18471`]).ended
+      return JSON.parse(await read('/api/v1/applied-review')).blocked.map(({ source }: Json) => source.namespace)
+    }
+    await expect.poll(blockedClients).toEqual([namespace])
+    const reports = await Promise.all([
+      read('/api/v1/applied-review'),
+      read('/metrics'),
+      lab.kubectl(['get', 'events', '-A', '--field-selector=type=Warning']),
+    ])
+    expect(reports[1]).toContain('portolan_')
+    expect(reports.join('\n').match(/.{0,200}portolan-verify-(?!posing).{0,200}/g)).toBeNull()
+    await lab.kubectl(['delete', 'namespace', namespace, killed.namespace, '--wait=false'])
   })
 })

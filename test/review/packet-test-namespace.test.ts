@@ -1,5 +1,6 @@
 /** The namespace of `policy verify` is no part of a review, unless a flow shows that something else uses it. */
 import { expect, test } from 'vitest'
+import { renderTestPolicies } from '#sources/verify/test-objects'
 import { type Call, statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api', 'portolan-verify-x7k2p/test']
@@ -12,6 +13,19 @@ async function reviewedNamespaces(...calls: Call[]): Promise<string[]> {
 
 test('--start all skips the namespace of a running test', async () => {
   expect(await reviewedNamespaces(usual)).toEqual(['shop'])
+})
+
+test('the policies of a running test cause no item', async () => {
+  const objects = renderTestPolicies().map((policy) => {
+    const metadata = { ...policy.metadata, namespace: 'portolan-verify-x7k2p' }
+    return `---\n${JSON.stringify({ ...policy, metadata })}\n`
+  })
+  const { close, print } = statedCluster({ workloads, calls: [usual], objects: objects.join('') })
+  await close()
+
+  const { code, out } = await print('-o', 'json')
+
+  expect([code, out.includes('portolan-verify')]).toEqual([0, false])
 })
 
 test('a namespace with that name is reviewed once it has a flow', async () => {

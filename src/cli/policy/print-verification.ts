@@ -29,9 +29,9 @@ type Verification = VerifiedNodes & {
 
 const leftOut = [
   'UDP and SCTP',
-  'pods on the host network',
-  'traffic to the internet or through a Service',
-  'pods that bypass the network plugin, such as those with their own security groups',
+  'Pods on the host network',
+  'Traffic to the internet or through a Service',
+  'Pods that bypass the network plugin, such as those with their own security groups',
 ]
 
 export function verificationOf(verified: VerifiedNodes): Verification {
@@ -67,7 +67,7 @@ function layOut(verification: Verification, listsAttempts: boolean): readonly Bl
     ...field('Tested', [
       `context ${context}${nodeSelector === null ? '' : `, only the nodes that match ${nodeSelector}`}, at ${time.replace(/\.\d+Z$/, 'Z')}`,
     ]),
-    ...field('Left out', [`The test does not cover ${verification.leftOut.join('; ')}.`]),
+    ...field('Left out', verification.leftOut),
     ...(listsAttempts ? [attemptTable(verification)] : []),
   ]
 }
