@@ -18,7 +18,7 @@ describe('a day on which nothing changed', () => {
     expect(out.trimEnd().split('\n').length).toBeLessThanOrEqual(12)
     expect(inOneLine(out)).toContain('Standing 3 wide rules and 50 unused rules')
     expect(out).not.toContain('Still wide')
-    expect(out).toContain('run portolan policy verify')
+    expect(out).toContain('portolan policy verify')
   })
 
   test('has the lists in -o wide, and after a write', async () => {

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { Failure } from '#base/failure'
 import { joinWithLimit, pluralize } from '#base/text'
 import { withoutUndefined } from '#base/without-undefined'
+import { clusterOptions } from '#sources/apply/trial-commands'
 import type { NodeResult, VerifyPlan } from '#sources/verify/verify-nodes'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
@@ -45,6 +46,7 @@ async function runVerify(io: Io, flags: VerifyFlags): Promise<ExitCode> {
     const setting = {
       ...cluster,
       image: flags.image,
+      clusterFlags: clusterOptions(flags),
       signal,
       progress: (line: string) => printFields(io, [['Testing', line]]),
       warn: (message: string) => printFields(io, [['Warning', message]]),

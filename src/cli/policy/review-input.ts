@@ -10,6 +10,7 @@ import type { Cluster } from '#objects/model/cluster'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import type { ClusterRequest } from '#policies/review/review-cluster'
+import { clusterOptions } from '#sources/apply/trial-commands'
 import type { OpenOptions } from '#sources/policies/open-policies'
 import { kindOfPath } from '#sources/read-text'
 import { dirname, join, relative, resolve } from '#system/paths'
@@ -96,7 +97,8 @@ export async function openRecord(
   const now = flags.until === undefined ? source.now : undefined
   const { start, direction, failOn, owner, ownerLabel, from: objectFiles } = flags
   const times = { since, now, clock: Date.now() * 1000 }
-  const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, ...times }
+  const clusterFlags = clusterOptions(flags)
+  const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, clusterFlags, ...times }
   return {
     source: limitingHeapGrowth(source),
     request: { ...request, isUnrecorded: !namesRecord(flags), listsUnjudged: isDataFormat(output) },

@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os'
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
+import { clusterOptions } from '#sources/apply/trial-commands'
 import { objectKey } from '#sources/cluster/informer'
 import { ownContext } from '#sources/cluster/kubeconfig'
 import { readAgentFiles } from '#sources/recording/agent-files'
@@ -56,7 +57,7 @@ export async function makeRecord(
 ): Promise<MadeRecord | undefined> {
   const { client } = cluster
   const { image, nodes: nodeSelector, agentNamespace: namespace = client.namespace } = setting
-  const plan = await planRecording(client, { namespace, image, nodeSelector })
+  const plan = await planRecording(client, { namespace, image, nodeSelector, clusterFlags: clusterOptions(setting) })
   const startRecorder = await prepareRecorder(io, cluster, plan, setting)
   const directory = withSlashes(mkdtempSync(join(tmpdir(), 'portolan-record-')))
   const interrupts = watchInterrupts()

@@ -67,6 +67,7 @@ type EvidenceScope = TeamOptions & {
   /** What the base of a change deploys. */
   readonly formerlyDeployed?: Deployed | undefined
   readonly isUnrecorded?: boolean | undefined
+  readonly clusterFlags?: string | undefined
   readonly since?: Instant | undefined
   readonly now?: Instant | undefined
   readonly clock?: Instant | undefined
@@ -81,6 +82,8 @@ export type Evidence = NeedEvidence &
     readonly isFromCilium: boolean
     /** Set if the review has neither flows nor a broker. */
     readonly isUnrecorded?: boolean | undefined
+    /** The flags that selected the cluster, each after a space. A printed command for that cluster repeats them. */
+    readonly clusterFlags: string
     readonly ends: EndpointPool
     /** The present time, or else the end of the record. */
     readonly now: Instant
@@ -203,6 +206,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         namespaces,
         isFromCilium,
         isUnrecorded: scope.isUnrecorded,
+        clusterFlags: scope.clusterFlags ?? '',
         inventory,
         ends,
         record,

@@ -18,13 +18,14 @@ export type Isolation = {
   readonly endCommand: string
 }
 
-export function listIsolations(cluster: Cluster): readonly Isolation[] {
+export function listIsolations(cluster: Cluster, clusterFlags: string): readonly Isolation[] {
   const byId = groupBy(isolationPoliciesOf(cluster), ({ labels }) => labels[isolationMark] ?? '')
   return [...byId]
     .map(([id, policies]) => ({
       workload: policies[0].annotations[isolationMark] ?? id,
       policies: policies.map((meta) => printRef(refOf(meta))),
-      endCommand: printEndOfIsolation(id, [...new Set(policies.map((meta) => resourceOfPolicy(cluster, meta)))]),
+      endCommand:
+        printEndOfIsolation(id, [...new Set(policies.map((meta) => resourceOfPolicy(cluster, meta)))]) + clusterFlags,
     }))
     .sort((a, b) => compareText(a.workload, b.workload))
 }

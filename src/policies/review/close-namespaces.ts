@@ -53,6 +53,8 @@ export type ReviewOptions = TeamOptions & {
   readonly clock?: Instant | undefined
   /** With `unused`, a rule that nothing needs blocks READY. With `new`, new traffic does. */
   readonly failOn?: readonly ('unused' | 'unapplied' | 'new')[] | undefined
+  /** The flags that selected the cluster, each after a space. */
+  readonly clusterFlags?: string | undefined
   /** The files that the user named as the cluster's objects. */
   readonly objectFiles?: readonly string[] | undefined
   /** Set if the user has named no record. Only what needs no traffic is then judged. */

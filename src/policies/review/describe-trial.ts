@@ -63,7 +63,7 @@ export function describeTrial(assessed: Assessed, trial: Trial): TrialReport {
     isRecorded: assessed.namespaces.has(subject?.namespace ?? '') && needs.some(hasWorked),
     hasRunLongEnough: hasRunLongEnough(trial, assessed.now),
     isOfRollout: policies.every(({ labels }) => rolloutLabel in labels),
-    endCommand,
+    endCommand: endCommand + assessed.clusterFlags,
     files: [...new Set(files)],
   }
 }

@@ -33,6 +33,8 @@ export type Review = {
   readonly isCluster: boolean
   /** Without files, the review judges the applied policies. */
   readonly hasFiles: boolean
+  /** The flags that selected the cluster, each after a space. */
+  readonly clusterFlags: string
   readonly reports: readonly NamespaceReport[]
   readonly exposure: { readonly applied: Exposure; readonly files: Exposure }
   readonly summary: Summary
@@ -76,6 +78,7 @@ export function summarizeReview({ reports, outcome, isCluster, unusedRemoval }: 
     status: statusOfCluster(reports, isCluster),
     isCluster,
     hasFiles: [...assessment.workspace.values()].some(({ isApplied }) => !isApplied),
+    clusterFlags: assessment.clusterFlags,
     reports,
     questions: listQuestions(outcome, shownReportsOf({ reports, isCluster })),
     waiting: listWaiting(assessment, outcome.items),
@@ -104,7 +107,7 @@ export function summarizeReview({ reports, outcome, isCluster, unusedRemoval }: 
       baselines: takenBaselines(assessment).map(titleOfBaseline),
       patterns: summarizePatterns(outcome, isCluster ? undefined : reports[0]?.namespace),
       denyPolicies: summarizeDenyPolicies(outcome),
-      isolations: listIsolations(today.policyIndex.cluster),
+      isolations: listIsolations(today.policyIndex.cluster, assessment.clusterFlags),
       ...(unusedRemoval && { unusedRemoval }),
       accepted: describeAcceptances(
         assessment,

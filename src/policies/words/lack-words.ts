@@ -48,9 +48,9 @@ const lackWords: Readonly<Record<LackKind, LackWords>> = {
   },
   renewal: {
     risk: 'for a renewal, the ingress proxy calls a new HTTP-01 solver pod on port 8089',
-    fix: ({ subjects: [first] }) => ({
+    fix: ({ subjects: [first], clusterFlags = '' }) => ({
       ...fix(`write a rule for the label ${solverLabel}=true, or record a renewal:`),
-      command: shellCommand`cmctl renew -n ${first?.namespace ?? ''} ${first?.name ?? ''}`,
+      command: shellCommand`cmctl renew -n ${first?.namespace ?? ''} ${first?.name ?? ''}` + clusterFlags,
     }),
     accepting: 'Go on without a rule for the solver. The renewal will fail until you write one.',
   },
@@ -134,7 +134,7 @@ function fixOfGap(lack: RecordIncomplete): FactLine {
 
 const maxRestarts = 8
 
-function withRestart(advice: string, { subjects }: RecordIncomplete): FactLine {
+function withRestart(advice: string, { subjects, clusterFlags = '' }: RecordIncomplete): FactLine {
   const workloads = subjects.filter(
     ({ kind }) => kind === 'Deployment' || kind === 'StatefulSet' || kind === 'DaemonSet',
   )
@@ -145,6 +145,6 @@ function withRestart(advice: string, { subjects }: RecordIncomplete): FactLine {
   const targets = workloads.map(({ kind, name }) => shellCommand`${`${kind?.toLowerCase()}/${name}`}`).sort()
   return {
     ...fix(`${advice}:`),
-    command: `${shellCommand`kubectl -n ${first.namespace} rollout restart`} ${targets.join(' ')}`,
+    command: `${shellCommand`kubectl -n ${first.namespace} rollout restart`} ${targets.join(' ')}${clusterFlags}`,
   }
 }

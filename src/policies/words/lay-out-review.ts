@@ -90,7 +90,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
     ...(layout.report === undefined ? layOutVerification(review) : []),
     ...layOutTrialWarning(review.summary, layout.apply?.watch ?? []),
-    ...layOutTrials([...trials.values()]),
+    ...layOutTrials([...trials.values()], review.clusterFlags),
   ]
 }
 
@@ -110,14 +110,13 @@ function countStandingWarnings(review: Review): number {
 }
 
 /** Once the cluster has the policies, only packets can show that each node enforces them. */
-function layOutVerification({ status, reports }: Review): readonly Block[] {
+function layOutVerification({ status, reports, clusterFlags }: Review): readonly Block[] {
   const isApplied =
     reports.some(({ enforced }) => enforced.length > 0) &&
     reports.every(({ affectsStatus, unapplied }) => !affectsStatus || !unapplied?.length)
-  return field(
-    'Verify',
-    status === 'ready' && isApplied ? ['To test each node with real packets, run portolan policy verify.'] : [],
-  )
+  if (status !== 'ready' || !isApplied) return []
+  const intro = 'Test each node with real packets:'
+  return [{ kind: 'commands', label: 'Verify', intro, commands: [`portolan policy verify${clusterFlags}`] }]
 }
 
 function isOpenConnection({ kind, section }: PlacedItem['item']): boolean {

@@ -66,7 +66,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...layOutDownload(layout.command, layout.unreadHosts ?? []),
     ...field('Next', layout.recordingAdvice ? [layout.recordingAdvice] : []),
     ...layOutDenyApply(layout.apply?.denyPolicies),
-    ...layOutTrials([...trials.values()]),
+    ...layOutTrials([...trials.values()], review.clusterFlags),
   ]
 }
 

@@ -8,13 +8,13 @@ import type { Block } from './layout'
 import { counted, dayOf } from './phrases'
 
 /** The trials of a rollout began together, so they are one entry. */
-export function layOutTrials(trials: readonly TrialReport[]): readonly Block[] {
+export function layOutTrials(trials: readonly TrialReport[], clusterFlags: string): readonly Block[] {
   return [...groupBy(trials, (trial) => trial.isOfRollout || trial).values()].map((same) =>
-    layOutTrial(same.length === 1 ? same[0] : joinTrials(same)),
+    layOutTrial(same.length === 1 ? same[0] : joinTrials(same, clusterFlags)),
   )
 }
 
-function joinTrials(same: readonly [TrialReport, ...TrialReport[]]): TrialReport {
+function joinTrials(same: readonly [TrialReport, ...TrialReport[]], clusterFlags: string): TrialReport {
   return {
     ...same[0],
     subject: counted(same.length, 'namespace'),
@@ -25,7 +25,7 @@ function joinTrials(same: readonly [TrialReport, ...TrialReport[]]): TrialReport
     isRecorded: same.every(({ isRecorded }) => isRecorded),
     hasRunLongEnough: same.every(({ hasRunLongEnough }) => hasRunLongEnough),
     files: [...new Set(same.flatMap(({ files }) => files))],
-    endCommand: endRolloutCommand,
+    endCommand: endRolloutCommand + clusterFlags,
   }
 }
 

@@ -91,7 +91,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     apply: [
       ...(plan === undefined ? [] : layOutApplyPlan(plan)),
       ...layOutTrialWarning(summary, plan?.watch ?? []),
-      ...layOutTrials([...trials.values()]),
+      ...layOutTrials([...trials.values()], review.clusterFlags),
     ],
     isolations: layOutIsolations(summary.isolations),
     guarantees: wordGuarantees(review).map(

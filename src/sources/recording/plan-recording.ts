@@ -17,6 +17,8 @@ export type RecordingRequest = {
   readonly namespace: string
   readonly image: string
   readonly nodeSelector: string | undefined
+  /** The flags that selected the cluster, each after a space. */
+  readonly clusterFlags: string
 }
 
 export type RelayPlan = RelayValues & { readonly kind: 'relay'; readonly service: ApiObject }
@@ -48,7 +50,7 @@ export async function planRecording(client: ClusterClient, request: RecordingReq
   const [broker] = await findBrokerServices(client)
   if (broker !== undefined)
     throw badArgument(
-      `the Helm chart already records context ${client.context}, with the broker ${objectKey(broker)}; review its record instead:\n  portolan policy review policies -A --start all --broker`,
+      `the Helm chart already records context ${client.context}, with the broker ${objectKey(broker)}; review its record instead:\n  portolan policy review policies -A --start all --broker${request.clusterFlags}`,
     )
   return (await planRelay(client, request)) ?? planJobs(client, request)
 }
@@ -100,7 +102,7 @@ async function planJobs(client: ClusterClient, request: RecordingRequest): Promi
     throw badArgument(
       `context ${client.context} has ${nodes.length} nodes, and portolan record is meant for at most ${maxNodesWithoutSelector}; select nodes with --nodes SELECTOR, or install the Helm chart`,
     )
-  const serverTime = await tryAdmission(client, namespace, { node: first.name, image })
+  const serverTime = await tryAdmission(client, request, { node: first.name, image })
   const jobs =
     (await listObjects(client, { path: '/apis/batch/v1/jobs', labelSelector: recordingSelector }))?.items ?? []
   const expired = jobs.filter((job) => deadlineOf(job) < serverTime)
@@ -123,7 +125,11 @@ function whySkipped(node: ClusterNode): string | undefined {
 }
 
 /** Creates the pod and the Job in a dry run, and returns the API server's time in milliseconds. */
-async function tryAdmission(client: ClusterClient, namespace: string, place: AgentPlace): Promise<number> {
+async function tryAdmission(
+  client: ClusterClient,
+  { namespace, clusterFlags }: RecordingRequest,
+  place: AgentPlace,
+): Promise<number> {
   try {
     await client.create(`/api/v1/namespaces/${namespace}/pods?dryRun=All`, renderAgentPod(place))
     const job = await client.create(`/apis/batch/v1/namespaces/${namespace}/jobs?dryRun=All`, renderAgentJob(place))
@@ -136,8 +142,8 @@ async function tryAdmission(client: ClusterClient, namespace: string, place: Age
     const lines = [
       `namespace ${namespace} does not admit the agent's pod: ${problem.fact}`,
       'The pod needs the host network, and root with three capabilities. Give it a namespace that admits them:',
-      '  kubectl create namespace portolan-record',
-      '  kubectl label namespace portolan-record pod-security.kubernetes.io/enforce=privileged',
+      `  kubectl create namespace portolan-record${clusterFlags}`,
+      `  kubectl label namespace portolan-record pod-security.kubernetes.io/enforce=privileged${clusterFlags}`,
       'Then add --agent-namespace portolan-record.',
     ]
     throw new Failure('cluster.refused', lines.join('\n'), error)

@@ -18,6 +18,7 @@ export type AgentJobOptions = RecorderHooks & {
   readonly namespace: string
   readonly nodes: readonly string[]
   readonly image: string
+  readonly clusterFlags: string
   readonly version: string
   readonly files: ReadonlyMap<string, string>
 }
@@ -78,7 +79,7 @@ export function runAgentJobs(options: AgentJobOptions): Recorder {
         if (isDeleted || recordOf(pod.status).phase !== 'Pending') return undefined
       } else if (polls % 20 === 0) {
         if ((await client.get(job.path)) === undefined) return undefined
-        const text = `its Job has no pod; see kubectl -n ${namespace} describe job ${job.path.split('/').at(-1)}`
+        const text = `its Job has no pod; see kubectl -n ${namespace} describe job ${job.path.split('/').at(-1)}${options.clusterFlags}`
         problems.set(node, { text, isLasting: false })
       }
       await pause(pollMs)

@@ -87,6 +87,8 @@ async function findExpiredNamespaces(client: ClusterClient): Promise<readonly st
 }
 
 type VerifySetting = Omit<BatchSetting, 'namespace'> & {
+  /** The flags that selected the cluster, each after a space. */
+  readonly clusterFlags: string
   readonly progress: (line: string) => void
   readonly warn: (message: string) => void
 }
@@ -116,7 +118,7 @@ export async function verifyNodes<Result>(
     return await use(resultsOf(tests), namespace)
   } finally {
     await client.remove(`${namespacesPath}/${namespace}`).catch((error: unknown) => {
-      warn(`${errorMessageOf(error)}; run kubectl delete namespace ${namespace}`)
+      warn(`${errorMessageOf(error)}; run kubectl delete namespace ${namespace}${setting.clusterFlags}`)
     })
   }
 }

@@ -59,7 +59,7 @@ export function appliedOpenItems(assessed: Assessed, closed: readonly Direction[
       section: isBlocking ? 'open' : 'wide',
       title: `the applied ${policy} bypasses the default deny`,
       situation: { kind: 'applied-policy-open', policy, admits: all.map(({ title }) => title), neededBy },
-      facts: neededBy.length === 0 ? deletionOf(all[0]) : [],
+      facts: neededBy.length === 0 ? deletionOf(all[0], assessed.clusterFlags) : [],
       choices: [acceptance],
       connections: [],
       parts: [],
@@ -197,10 +197,10 @@ function unlessAccepted(
   return [{ title, parts: [part], accepts: [{ namespace, id, subject }], isBlocking: true }]
 }
 
-function deletionOf({ parts: [part] }: OpenPart): readonly Fact[] {
+function deletionOf({ parts: [part] }: OpenPart, clusterFlags: string): readonly Fact[] {
   const { kind = '', namespace, name = '' } = part?.policy.source.object ?? {}
   if (!namespace) return []
-  const command = shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}`
+  const command = shellCommand`kubectl delete ${kind.toLowerCase()} -n ${namespace} ${name}` + clusterFlags
   return [{ kind: 'command', purpose: 'delete-policy', command }]
 }
 

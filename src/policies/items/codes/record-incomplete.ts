@@ -22,6 +22,8 @@ export type RecordIncomplete = {
   readonly recorder: 'agents' | 'export' | 'sampled-export'
   /** How to record from Hubble, if the cluster has it. */
   readonly hubbleAdvice: string | null
+  /** The flags that selected the cluster, each after a space. Absent if the user gave none. */
+  readonly clusterFlags?: string
 }
 
 type LackInView = Lack & { readonly view: Assessed }
@@ -73,6 +75,7 @@ export function incompleteRecordItem(
       details: distinctValues(all.flatMap(({ details }) => details)),
       recorder: exported === undefined ? 'agents' : exported.samples.size > 0 ? 'sampled-export' : 'export',
       hubbleAdvice: hubbleAdviceOf(first.context.cluster) ?? null,
+      ...(first.clusterFlags !== '' && { clusterFlags: first.clusterFlags }),
     },
     facts: [],
     choices: [acceptance],

@@ -100,7 +100,7 @@ function secretSettingsOf(workload: Workload | undefined): readonly string[] {
 }
 
 function trialFacts(
-  assessed: Judging & NamespaceFiles & Pick<Assessed, 'context' | 'decisions' | 'later'>,
+  assessed: Judging & NamespaceFiles & Pick<Assessed, 'clusterFlags' | 'context' | 'decisions' | 'later'>,
   owner: PodOwner,
 ): readonly Fact[] {
   const { except, broken } = trialLimitsOf(assessed, owner)
@@ -109,7 +109,7 @@ function trialFacts(
 }
 
 function trialCommand(
-  assessed: Pick<Assessed, 'context' | 'later' | 'parsed'>,
+  assessed: Pick<Assessed, 'clusterFlags' | 'context' | 'later' | 'parsed'>,
   owner: PodOwner,
   except: readonly string[],
 ): string {
@@ -119,5 +119,6 @@ function trialCommand(
   const file = isDeployed || workloadOf(assessed, owner) === undefined ? undefined : manifest
   const subject = `${owner.namespace}/${owner.kind.toLowerCase()}/${owner.name}`
   const exceptions = except.map((name) => shellCommand` --except ${name}`).join('')
-  return `${shellCommand`portolan policy trial ${subject}`}${exceptions}${file === undefined ? '' : shellCommand` --from ${file}`} | kubectl apply -f -`
+  const options = exceptions + (file === undefined ? '' : shellCommand` --from ${file}`) + assessed.clusterFlags
+  return `${shellCommand`portolan policy trial ${subject}`}${options} | kubectl apply -f -${assessed.clusterFlags}`
 }
