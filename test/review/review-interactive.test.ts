@@ -15,6 +15,7 @@ import { join } from 'node:path'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 import { runWords } from '../support/run-words'
+import { statedCluster } from '../support/stated-cluster'
 
 const record = ['-n', 'shop', '--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
 
@@ -247,4 +248,19 @@ test('does not say READY if the files cannot be written, and keeps the answers',
   expect({ code, err }).toMatchObject({ code: 2, err: expect.stringContaining('read-only') })
   expect(out).not.toContain('READY')
   expect(savedFlags()).toHaveLength(3)
+})
+
+test('a question with many rows fits on one screen, and d prints all of them', async () => {
+  const clients = Array.from({ length: 45 }, (_, at) => `shop/app${at}`)
+  const { path } = statedCluster({
+    workloads: clients,
+    calls: clients.map((client, at) => [client, `151.101.${at}.7 api${at}.example.com`, 443]),
+  })
+  const words = [path('policies'), '-n', 'shop', '--flows', path('flows.jsonl'), '--from', path('cluster.yaml')]
+  const rowsIn = (text: string) => new Set(text.match(/api\d+\.example\.com/g)).size
+  const { out: short } = await type(words, hangUp)
+  const question = short.slice(short.indexOf('45 workloads'), short.lastIndexOf('>'))
+  expect(question).toContain('d shows all details')
+  expect(question.split('\n').length).toBeLessThanOrEqual(40)
+  expect(rowsIn((await type(words, 'd', hangUp)).out)).toBe(45)
 })

@@ -61,7 +61,7 @@ function filesOf(policies: readonly RawObject[]): readonly string[] {
 }
 
 /** A list of more files is too long to read. */
-const maxListedFiles = 3
+const maxListedFiles = 2
 
 /**
  * Returns the `wanted` files, with a pattern such as `shop.*.yaml` in place of those that share a prefix. kubectl expands it.

@@ -94,6 +94,7 @@ export function QuestionCard({ card, canDecide, moveOn, editPattern }: QuestionC
           editPattern={canDecide ? editPattern : undefined}
         />
       )}
+      <OtherCalls card={card} />
       {rows.length > 0 && (
         <RowTable
           card={card}
@@ -108,7 +109,6 @@ export function QuestionCard({ card, canDecide, moveOn, editPattern }: QuestionC
           Load {pluralize(moreRows, 'older connection')}
         </button>
       )}
-      <OtherCalls card={card} />
       {releases.length > 0 && (
         <p className="release-note">The client was released on {joinWithLimit(releases.map(printDate), 8)}.</p>
       )}
