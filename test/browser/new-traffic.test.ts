@@ -27,7 +27,7 @@ test('Overview lists new traffic with its bytes and its rule, until it is answer
   const [line] = await Promise.race([once(child.stdout, 'data'), closed])
   const { page } = await open(/http:\S+/.exec(String(line))?.[0] ?? '')
   const list = page.getByRole('region', { name: 'New traffic' })
-  await textOf(list).toMatch(/4 GB\s+library\/notify → library\/db:5432[^]*through \S+quick-fix\.yaml/)
+  await textOf(list).toMatch(/4 GB\s+library\/notify → library\/db:5432.*through \S+quick-fix\.yaml/s)
   await list.getByRole('link').press('Enter')
   await textOf(item(page)).toContain('library/notify → library/db:5432')
   await answer(page, /^Allow/).click()
