@@ -1,4 +1,4 @@
-/** Benchmarks the review of a closed cluster: as a whole, for one changed file, and for one rule with many address blocks. */
+/** Benchmarks the review of a closed cluster: as a whole, for one changed file, and with many blocks, namespaces or exclusions. */
 import { execFileSync } from 'node:child_process'
 import { cpSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -11,7 +11,8 @@ export async function benchChange(namespaces: number, rounds: number, directory:
   execFileSync(process.execPath, ['bench/simulation/large.mjs', String(namespaces), root])
   const [objects, flows] = [join(root, 'objects.json'), join(root, 'flows.jsonl')]
   const inputs = ['--flows', flows, '--from', objects]
-  const base = await closeCluster(join(root, 'policies'), ['-A', ...inputs])
+  // A release reads the files of an earlier one, but not those of a later one.
+  const base = await closeCluster(join(root, 'policies'), ['-A', ...inputs], process.env.PORTOLAN_BENCH_BASELINE || '.')
   const head = copyOf(base, 'head')
   const file = join(head, 'team1/team1.app3-deployment.networkpolicy.yaml')
   writeFileSync(file, readFileSync(file, 'utf8').replace('port: 9090', 'port: 9091'))
@@ -48,14 +49,42 @@ export async function benchBlocks(rounds: number, directory: string): Promise<re
   return [cpuRow(title, 'CPU ratio 12', large, small)]
 }
 
+/** Each variant has the 300 workloads and the connections of the plain review. */
+export async function benchShapes(rounds: number, directory: string): Promise<readonly Row[]> {
+  const closed = async (namespaces: number, size: number): Promise<readonly [string, ...string[]]> => {
+    const root = join(directory, `shape-${namespaces}`)
+    execFileSync(process.execPath, ['bench/simulation/large.mjs', String(namespaces), root, String(size)])
+    const words = ['-A', '--flows', join(root, 'flows.jsonl'), '--from', join(root, 'objects.json')]
+    return [await closeCluster(join(root, 'policies'), words), ...words]
+  }
+  const [base, ...words] = await closed(15, 20)
+  const scattered = await closed(300, 1)
+  const [withBlocks, withExclusions] = [copyOf(base, 'blocks'), copyOf(base, 'exclusions')]
+  writeFileSync(join(withBlocks, 'team1/vendor.yaml'), JSON.stringify(policyWithBlocks(2000, 'team1', 'app3')))
+  const exclude = Array.from({ length: 200 }, (_, number) => `archive/old-${number}`)
+  writeFileSync(join(withExclusions, '.portolan.yaml'), JSON.stringify({ exclude }))
+  const { plain, namespaces, blocks, exclusions } = await alternate(rounds, {
+    plain: () => measureReview([base, ...words]),
+    namespaces: () => measureReview(scattered),
+    blocks: () => measureReview([withBlocks, ...words]),
+    exclusions: () => measureReview([withExclusions, ...words]),
+  })
+  const title = 'policy review -A of 300 workloads'
+  return [
+    cpuRow(`${title} in 300 namespaces, against 15`, 'CPU ratio 1.5', namespaces, plain),
+    cpuRow(`${title} with 2,000 address blocks, against none`, 'CPU ratio 1.5', blocks, plain),
+    cpuRow(`${title} with 200 exclusions, against none`, 'CPU ratio 1.5', exclusions, plain),
+  ]
+}
+
 function review(words: readonly string[]): Promise<Usage> {
   return measureReview(words, '.', [0, 1])
 }
 
 /** Returns the directory, which is then a repository with the policies for the usual connections. */
-async function closeCluster(directory: string, words: readonly string[]): Promise<string> {
+async function closeCluster(directory: string, words: readonly string[], checkout = '.'): Promise<string> {
   execFileSync('git', ['init', '--quiet', directory])
-  await review([directory, '--allow', 'usual', ...words])
+  await measureReview([directory, '--allow', 'usual', ...words], checkout)
   return directory
 }
 
@@ -64,14 +93,14 @@ function copyOf(directory: string, suffix: string): string {
   return `${directory}-${suffix}`
 }
 
-function policyWithBlocks(count: number): object {
+function policyWithBlocks(count: number, namespace = 'shop', app = 'web'): object {
   const to = Array.from({ length: count }, (_, at) => ({ ipBlock: { cidr: `20.${at >> 7}.${(at & 127) * 2}.0/24` } }))
   return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
-    metadata: { name: 'vendor', namespace: 'shop' },
+    metadata: { name: 'vendor', namespace },
     spec: {
-      podSelector: { matchLabels: { app: 'web' } },
+      podSelector: { matchLabels: { app } },
       policyTypes: ['Egress'],
       egress: [{ ports: [{ port: 443 }], to }],
     },

@@ -9,7 +9,7 @@ import { benchAgent } from './bench-agent'
 import { benchAppliedCost } from './bench-applied'
 import { benchBaseline } from './bench-baseline'
 import { benchBroker } from './bench-broker'
-import { benchBlocks, benchChange } from './bench-change'
+import { benchBlocks, benchChange, benchShapes } from './bench-change'
 import { benchAbsentNames, benchCheck } from './bench-check'
 import { benchCompany } from './bench-company'
 import { benchCrawler, benchManyNames, benchShortLivedPods } from './bench-crowds'
@@ -54,6 +54,7 @@ import { benchMemory } from './scale/bench-memory'
 import { benchReads } from './scale/bench-reads'
 import { benchSmallCluster } from './scale/bench-small-cluster'
 import { benchTop } from './scale/bench-top'
+import { benchWeekly } from './scale/bench-weekly'
 
 const isQuick = process.argv.includes('--quick')
 const rounds = isQuick ? 1 : Number(process.env.PORTOLAN_BENCH_ROUNDS ?? 5)
@@ -272,6 +273,8 @@ const benches = {
   crawler: () => benchCrawler(isQuick ? 5000 : 50_000, Math.min(rounds, 3), directory),
   'short-lived': () => benchShortLivedPods(isQuick ? 5000 : 100_000, Math.min(rounds, 3), directory),
   blocks: () => benchBlocks(Math.min(rounds, 3), directory),
+  shapes: () => benchShapes(Math.min(rounds, 3), directory),
+  weekly: () => benchWeekly(isQuick, directory, say),
   applied: () => benchAppliedCost(isQuick ? 200 : 2000, directory, say),
   record: () => benchRecord(isQuick ? 3 : 20, isQuick ? 20 : 60),
   events: () => benchEventDelay(isQuick ? 200 : 2000, say),

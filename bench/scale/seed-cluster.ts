@@ -34,7 +34,7 @@ export async function seededDatabase(server: BenchDatabase, days: number, perDay
 }
 
 /** Builds the secondary indexes after loading. They come out more compact than after ingest, so do not measure size here. */
-async function withoutIndexes(engine: Engine, load: () => Promise<void>): Promise<void> {
+export async function withoutIndexes(engine: Engine, load: () => Promise<void>): Promise<void> {
   const { rows } = await engine.query<{ name: string; definition: string }>({
     text: `select indexrelid::regclass::text as name, pg_get_indexdef(indexrelid) as definition
       from pg_index where indrelid = 'flows'::regclass and not indisunique`,

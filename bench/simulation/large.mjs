@@ -48,7 +48,7 @@ if (process.argv[1].endsWith('large.mjs')) {
     port,
   })
   const row = (direction, pod, peer, port) =>
-    `${JSON.stringify({ firstSeen: time(9), lastSeen: time(0), days: [9, 6, 3, 0].map((n) => time(n).slice(0, 10)), hits: 90, direction, protocol: port === 53 ? 'UDP' : 'TCP', decision: 'ALLOW', pod, peer })}\n`
+    `${JSON.stringify({ firstSeen: time(9), lastSeen: time(0), days: [9, 8, 7, 6, 5, 4, 3, 2, 1, 0].map((n) => time(n).slice(0, 10)), hits: 90, direction, protocol: port === 53 ? 'UDP' : 'TCP', decision: 'ALLOW', pod, peer })}\n`
   for (const name of names) {
     mkdirSync(`${folder}/policies/${name}`, { recursive: true })
     writeFileSync(
