@@ -119,6 +119,7 @@ export const longSystemTests = [
   'test/store/power-cut.test.ts',
   'test/store/server-faults.test.ts',
   'test/store/stuck-database.test.ts',
+  'test/store/sums.property.test.ts',
 
   // The map of large clusters
   'test/browser/huge-map.test.ts',

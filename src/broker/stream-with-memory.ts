@@ -4,7 +4,11 @@ import type { FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
 
 /** The memory comes last, so a day that expires during the read is not missed. */
-export async function* streamWithMemory(store: Store, filter: FlowFilter): AsyncGenerator<readonly StoredFlow[]> {
-  yield* store.streamConnections(filter)
+export async function* streamWithMemory(
+  store: Store,
+  filter: FlowFilter,
+  stored = store.streamConnections(filter),
+): AsyncGenerator<readonly StoredFlow[]> {
+  yield* stored
   yield* store.memory.streamFlows(filter)
 }

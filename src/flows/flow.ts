@@ -1,5 +1,6 @@
 /** Flow types. A flow is a connection recorded on a node, with the identity of each end at that time. */
 import type { CapturedFields } from './flow-detail'
+import type { FlowSum } from './flow-sum'
 import type { Instant } from './instant'
 import type { Labels, PeerKind, RejectionReason, Workload } from './ip-owner'
 
@@ -62,6 +63,7 @@ export type StoredFlow = CapturedFields & {
   readonly days?: readonly string[]
   /** The bytes by UTC date, if the row adds up several days of a call to a server outside the cluster. */
   readonly dailyBytes?: Readonly<Record<string, number>>
+  readonly sum?: FlowSum
   readonly firstSeen: Instant
   readonly lastSeen: Instant
   readonly hits: number

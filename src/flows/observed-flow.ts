@@ -1,5 +1,6 @@
 /** The flow fields that generation and audits need, from any source. A stored flow has this shape. */
 import type { Peer, StoredFlow } from './flow'
+import type { FlowSum } from './flow-sum'
 import type { Labels } from './ip-owner'
 
 /** Cilium entities that are not pods. */
@@ -50,4 +51,19 @@ export type ObservedFlow = Pick<
   readonly worldSource?: string
   /** Set if Hubble recorded the flow, which shows that Cilium enforces the policies. */
   readonly isFromCilium?: true
+  /** `requestFlows` is set if the source can send the flows of the sum afterwards. */
+  readonly sum?: FlowSum & { readonly requestFlows?: () => void }
+  /** The counts of such a flow. Its own are zero, because the sum has them. */
+  readonly inSum?: Pick<StoredFlow, 'hits' | 'bytes'>
+}
+
+/** Returns the flow, or for a sum one flow for each pod that it lists. Only their pods and times are meaningful. */
+export function timesOfPods(flow: ObservedFlow): readonly ObservedFlow[] {
+  if (flow.sum === undefined) return [flow]
+  return flow.sum.pods.map(({ firstSeen, lastSeen, ...pod }) => ({
+    ...flow,
+    firstSeen,
+    lastSeen,
+    pod: { ...flow.pod, ...pod },
+  }))
 }

@@ -21,7 +21,8 @@ export type PodTraffic = Pick<ObservedFlow, 'firstSeen' | 'lastSeen' | 'hits'> &
 }
 
 export function podTrafficOf(flow: ObservedFlow, own: LocalEndpoint, { identity }: PeerEndpoint): PodTraffic {
-  const { firstSeen, lastSeen, hits, bytes = 0, signals } = flow
+  const { firstSeen, lastSeen, signals } = flow
+  const { hits, bytes = 0 } = flow.inSum ?? flow
   const isFromClient = flow.direction === 'EGRESS'
   const peer = identity.kind === 'pod' ? identity : undefined
   const client = isFromClient ? own : peer

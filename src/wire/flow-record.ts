@@ -2,6 +2,7 @@
 import Type, { type Static } from 'typebox'
 import type { PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, flowFailures } from '#flows/flow-detail'
+import type { FlowSum } from '#flows/flow-sum'
 import { printInstant } from '#flows/instant'
 import { IsApiServer, RemotePodRecord } from './agent-report'
 import { SignalsRecord } from './health-record'
@@ -124,6 +125,27 @@ export const FlowRecord = Type.Object(
         description: 'The bytes by UTC date, if the row adds up several days of a call to a server outside the cluster',
       }),
     ),
+    sum: Type.Optional(
+      Type.Object(
+        {
+          id: Type.String({ description: 'The value of the parameter sum that lists its flows' }),
+          pods: Type.Array(
+            Type.Object({
+              name: Type.String(),
+              uid: nullableText('UID'),
+              address: nullableText('IP address'),
+              firstSeen: Type.String({ format: 'date-time' }),
+              lastSeen: Type.String({ format: 'date-time' }),
+            }),
+            {
+              description:
+                'Pods of this workload with these labels. Each is in one sum, with the times of all its sums.',
+            },
+          ),
+        },
+        { description: 'With sums=true: set if the row can add up several flows' },
+      ),
+    ),
     merged: Type.Optional(
       Type.Object(
         {
@@ -184,11 +206,19 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
     ...(detail?.lookup && { lookup: detail.lookup }),
     ...(flow.days && { days: [...flow.days] }),
     ...(flow.dailyBytes && { dailyBytes: flow.dailyBytes }),
+    ...(flow.sum && { sum: printSum(flow.sum) }),
     ...(detail?.merged && { merged: { ...detail.merged, ports: [...detail.merged.ports] } }),
     failure: detail?.failure ?? null,
     rule: detail?.rule ?? null,
     service: calledService(flow),
     backend: detail?.backend ?? null,
+  }
+}
+
+function printSum({ id, pods }: FlowSum): NonNullable<FlowRecord['sum']> {
+  return {
+    id,
+    pods: pods.map((pod) => ({ ...pod, firstSeen: printInstant(pod.firstSeen), lastSeen: printInstant(pod.lastSeen) })),
   }
 }
 

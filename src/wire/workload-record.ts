@@ -36,6 +36,9 @@ export type WorkloadList = Static<typeof WorkloadList>
 
 export const MemoryRecord = Type.Object({
   now: time,
+  hasSums: Type.Optional(
+    Type.Boolean({ description: 'Whether /api/v1/connections takes the parameters sums and sum' }),
+  ),
   history: Type.Optional(
     Type.Object(
       {

@@ -1,12 +1,15 @@
 import { expect, test } from 'vitest'
+import { exactDays } from '#broker/store/reads/connection-rollup'
+import { listPartitionDays } from '#broker/store/schema/partitions'
 import type { Store } from '#broker/store/store'
 import { emptyDirectory } from '#flows/directory'
 import { type FlowFilter, matchAllFlowsFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
 import { generatePolicies } from '#policies/generate/generate-policies'
 import { addFlowsToCollector, createFlowCollector } from '#policies/record/gather-flows'
+import { expectEqualReviews } from './compare-sums'
 import { describePostgres, describeStores } from './describe-stores'
-import { egress, ingest, noon, putPod, second } from './fixtures'
+import { day, egress, ingest, noon, putPod, second } from './fixtures'
 
 const web = { labels: { app: 'web' }, workload: { kind: 'Deployment', name: 'web' } }
 const db = { labels: { app: 'db' }, workload: { kind: 'StatefulSet', name: 'db' } }
@@ -70,15 +73,79 @@ describeStores('connections', (opened) => {
     const { store, engine } = opened()
     await postStory(store)
     const rows = await rowsOf(store.streamFlows(filter))
-    const connections = await rowsOf(store.streamConnections(filter))
+    const connections = await rowsOf(store.streamSums(filter))
     expect(policiesOf(connections)).toEqual(policiesOf(rows))
     expect(policiesOf(connections).length).toBeGreaterThan(2)
     expect(hitsOf(connections)).toBe(hitsOf(rows))
-    expect(connections).toHaveLength(engine.kind === 'embedded' ? 16 : 11)
+    expect(connections).toHaveLength(11)
+    const forReleasedClients = await rowsOf(store.streamConnections(filter))
+    expect(forReleasedClients).toHaveLength(engine.kind === 'embedded' ? 16 : 11)
+    expect(hitsOf(forReleasedClients)).toBe(hitsOf(rows))
   })
+
+  test('the sums list each pod once with its own times, and their ids lead to their flows', async () => {
+    const { store } = opened()
+    await postStory(store)
+    const sums = await rowsOf(store.streamSums(matchAllFlowsFilter))
+    const pods = sums.flatMap(({ sum }) => sum?.pods ?? []).filter(({ name }) => name.startsWith('web'))
+    expect(pods.map(({ name, lastSeen }) => `${name} ${lastSeen - noon}`).sort()).toEqual([
+      'web-1 0',
+      `web-2 ${second}`,
+    ])
+    const id = sums.find(({ hits }) => hits === 7)?.sum?.id ?? ''
+    const flows = await rowsOf(store.streamFlowsOfSums(matchAllFlowsFilter, [id]))
+    expect(flows.map(({ pod, hits }) => `${pod.name} ${hits}`)).toEqual(['web-2 4', 'web-1 3'])
+    const elsewhere: FlowFilter = { terms: [{ anyOf: [{ field: 'namespace', side: 'either', namespace: 'infra' }] }] }
+    expect(await rowsOf(store.streamFlowsOfSums(elsewhere, [id]))).toEqual([])
+  })
+
+  test.each(['web', '1/', `${2n ** 63n}/web`])('the id %s is rejected', (id) => {
+    expect(() => opened().store.streamFlowsOfSums(matchAllFlowsFilter, [id])).toThrow('invalid sum')
+  })
+
+  test('a sum is not lost if the peer of its latest flow is resolved during the read', async () => {
+    const { store, engine } = opened()
+    await postStory(store)
+    const before = hitsOf(await rowsOf(store.streamFlows(matchAllFlowsFilter)))
+    const pod = (name: string, address: string) => ({ pod: { namespace: 'shop', name, address } })
+    await ingest(store, [
+      egress('10.0.0.50', noon - 90 * second, pod('web-1', '10.0.0.1')),
+      egress('10.0.0.50', noon - 5 * second, pod('web-2', '10.0.0.2')),
+    ])
+    const pages = store.streamSums(matchAllFlowsFilter)[Symbol.asyncIterator]()
+    // Each day that has a partition gives one empty page. The later days have no flows.
+    const days = await listPartitionDays(engine)
+    for (const _ of days.filter((one) => one <= '2026-07-23')) expect((await pages.next()).value).toEqual([])
+    await putPod(store, 'shop/late', '10.0.0.50', { uid: 'late', startedAt: noon - 30 * second })
+    await store.passes.lateResolve(noon, { windowSeconds: 600 })
+    const sums = await rowsOf({ [Symbol.asyncIterator]: () => pages })
+    expect(sums.filter(({ peer }) => peer?.name === 'late')).toHaveLength(1)
+    expect(hitsOf(sums)).toBe(before + 2)
+  })
+
+  test('the review of the sums equals that of the flows', () => expectEqualReviews(opened(), 6), 60_000)
 })
 
 describePostgres('aggregated connections', (opened) => {
+  test('the daily sums of release 0.11.0 are not used, and are replaced', async () => {
+    const { store, engine } = opened()
+    await postStory(store)
+    const expected = await rowsOf(store.streamSums(matchAllFlowsFilter))
+    await store.passes.foldEdges(noon)
+    await store.passes.sumTraffic(noon + day, 0)
+    await engine.query({ text: 'delete from connection_sums where hits = 0' })
+    await engine.query({ text: `update connection_sums set group_key = '(4,1,,,,"10.0.0.9",f,,EGRESS,TCP)'` })
+    const hitsAndPods = (rows: readonly StoredFlow[]) => [
+      rows.length,
+      hitsOf(rows),
+      rows.flatMap(({ sum }) => sum?.pods ?? []).length,
+    ]
+    expect(hitsAndPods(await rowsOf(store.streamSums(matchAllFlowsFilter)))).toEqual(hitsAndPods(expected))
+    expect(await store.passes.sumTraffic(noon + 2 * day, 0)).toMatchObject({ done: { days: 1 } })
+    expect(await exactDays(engine, matchAllFlowsFilter)).toEqual(['2026-07-23'])
+    expect(hitsAndPods(await rowsOf(store.streamSums(matchAllFlowsFilter)))).toEqual(hitsAndPods(expected))
+  })
+
   test('a connection has the first and last times of its rows', async () => {
     const { store } = opened()
     await postStory(store)

@@ -178,7 +178,9 @@ describeStores('IP ownership history', (opened) => {
     ])
     await edges()
     await store.passes.sumTraffic(noon, 0)
-    expect((await engine.query({ text: 'select hits from connection_sums' })).rows).toEqual([{ hits: 3 }])
+    expect((await engine.query({ text: 'select hits from connection_sums where hits > 0' })).rows).toEqual([
+      { hits: 3 },
+    ])
     async function hits(range = {}, namespace = 'shop') {
       let total = 0
       for await (const flows of store.streamConnections({

@@ -1,6 +1,7 @@
 /** Streams large responses as JSON lines or a JSON array, one database page at a time. */
 import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
+import { constants, createGzip } from 'node:zlib'
 import type { FastifyReply } from 'fastify'
 import type { Logger } from '../log'
 
@@ -10,24 +11,42 @@ export function acceptsNdjson(accept: string | undefined): boolean {
   return accept?.split(',').some((part) => part.trim().split(';')[0] === ndjsonMediaType) === true
 }
 
+/** The quality `q=0` refuses an encoding, and a named encoding overrides `*`. */
+export function acceptsGzip(acceptEncoding: string | undefined): boolean {
+  const offers = (acceptEncoding ?? '').split(',').map((part) => part.toLowerCase().replaceAll(/\s/g, '').split(';q='))
+  const offer = offers.find(([name]) => name === 'gzip') ?? offers.find(([name]) => name === '*')
+  return offer !== undefined && Number(offer[1] ?? 1) > 0
+}
+
 export type StreamOptions<Row> = {
   readonly pages: AsyncIterable<readonly Row[]>
   readonly print: (row: Row) => unknown
   readonly as: 'lines' | 'array'
   readonly log: Logger
+  /** Sends an empty line for an empty page, so that the client and its proxies see that the work goes on. */
+  readonly keepsAlive?: boolean
 }
 
 /** Reads the first page before sending headers, so that an unavailable database still gives 503. */
 export async function streamResponse<Row>(reply: FastifyReply, streaming: StreamOptions<Row>): Promise<FastifyReply> {
   const pages = streaming.pages[Symbol.asyncIterator]()
   const first = await pages.next()
+  // The plugin for compression does not see a hijacked response.
+  const isZipped = acceptsGzip(reply.request.headers['accept-encoding'])
+  const headers = headersOf(reply)
   reply.hijack()
   reply.raw.writeHead(200, {
-    ...headersOf(reply),
+    ...headers,
+    vary: [headers.vary ?? [], 'accept-encoding'].flat().join(', '),
+    ...(isZipped && { 'Content-Encoding': 'gzip' }),
     'Content-Type': streaming.as === 'lines' ? `${ndjsonMediaType}; charset=utf-8` : 'application/json; charset=utf-8',
   })
+  reply.raw.flushHeaders()
   try {
-    await pipeline(Readable.from(printPages(first, pages, streaming), { highWaterMark: 1 }), reply.raw)
+    const text = Readable.from(printPages(first, pages, streaming), { highWaterMark: 1 })
+    // Each page is flushed, so that the client can read it at once.
+    if (isZipped) await pipeline(text, createGzip({ level: 1, flush: constants.Z_SYNC_FLUSH }), reply.raw)
+    else await pipeline(text, reply.raw)
   } catch (error) {
     // The status has already been sent. Aborting the connection shows the client that the response is incomplete.
     streaming.log.warn({ err: error }, 'a response was interrupted')
@@ -45,7 +64,7 @@ export function headersOf(reply: FastifyReply): Readonly<Record<string, string>>
 async function* printPages<Row>(
   first: IteratorResult<readonly Row[]>,
   pages: AsyncIterator<readonly Row[]>,
-  { print, as }: StreamOptions<Row>,
+  { print, as, keepsAlive }: StreamOptions<Row>,
 ): AsyncGenerator<string> {
   let separator = as === 'array' ? '[' : ''
   try {
@@ -57,6 +76,7 @@ async function* printPages<Row>(
         else text += '\n'
       }
       if (text !== '') yield text
+      else if (keepsAlive) yield '\n'
     }
     if (as === 'array') yield separator === '[' ? '[]' : ']'
   } finally {

@@ -1,5 +1,6 @@
 /** The /api/v1 routes for flows and map edges. */
 import Type from 'typebox'
+import { maxSumsPerRequest } from '#flows/flow-sum'
 import { microsPerSecond } from '#flows/instant'
 import { EdgeRecord, printEdge } from '#wire/edge-record'
 import { parseTimeOrAge, timeParameter } from '#wire/flow-query'
@@ -60,6 +61,13 @@ function addConnections(app: App, broker: Broker): void {
         querystring: strictQuerySchema({
           ...flowParameters,
           remembered: Type.Optional(enumSchema(['true', 'false'], 'Add the connections that retention has removed')),
+          sums: Type.Optional(enumSchema(['true', 'false'], 'Merge on every database, and add the field sum')),
+          sum: Type.Optional(
+            Type.Unsafe<string | string[]>({
+              anyOf: [{ type: 'string' }, { type: 'array', items: { type: 'string' }, maxItems: maxSumsPerRequest }],
+              description: 'List only the single flows of the sums with these ids',
+            }),
+          ),
         }),
         response: {
           200: {
@@ -71,11 +79,15 @@ function addConnections(app: App, broker: Broker): void {
       },
     },
     async (request, reply) => {
-      const { remembered, ...query } = request.query
+      const { remembered, sums, sum, ...query } = request.query
       const filter = readFlowFilter(query, broker, reply)
       if (filter === undefined) return reply
-      const pages = remembered === 'true' ? streamWithMemory(store, filter) : store.streamConnections(filter)
-      return streamResponse(reply, { pages, print: printFlowRecord, as: 'lines', log })
+      const sending = { print: printFlowRecord, as: 'lines', log } as const
+      if (sum !== undefined)
+        return streamResponse(reply, { ...sending, pages: store.streamFlowsOfSums(filter, [sum].flat()) })
+      const stored = sums === 'true' ? store.streamSums(filter) : store.streamConnections(filter)
+      const pages = remembered === 'true' ? streamWithMemory(store, filter, stored) : stored
+      return streamResponse(reply, { ...sending, pages, keepsAlive: sums === 'true' })
     },
   )
 }

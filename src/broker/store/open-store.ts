@@ -42,7 +42,7 @@ import {
 } from './owners/read-pods'
 import { readServices, serviceByAddress, serviceByName } from './owners/read-services'
 import { readStorage } from './read-storage'
-import { streamConnections } from './reads/connections'
+import { streamConnections, streamFlowsOfSums, streamSums } from './reads/connections'
 import { aggregateEdges, countOlderEdges, readEdges } from './reads/edges'
 import { streamPages } from './reads/paging'
 import { readFlows } from './reads/read-flows'
@@ -151,6 +151,8 @@ export function createStore(opened: Engine, notices: readonly string[], database
     flows: (filter, page) => readFlows(engine, filter, page),
     streamFlows: (filter) => streamPages((page) => readFlows(engine, filter, page)),
     streamConnections: (filter) => streamConnections(engine, filter),
+    streamSums: (filter) => streamSums(engine, filter),
+    streamFlowsOfSums: (filter, ids) => streamFlowsOfSums(engine, filter, ids),
     pods: (query, page) => readPods(engine, query, page),
     streamPods: (query) => streamPages((page) => readPods(engine, query, page)),
     podByName: (name, namespace) => podByName(engine, name, namespace),

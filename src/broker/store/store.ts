@@ -37,8 +37,11 @@ export type Store = {
   readonly flows: (filter: FlowFilter, page: PageRequest) => Promise<Page<StoredFlow>>
   /** Streams all matching rows in the order of `flows`. */
   readonly streamFlows: (filter: FlowFilter) => AsyncIterable<readonly StoredFlow[]>
-  /** Streams flows in any order, aggregating those that policies cannot distinguish. */
+  /** Streams flows in any order. PostgreSQL adds up those that policies cannot distinguish. */
   readonly streamConnections: (filter: FlowFilter) => AsyncIterable<readonly StoredFlow[]>
+  /** The same on every database, and each sum names its pods. A page can be empty. */
+  readonly streamSums: (filter: FlowFilter) => AsyncIterable<readonly StoredFlow[]>
+  readonly streamFlowsOfSums: (filter: FlowFilter, ids: readonly string[]) => AsyncIterable<readonly StoredFlow[]>
   /** Sorted by namespace and name, with the newest instance first. */
   readonly pods: (query: PodQuery, page: PageRequest) => Promise<Page<StoredPod>>
   readonly streamPods: (query: PodQuery) => AsyncIterable<readonly StoredPod[]>

@@ -2,12 +2,13 @@
 
 import { badArgument, Failure } from '#base/failure'
 import type { Finding } from '#base/finding'
-import { pluralize } from '#base/text'
+import { compareText, pluralize } from '#base/text'
 import { withoutUndefined } from '#base/without-undefined'
 import { calledNamesOf, queryOfCallsElsewhere } from '#flows/called-names'
 import { captureGaps } from '#flows/capture-gaps'
 import { type Directory, directoryOfMemory, joinDirectories } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
+import { maxSumsPerRequest } from '#flows/flow-sum'
 import type { ObservedFlow } from '#flows/observed-flow'
 import { progressFromOptions } from '#sources/read-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
@@ -30,6 +31,8 @@ export type FlowScope = {
   readonly namespace?: string
   /** Lets the broker sum the flows of all pods of a workload. */
   readonly isAddedUp?: boolean
+  /** Set if the reader understands `ObservedFlow.sum`. Every database then sums the flows. */
+  readonly takesSums?: boolean
   readonly needsOnlyRelatedPods?: boolean
   /** Adds the connections that retention has removed, if the broker has a long memory. Flows are then summed. */
   readonly remembers?: boolean
@@ -44,7 +47,7 @@ type TimeRange = { readonly since?: string; readonly until?: string }
 export async function openBrokerFlows(
   io: Io,
   flags: TimeRange & { readonly broker: string; readonly tokenFile?: string },
-  { namespace, isAddedUp, needsOnlyRelatedPods, remembers, followsNames, gapsSince }: FlowScope,
+  { namespace, isAddedUp, takesSums, needsOnlyRelatedPods, remembers, followsNames, gapsSince }: FlowScope,
 ): Promise<FlowSource> {
   const client = openBrokerClient(flags)
   const query = queryOf(flags, namespace)
@@ -53,6 +56,7 @@ export async function openBrokerFlows(
   const memory = await unlessOld(client.getJson(`/api/v1/memory?${query}`, MemoryRecord))
   const hasMemory = remembers === true && memory !== undefined
   if (hasMemory) query.set('remembered', 'true')
+  if (takesSums === true && memory?.hasSums === true) query.set('sums', 'true')
   const remembered = directoryOfMemory(hasMemory ? memory.pods : [], memory?.history)
   const path = isAddedUp === true || hasMemory ? 'connections' : 'flows'
   const sourceOf = (directory: Directory, read: FlowSource['read']): FlowSource => ({
@@ -166,12 +170,44 @@ type QueryScope = {
   readonly take: (flows: readonly ObservedFlow[]) => void
 }
 
-export async function readBrokerFindings(
-  io: Io,
+/** Passes the rows of a query, and then the single flows of the sums for which `take` has requested them. */
+export async function readBrokerFindings(io: Io, client: BrokerClient, scope: QueryScope): Promise<readonly Finding[]> {
+  const progress = progressFromOptions({ say: (sentence) => io.err(`${sentence}\n`) })
+  const requested = new Set<string>()
+  const offerFlows = (flow: ObservedFlow): ObservedFlow => {
+    const { sum } = flow
+    return sum === undefined ? flow : { ...flow, sum: { ...sum, requestFlows: () => void requested.add(sum.id) } }
+  }
+  const started = performance.now()
+  const findings = await readRows(client, { ...scope, take: (flows) => scope.take(flows.map(offerFlows)) }, (count) =>
+    progress.report(() =>
+      count === 0
+        ? `${client.url} has been adding up its flows for ${Math.round((performance.now() - started) / 1000)} s`
+        : `${pluralize(count, 'flow')} read from ${client.url} so far`,
+    ),
+  )
+  // The sums of one workload then come together, and the broker reads its flows once for them.
+  const nameOf = (id: string): string => id.slice(id.indexOf('/'))
+  const ids = [...requested].sort((a, b) => compareText(nameOf(a), nameOf(b)))
+  for (let done = 0; done < ids.length; done += maxSumsPerRequest) {
+    const query = new URLSearchParams(scope.query)
+    for (const id of ids.slice(done, done + maxSumsPerRequest)) query.append('sum', id)
+    await readRows(client, { path: scope.path, query, take: (flows) => scope.take(flows.map(asPartOfSum)) }, () =>
+      progress.report(() => `the flows of ${done} of ${ids.length} denied connections read from ${client.url} so far`),
+    )
+  }
+  return findings
+}
+
+function asPartOfSum(flow: ObservedFlow): ObservedFlow {
+  return { ...flow, hits: 0, bytes: 0, inSum: { hits: flow.hits, bytes: flow.bytes ?? 0 } }
+}
+
+async function readRows(
   client: BrokerClient,
   { path, query, take, shouldStop }: QueryScope,
+  onProgress: (count: number) => void,
 ): Promise<readonly Finding[]> {
-  const progress = progressFromOptions({ say: (sentence) => io.err(`${sentence}\n`) })
   const reader = flowsFileReader(client.url)
   const decoder = new TextDecoder()
   let count = 0
@@ -180,7 +216,7 @@ export async function readBrokerFindings(
     count += flows.length
     take(flows)
     if (shouldStop?.()) return []
-    progress.report(() => `${pluralize(count, 'flow')} read from ${client.url} so far`)
+    onProgress(count)
   }
   const findings = reader.end()
   const cut = findings.find(({ code }) => code === 'flows.cut-short' || code === 'flows.not-json')

@@ -91,6 +91,7 @@ export async function openRecord(
     remembers: true,
     followsNames: true,
     isAddedUp: true,
+    takesSums: true,
     gapsSince: flags.since ?? '14d',
   })
   const since = flags.since === undefined ? undefined : await parseSince(flags.since, source.now ?? Date.now() * 1000)

@@ -1,5 +1,6 @@
 /** Parses the broker's flow rows, from `/api/v1/flows` or the kguardian-compatible routes. */
 
+import { isRecord } from '#base/json'
 import { apiServerName } from '../directory'
 import type { Direction, PeerResolutionOutcome } from '../flow'
 import { type FlowBackend, flowFailures, type MergedConnections } from '../flow-detail'
@@ -11,6 +12,7 @@ import {
   instantField,
   type JsonRow,
   labelsField,
+  listIn,
   objectField,
   portField,
   protocolOf,
@@ -21,16 +23,16 @@ import {
 } from './row'
 
 export function isBrokerRow(row: JsonRow): boolean {
-  return isRecord(row) || 'traffic_type' in row
+  return isFlowRecord(row) || 'traffic_type' in row
 }
 
-function isRecord(row: JsonRow): boolean {
+function isFlowRecord(row: JsonRow): boolean {
   return objectField(row, 'pod') !== undefined && objectField(row, 'peer') !== undefined
 }
 
 /** Reports a finding and returns undefined when a required field is missing. */
 export function readBrokerRow(row: JsonRow, reading: RowReporter): ObservedFlow | undefined {
-  return isRecord(row) ? readRecord(row, reading) : readTrafficRow(row, reading)
+  return isFlowRecord(row) ? readRecord(row, reading) : readTrafficRow(row, reading)
 }
 
 function readRecord(row: JsonRow, reading: RowReporter): ObservedFlow | undefined {
@@ -75,6 +77,7 @@ function readRecord(row: JsonRow, reading: RowReporter): ObservedFlow | undefine
       ...(Array.isArray(row.days) && { days: row.days.filter((day) => typeof day === 'string') }),
       ...(typeof row.bytes === 'number' && row.bytes >= 0 && { bytes: row.bytes }),
       ...dailyBytesIn(row),
+      ...sumIn(objectField(row, 'sum')),
       ...lastHandshakeIn(objectField(row, 'signals')),
       ...detailIn(row, reading),
       ...remotePeerIn(objectField(peer, 'remotePod')),
@@ -132,6 +135,20 @@ function dailyBytesIn(row: JsonRow): Pick<ObservedFlow, 'dailyBytes'> | undefine
     typeof bytes === 'number' && bytes > 0 ? [[date, bytes] as const] : [],
   )
   return { dailyBytes: Object.fromEntries(counted) }
+}
+
+function sumIn(sum: JsonRow | undefined): Pick<ObservedFlow, 'sum'> | undefined {
+  const id = stringField(sum, 'id')
+  if (id === null) return undefined
+  const pods = listIn(sum, 'pods')
+    .filter(isRecord)
+    .flatMap((pod) => {
+      const name = stringField(pod, 'name')
+      const [firstSeen, lastSeen] = [instantField(pod, 'firstSeen'), instantField(pod, 'lastSeen')]
+      if (name === null || firstSeen === undefined || lastSeen === undefined) return []
+      return { name, uid: stringField(pod, 'uid'), address: stringField(pod, 'address'), firstSeen, lastSeen }
+    })
+  return { sum: { id, pods } }
 }
 
 function mergedIn(row: JsonRow | undefined): MergedConnections | undefined {

@@ -14,7 +14,7 @@ import {
   type PeerEndpoint,
   peerEndpointOf,
 } from '#flows/intern-endpoints'
-import type { ObservedFlow } from '#flows/observed-flow'
+import { type ObservedFlow, timesOfPods } from '#flows/observed-flow'
 import { isTestNamespace } from '#flows/packet-test'
 import {
   createRecordedPeriod,
@@ -149,7 +149,8 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
           continue
         }
         for (const namespace of namespaces) extendRecordedPeriod(timesOf(namespace), [flow])
-        extendTimes(timesOf(flow.pod.namespace ?? '').podTimes, localEndpointOf(ends, flow), flow)
+        for (const ofPod of timesOfPods(flow))
+          extendTimes(timesOf(flow.pod.namespace ?? '').podTimes, localEndpointOf(ends, ofPod), ofPod)
         const { peer, decision, direction } = flow
         // The node of a peer has events of its own, unless the packet did not get there.
         const isRemote = flow.isFromCilium && peer?.kind === 'pod' && !peer.isLocal && !peer.isUnnamed && !peer.cluster

@@ -140,7 +140,7 @@ export function gatherFlow(collector: FlowCollector, flow: ObservedFlow): FlowSk
   }
   // Register the pod first, so that it counts as recorded even if none of its flows is usable.
   const own = localEndpointOf(ends, flow)
-  collector.firstFlows[own.id] = Math.min(collector.firstFlows[own.id] ?? flow.firstSeen, flow.firstSeen)
+  if (flow.sum === undefined) noteFirstFlow(collector, own, flow)
   const protocol = flow.protocol.toUpperCase()
   if (protocol === 'ICMP' || protocol === 'ICMPV6') return gatherPing(collector, flow, own, protocol)
   if (!hasPortNumbers(protocol)) return 'protocol'
@@ -164,6 +164,10 @@ export function gatherFlow(collector: FlowCollector, flow: ObservedFlow): FlowSk
   const formerPort = formerTargetPort(flow, connection)
   if (formerPort !== undefined) addConnection(collector, flow, { ...connection, formerPort })
   return undefined
+}
+
+export function noteFirstFlow({ firstFlows }: FlowCollector, { id }: LocalEndpoint, { firstSeen }: ObservedFlow): void {
+  firstFlows[id] = Math.min(firstFlows[id] ?? firstSeen, firstSeen)
 }
 
 /** The backend port of a successful flow, if the Service has another target port now. The rules allow both ports. */

@@ -32,6 +32,7 @@ export function keepDeniedTraffic(
     }
     const kept = into.get(observed)
     if (!kept) return
+    if (flow.sum?.requestFlows !== undefined) return flow.sum.requestFlows()
     kept.push(podTrafficOf(flow, own, peer))
     if (kept.length > 2 * maxFlowsOfConnection)
       kept.sort((a, b) => b.lastSeen - a.lastSeen).splice(maxFlowsOfConnection)

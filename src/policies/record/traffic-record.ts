@@ -9,9 +9,9 @@ import type { Directory } from '#flows/directory'
 import { isLinkLocal } from '#flows/identify-peer'
 import { connectedPort, type EndpointPool, localEndpointOf, peerEndpointOf } from '#flows/intern-endpoints'
 import { leftoverOf, withFormerClient } from '#flows/leftover'
-import type { ObservedFlow } from '#flows/observed-flow'
+import { type ObservedFlow, timesOfPods } from '#flows/observed-flow'
 import { type ProxyDenial, proxyDenialOf } from '#flows/proxy-denial'
-import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow } from './gather-flows'
+import { createFlowCollector, type FlowCollector, type FlowSkipReason, gatherFlow, noteFirstFlow } from './gather-flows'
 import { type DeniedTraffic, keepDeniedTraffic } from './keep-denied-traffic'
 import { addTraffic, type Traffic, trafficOf } from './traffic'
 
@@ -46,6 +46,8 @@ export function addToRecord({ collector, ownNode, proxied, setAside }: TrafficRe
   const { ends } = collector
   const flow = withFormerClient(ends.index, recorded)
   const isVerified = flow.pod.namespace !== unverifiedNamespace
+  if (flow.sum !== undefined && isVerified)
+    for (const ofPod of timesOfPods(flow)) noteFirstFlow(collector, localEndpointOf(ends, ofPod), ofPod)
   const denial = proxyDenialOf(flow.detail)
   if (denial !== undefined && isVerified) {
     const create = () => ({ denial, collector: { ...ownNode, connections: [] } })

@@ -1,40 +1,54 @@
-/** Flows grouped by what policies can distinguish. Busy past days are kept in a rollup, which is used only while it is exact. */
+/** The totals of each connection and of each pod by day. Busy past days are kept in a rollup, which is used only while it is exact. */
 
 import type { FlowFilter } from '#flows/filter'
-import { arrayLiteral, type Session } from '../engines/engine'
-import { outsidePeerSql } from '../outside-peer-sql'
-import { otherDaysSql } from '../schema/partitions'
+import type { Session } from '../engines/engine'
 import { SqlConditions } from './conditions'
-import { addFilter, addIndexedFilter } from './filter-sql'
+import { connectionKeySql, isOfReplicaSql } from './connection-key'
+
+/** The release of a workload: its pods with the same labels. */
+const release = `concat(f.pod_end, '.', f.pod_labels_id)`
+
+/** Each sum takes its peer and address from its latest row, so that they belong to its last-seen time. */
+const latestFirst = `(encode(timestamptz_send(f.last_seen), 'hex') || f.day::text || f.flow_key::text) collate "C"`
+
+/**
+ * Returns a query with the columns of `connection_sums`. The `group_key` of a connection is `HASH/RELEASE`, without a release
+ * if the sum belongs to one pod. A row without hits has the times of one pod, and its key is a JSON array.
+ * `isFilteredLater` keeps the rows apart that a filter by namespace distinguishes.
+ */
+export function dailyTotalsSql(where: string, isFilteredLater = false): string {
+  const namespaces = isFilteredLater ? 'f.pod_namespace, f.peer_namespace' : 'null::text, null::text'
+  const alsoBy = isFilteredLater ? `, ${namespaces}` : ''
+  const times = 'min(f.first_seen) as first_seen, max(f.last_seen) as last_seen, min(f.last_seen) as min_last_seen'
+  const pod = 'f.pod_end, f.pod_labels_id, f.pod_name, f.pod_uid, f.pod_ip'
+  // Release 0.11.0 reads this table after a rollback. It skips a row whose latest flow does not exist.
+  return `with connections as materialized (
+      select f.day, ${namespaces}, concat(f.key, '/', case when f.is_of_replica then ${release} end) as group_key,
+        max(${latestFirst}) as latest, sum(f.hits)::int8 as hits, sum(f.packets)::int8 as packets, sum(f.bytes)::int8 as bytes, ${times}
+      from (select f.*, ${connectionKeySql} as key, ${isOfReplicaSql} as is_of_replica from flows f ${where}) f
+      group by f.key, f.day, f.is_of_replica, f.pod_end, f.pod_labels_id${alsoBy}
+    ), replicas as materialized (
+      select f.day, ${namespaces}, json_build_array(${release}, f.pod_name, f.pod_uid, f.pod_ip)::text,
+        (f.day::text || '00000000-0000-0000-0000-000000000000') collate "C", 0::int8, null::int8, null::int8, ${times}
+      from flows f ${where} and ${isOfReplicaSql} group by ${pod}, f.day${alsoBy}
+    ) select * from connections union all select * from replicas`
+}
 
 export async function rollUpConnections(session: Session, day: string): Promise<void> {
   await session.query({
-    text: `insert into connection_sums with grouped as materialized (${groupFlowsSql('where f.day = $1::date')}) select * from grouped`,
+    text: `insert into connection_sums ${dailyTotalsSql('where f.day = $1::date', true)}`,
     values: [day],
   })
 }
 
-/** Returns SQL common table expressions. The last one is `sums`, with the columns of `connection_sums`. */
-export async function connectionSource(
-  session: Session,
-  conditions: SqlConditions,
-  filter: FlowFilter,
-): Promise<string> {
-  const days = await exactDays(session, filter)
-  addIndexedFilter(conditions, filter)
-  conditions.add(otherDaysSql(days))
-  const rollup = new SqlConditions(conditions.values)
-  rollup.add(`f.day = any(${rollup.parameter(arrayLiteral(days))}::date[])`)
-  if (days.length > 0) addFilter(rollup, filter)
-  return `live as materialized (${groupFlowsSql(conditions.where)}),
-    sums as (select * from live union all select * from connection_sums f ${rollup.where})`
-}
+/** For a row of `traffic_days t`: true if a release up to 0.11.0 has summed its connections, and null if none has. */
+export const hasOlderSumsSql = `(select starts_with(c.group_key, '(') from connection_sums c where c.day = t.day limit 1)`
 
-/** The days whose precomputed connection totals can be used: they are up to date, and the time range splits none of them. */
-async function exactDays(session: Session, { terms, since, until }: FlowFilter): Promise<readonly string[]> {
+/** The days whose precomputed totals can be used: they are up to date, and the time range splits none of them. */
+export async function exactDays(session: Session, { terms, since, until }: FlowFilter): Promise<readonly string[]> {
   if (!terms.every(({ anyOf }) => anyOf.every((one) => one.field === 'namespace' && one.side === 'either'))) return []
   const on = new SqlConditions()
-  on.add('version = summed_version and (select true from connection_sums c where c.day = t.day limit 1)')
+  on.add(`version = summed_version and not ${hasOlderSumsSql}`)
   on.add('not exists (select from edge_batches b where (t.day + 1)::timestamptz > any(b.seen))')
   if (until !== undefined) on.add(`t.day + 1 <= ${on.instant(until)}`)
   if (since !== undefined) {
@@ -48,49 +62,3 @@ async function exactDays(session: Session, { terms, since, until }: FlowFilter):
   })
   return rows.map(({ day }) => day)
 }
-
-function groupFlowsSql(where: string): string {
-  return `select f.day, f.pod_namespace, f.peer_namespace, row(${groupColumns})::text as group_key, max(${latestFirst}) as latest,
-      sum(f.hits)::int8 as hits, sum(f.packets)::int8 as packets, sum(f.bytes)::int8 as bytes,
-      min(f.first_seen) as first_seen, max(f.last_seen) as last_seen, min(f.last_seen) as min_last_seen
-    from (select f.*, ${isOwnOfMany} as is_own_of_many, ${isPeerOfMany} as is_peer_of_many from flows f ${where}) f
-    group by 1, 2, 3, 4, (f.last_seen at time zone 'UTC') < f.day`
-}
-
-/** Each group takes its peer and address from its latest row, so that they belong to the group's last-seen time. */
-const latestFirst = `(encode(timestamptz_send(f.last_seen), 'hex') || f.day::text || f.flow_key::text) collate "C"`
-
-/** SQL that is true if the label column is set and not empty. A policy cannot select a pod without labels. */
-const hasLabels = (column: string): string =>
-  `f.${column} is not null and f.${column} is distinct from (select labels_id from label_sets where labels = '{}')`
-/** Host-network pods have no labels for policies, and node-local peers are identified by address. */
-const isOwnOfMany = `(f.pod_end is not null and f.pod_end not in (select end_id from edge_ends where kind <> 'pod' or workload_name is null)
-  and ${hasLabels('pod_labels_id')})`
-const isPeerOfMany = `(f.peer_kind is not distinct from 'pod' and f.peer_workload_name is not null and f.peer_end is not null
-  and ${hasLabels('peer_labels_id')} and f.peer_ip !~ '^(127\\.|169\\.254\\.|0\\.0\\.0\\.0$|fe[89ab]|::)')`
-
-const joined = (...columns: readonly string[]): string =>
-  columns.map((column) => `coalesce(f.${column}::text, '')`).join(` || E'\\x1f' || `)
-const ownPod = joined('pod_namespace', 'pod_name', 'pod_uid', 'pod_ip', 'pod_labels_id')
-const peer = joined('peer_ip', 'peer_kind', 'peer_namespace', 'peer_name', 'peer_uid', 'peer_labels_id', 'peer_outcome')
-
-const groupColumns = [
-  'case when f.is_own_of_many then f.pod_end end',
-  'case when f.is_own_of_many then f.pod_labels_id end',
-  `case when not f.is_own_of_many then ${ownPod} end`,
-  'case when f.is_peer_of_many then f.peer_end end',
-  'case when f.is_peer_of_many then f.peer_labels_id end',
-  `case when not f.is_peer_of_many then ${peer} end`,
-  'f.peer_ip is not distinct from f.pod_ip',
-  // A node probes its own pods, which no policy filters.
-  `case when f.peer_kind = 'node' and f.direction = 'INGRESS' then f.detail ->> 'node' end`,
-  'f.direction',
-  'f.protocol',
-  `case f.direction when 'INGRESS' then f.own_port else f.peer_port end`,
-  'f.decision',
-  `f.detail -> 'backend' is null`,
-  outsidePeerSql('f.detail'),
-  `f.detail ->> 'failure'`,
-  // A name that Cilium's proxy refused has no rule, and shares its column, so that the stored keys stay valid.
-  `coalesce(f.detail ->> 'rule', case f.detail ->> 'failure' when 'denied' then f.detail ->> 'lookup' end)`,
-]

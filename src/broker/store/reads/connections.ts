@@ -1,87 +1,150 @@
-/** Aggregates flows that policies cannot distinguish: those between pods of the same workload and labels. */
+/** Adds up the flows that a review cannot tell apart, and finds the flows of such a sum again. */
 
-import { errorCodeOf, Failure } from '#base/failure'
+import { badArgument } from '#base/failure'
+import { compareText } from '#base/text'
 import type { FlowFilter } from '#flows/filter'
 import type { StoredFlow } from '#flows/flow'
-import type { Instant } from '#flows/instant'
-import type { Engine } from '../engines/engine'
-import { SqlConditions } from './conditions'
-import { connectionSource } from './connection-rollup'
+import type { SummedPod } from '#flows/flow-sum'
+import { arrayLiteral, type Engine, type Session } from '../engines/engine'
+import { addDailyTotals, type ConnectionTotal, createTotals, type Totals } from './add-daily-totals'
+import type { SqlConditions } from './conditions'
+import { connectionKeySql } from './connection-key'
 import { streamPages } from './paging'
-import { type FlowRow, flowColumns, flowFromRow, readFlows } from './read-flows'
+import { readDailyTotals } from './read-daily-totals'
+import { flowFromRow, flowRowsByKeys, readFlows } from './read-flows'
 
-/** A million flows usually give about 10,000 connections. Beyond this limit, aggregation costs too much memory. */
-const maxConnections = 20_000
+export type SumLimits = {
+  /** The flows that one statement adds up. */
+  readonly sliceRows: number
+  /** The sums that one read keeps in memory. It then sends them and starts anew, so a connection can have several. */
+  readonly maxSums: number
+  readonly pageRows: number
+}
+
+/** The embedded database runs one statement at a time, so ingest waits for each. */
+const limitsByEngine: Readonly<Record<Engine['kind'], SumLimits>> = {
+  embedded: { sliceRows: 4000, maxSums: 100_000, pageRows: 1000 },
+  postgres: { sliceRows: 100_000, maxSums: 100_000, pageRows: 2000 },
+}
+
+type FlowPages = AsyncGenerator<readonly StoredFlow[], void, undefined>
+
+/** Yields the latest flow of each connection, with the counts and times of all. An empty page shows that it is still adding up. */
+export async function* streamSums(engine: Engine, filter: FlowFilter, limits = limitsByEngine[engine.kind]): FlowPages {
+  let totals = createTotals()
+  for await (const slice of readDailyTotals(engine, filter, limits.sliceRows)) {
+    addDailyTotals(totals, slice)
+    yield []
+    if (totals.connections.size < limits.maxSums) continue
+    yield* describeTotals(engine, filter, totals, limits)
+    totals = createTotals()
+  }
+  yield* describeTotals(engine, filter, totals, limits)
+}
 
 /**
- * Yields one row per connection, with combined hits and times. Falls back to the equivalent unaggregated rows when
- * aggregation is too large or slow, and on the single-threaded embedded database.
+ * For a reader that takes each row for the traffic of one pod. Such a reader would miss pod starts and breaches in sums,
+ * so it gets them only from PostgreSQL, which can have too many flows to send.
  */
-export async function* streamConnections(
-  engine: Engine,
+export async function* streamConnections(engine: Engine, filter: FlowFilter): FlowPages {
+  if (engine.kind === 'embedded') return yield* streamPages((page) => readFlows(engine, filter, page))
+  for await (const page of streamSums(engine, filter)) yield page.map(({ sum: _, ...flow }) => flow)
+}
+
+/** The day and the key of a total's latest flow, as `flowRowsByKeys` takes them. */
+const keyOfLatest = ({ latest }: ConnectionTotal): string => `${latest.slice(-46, -36)} ${latest.slice(-36)}`
+
+async function* describeTotals(
+  session: Session,
   filter: FlowFilter,
-): AsyncGenerator<readonly StoredFlow[], void, undefined> {
-  const added = engine.kind === 'postgres' ? await addUp(engine, filter) : undefined
-  if (added === undefined) yield* streamPages((page) => readFlows(engine, filter, page))
-  else yield added
-}
-
-type AddedRow = FlowRow & {
-  readonly all_hits: number
-  readonly all_packets: number | null
-  readonly all_bytes: number | null
-  readonly all_days: string
-  /** Pairs such as `2026-07-23=900`, separated by spaces. A date can repeat. */
-  readonly daily_bytes: string | null
-  readonly first: Instant
-  readonly last: Instant
-}
-
-/** Returns undefined if there are too many connections or the statement times out. */
-async function addUp(engine: Engine, filter: FlowFilter): Promise<readonly StoredFlow[] | undefined> {
-  const conditions = new SqlConditions()
-  const tables = await connectionSource(engine, conditions, filter)
-  try {
-    const { rows } = await engine.query<AddedRow>({
-      text: `with ${tables}, added as materialized (
-          select max(latest) as one, sum(hits)::int8 as hits, min(first_seen) as first, max(last_seen) as last,
-            sum(packets)::int8 as packets, sum(bytes)::int8 as bytes, string_agg(distinct day::text, ' ') as days,
-            string_agg((last_seen at time zone 'UTC')::date::text || '=' || bytes::text, ' ')
-              filter (where peer_namespace is null and bytes > 0) as daily_bytes
-          from sums group by group_key limit ${maxConnections + 1}
-        ), found as materialized (
-          select f.*, a.hits as all_hits, a.first, a.last, a.packets as all_packets, a.bytes as all_bytes, a.days as all_days,
-            case when f.direction = 'EGRESS' then a.daily_bytes end as daily_bytes
-          from added a join flows f on f.day = left(right(a.one, 46), 10)::date and f.flow_key = right(a.one, 36)::uuid
-        )
-        select ${flowColumns}, f.all_hits, f.first, f.last, f.all_packets, f.all_bytes, f.all_days, f.daily_bytes from found f`,
-      values: conditions.values,
+  { connections, podsByRelease }: Totals,
+  { pageRows }: SumLimits,
+): FlowPages {
+  const newestFirst = [...connections.values()].sort((a, b) => compareText(b.latest, a.latest))
+  for (let start = 0; start < newestFirst.length; start += pageRows) {
+    const totals = newestFirst.slice(start, start + pageRows)
+    const rows = await flowRowsByKeys(session, totals.map(keyOfLatest))
+    const rowsByKey = new Map(rows.map((row) => [`${row.day} ${row.flow_key}`, row]))
+    yield totals.flatMap((total) => {
+      const row = rowsByKey.get(keyOfLatest(total))
+      if (row === undefined) return []
+      // The first sum of a release lists its pods.
+      const pods = [...(podsByRelease.get(total.release)?.values() ?? [])]
+      podsByRelease.delete(total.release)
+      return sumOf(total, flowFromRow(row), pods)
     })
-    if (rows.length > maxConnections) return undefined
-    return rows.map((row) => ({
-      ...(row.all_days.includes(' ') && { days: row.all_days.split(' ') }),
-      ...(row.all_days.includes(' ') && row.daily_bytes !== null && { dailyBytes: parseDailyBytes(row.daily_bytes) }),
-      ...flowFromRow({
-        ...row,
-        hits: row.all_hits,
-        packets: row.all_packets,
-        bytes: row.all_bytes,
-        signals: null,
-        first_seen: row.first,
-        last_seen: row.last,
-      }),
-    }))
-  } catch (error) {
-    if (error instanceof Failure && errorCodeOf(error.cause) === '57014') return undefined
-    throw error
+    const moved = totals.filter((total) => !rowsByKey.has(keyOfLatest(total)))
+    if (moved.length > 0) yield* streamMoved(session, filter, moved)
   }
 }
 
-function parseDailyBytes(pairs: string): Readonly<Record<string, number>> {
-  const byDate: Record<string, number> = {}
-  for (const pair of pairs.split(' ')) {
-    const [date = '', bytes] = pair.split('=')
-    byDate[date] = (byDate[date] ?? 0) + Number(bytes)
+function sumOf(total: ConnectionTotal, latest: StoredFlow, podsOfRelease: readonly SummedPod[]): StoredFlow {
+  const { hash, release, firstSeen, lastSeen, hits, packets, bytes, days, dailyBytes } = total
+  const isOneFlow = days.length === 1 && hits <= latest.hits && firstSeen >= latest.firstSeen
+  if (isOneFlow && podsOfRelease.length === 0) return latest
+  const { signals: _, ...flow } = latest
+  const { name, uid, address, workload } = flow.pod
+  const isOfPod = release === ''
+  const bytesByDate = days.flatMap((day, place) => (dailyBytes[place] ? [[day, dailyBytes[place]] as const] : []))
+  const hasDailyBytes = days.length > 1 && bytesByDate.length > 0 && flow.direction === 'EGRESS' && flow.peer === null
+  return {
+    ...flow,
+    firstSeen,
+    lastSeen,
+    hits,
+    sum: {
+      id: `${hash}/${isOfPod ? name : (workload?.name ?? name)}`,
+      pods: isOfPod ? [{ name, uid, address, firstSeen, lastSeen }] : podsOfRelease,
+    },
+    ...(packets !== null && { packets }),
+    ...(bytes !== null && { bytes }),
+    ...(days.length > 1 && { days }),
+    ...(hasDailyBytes && { dailyBytes: Object.fromEntries(bytesByDate) }),
   }
-  return byDate
+}
+
+/**
+ * Yields the single flows of the totals whose latest flow has got another key during the read, as when its peer is resolved late.
+ * Their other flows can have changed too, so it takes every flow of that time and address. Counting one twice is better than losing it.
+ */
+async function* streamMoved(session: Session, filter: FlowFilter, moved: readonly ConnectionTotal[]): FlowPages {
+  const readWhere = (condition: (on: SqlConditions) => string): FlowPages =>
+    streamPages((page) =>
+      readFlows(session, filter, page, (on) => {
+        const spans = moved.map(
+          ({ firstSeen, lastSeen }) => `f.first_seen between ${on.instant(firstSeen)} and ${on.instant(lastSeen)}`,
+        )
+        on.add(`(${spans.join(' or ')}) and (${condition(on)})`)
+      }),
+    )
+  const isLatest = (on: SqlConditions): string =>
+    `f.last_seen in (${moved.map(({ lastSeen }) => on.instant(lastSeen))})`
+  const addresses = new Set<string | null>()
+  for await (const page of readWhere(isLatest)) for (const { peerAddress } of page) addresses.add(peerAddress)
+  const hashes = moved.map(({ hash }) => hash)
+  yield* readWhere(
+    (on) =>
+      `${isLatest(on)} or f.peer_ip = any(${on.parameter(arrayLiteral([...addresses]))}::text[]) or ${hasHashSql(on, hashes)}`,
+  )
+}
+
+/** Yields the flows that the sums with these ids have added up. An id is a hash, and the name of a workload or a pod. */
+export function streamFlowsOfSums(session: Session, filter: FlowFilter, ids: readonly string[]): FlowPages {
+  const parts = ids.map((id) => {
+    const [, hash, name] = /^(-?\d{1,19})\/(.+)$/s.exec(id) ?? []
+    if (hash === undefined || name === undefined || BigInt.asIntN(64, BigInt(hash)) !== BigInt(hash))
+      throw badArgument('invalid sum; use the value of sum.id from a row of this route')
+    return { hash, name }
+  })
+  const narrow = (on: SqlConditions): void => {
+    const names = `any(${on.parameter(arrayLiteral([...new Set(parts.map(({ name }) => name))]))}::text[])`
+    on.add(`(f.pod_workload_name = ${names} or f.pod_name = ${names})`)
+    const hashes = parts.map(({ hash }) => hash)
+    on.add(hasHashSql(on, hashes))
+  }
+  return streamPages((page) => readFlows(session, filter, page, narrow))
+}
+
+function hasHashSql(on: SqlConditions, hashes: readonly string[]): string {
+  return `${connectionKeySql} = any(${on.parameter(arrayLiteral(hashes))}::int8[])`
 }

@@ -67,11 +67,17 @@ export const flowColumns = `f.day, f.flow_key, f.flow_id, f.first_seen, f.last_s
   (select l.labels from label_sets l where l.labels_id = f.pod_labels_id) as pod_labels,
   (select l.labels from label_sets l where l.labels_id = f.peer_labels_id) as peer_labels`
 
-/** Sorts by flow key last, because senders can give the same ID to several rows. */
-export async function readFlows(session: Session, filter: FlowFilter, page: PageRequest): Promise<Page<StoredFlow>> {
+/** Sorts by flow key last, because senders can give the same ID to several rows. `narrow` adds further conditions. */
+export async function readFlows(
+  session: Session,
+  filter: FlowFilter,
+  page: PageRequest,
+  narrow?: (conditions: SqlConditions) => void,
+): Promise<Page<StoredFlow>> {
   const limit = limitOf(page)
   const conditions = new SqlConditions()
   addFilter(conditions, filter)
+  narrow?.(conditions)
   const place = readCursor(page.cursor, ['instant', 'uuid', 'uuid'])
   if (place !== undefined) {
     const [id, key] = [place[1], place[2]].map((part) => `${conditions.parameter(String(part))}::uuid`)

@@ -7,7 +7,7 @@ import { type JobResult, runWithJobLock } from '../job-lock'
 import { instantSql } from '../owners/pod-rows'
 import { otherDaysSql } from '../schema/partitions'
 import { SqlConditions } from './conditions'
-import { rollUpConnections } from './connection-rollup'
+import { hasOlderSumsSql, rollUpConnections } from './connection-rollup'
 import { addFilter, addIndexedFilter } from './filter-sql'
 
 const busyDayRows = 50_000
@@ -23,7 +23,8 @@ export function rollUpTraffic(
 ): Promise<JobResult<{ readonly days: number }>> {
   return runWithJobLock(engine, 'sum-traffic', async (session) => {
     const { rows } = await session.query<{ day: string; version: number; summed_at: Instant | null }>({
-      text: `select day, version, summed_at from traffic_days where version > summed_version and due_at <= ${instantSql(1)} order by day desc`,
+      text: `select day, version, summed_at from traffic_days t
+        where (version > summed_version or ${hasOlderSumsSql}) and due_at <= ${instantSql(1)} order by day desc`,
       values: [now],
     })
     let days = 0
