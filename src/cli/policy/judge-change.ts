@@ -10,6 +10,7 @@ import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type AccountEntry, needsRecord } from '#policies/change/account'
+import { withoutArrivingPolicies } from '#policies/change/arriving-policies'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
 import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
 import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
@@ -25,7 +26,7 @@ import { operatorResourcesOf } from '#sources/policies/account/operator-resource
 import { entriesOutside } from '#sources/policies/compare-clusters'
 import { clustersOf } from '#sources/policies/find-clusters'
 import { type GroupedRepository, namespacesOfRepository } from '#sources/policies/group-pieces'
-import { unreadHostsOf } from '#sources/policies/list-unread'
+import { listAllUnread, unreadHostsOf } from '#sources/policies/list-unread'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
 import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
 import { basename, join, relative, resolve } from '#system/paths'
@@ -85,12 +86,14 @@ export async function judgeChange(
     if (namespace === undefined) return all
     return all.includes(namespace) ? [namespace] : []
   }
+  const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
   const errors = new Set<string>()
   const differences = new Map<string, Difference>()
   const compare = (names: readonly string[], candidate: number): Difference =>
     getOrAdd(differences, `${candidate} ${names}`, () => {
-      const before = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
+      const written = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
       const after = sideOf(filesOf(head, candidate), names)
+      const before = withoutArrivingPolicies(written, after, hasApplied ? context.cluster : undefined)
       const gaps = gapsOfBase(before, after, context.cluster)
       const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
       if (gaps.length > 0) errors.add(`it does not render ${joinWithLimit(unrendered, 5)}`)
@@ -123,7 +126,6 @@ export async function judgeChange(
     throw badArgument(
       `neither the files nor the cluster have ${namespace === undefined ? 'a namespace' : `the namespace ${namespace}`}`,
     )
-  const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
   const candidates = candidatesIn(stores, names)
   const account = accountOf(names)
   const query = queryEach(candidates, (candidate) => {
@@ -226,5 +228,6 @@ function filesOf({ candidateOf, repository }: PolicyStore, candidate: number): S
     prefixes: [join(resolve(root), '/'), join(root, '/')],
     textOf: (path) => textOf(join(root, path)),
     operatorResources: isOwnCluster ? operatorResourcesOf(repository) : [],
+    allUnread: listAllUnread(repository),
   }
 }

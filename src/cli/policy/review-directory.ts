@@ -14,6 +14,7 @@ import { openOtherCluster } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { rejectOtherRecord } from '#sources/policies/reject-other-record'
 import { openAnswerStore } from '#sources/policies/saved-answers'
+import { relative } from '#system/paths'
 import { isBlocking } from '#wire/review-sections'
 import type { ExitCode } from '../command'
 import { type Io, terminalStyle } from '../io'
@@ -71,10 +72,18 @@ export async function openReviewer(
   const candidates = candidatesIn(store ? [store] : [], namespace === undefined ? running : [namespace])
   // The candidates must also agree about the previews.
   const skipsPreviews = flags.output === 'text' && !flags.web && !flags.interactive && candidates.indexes.length === 1
+  const isPartOfRepository =
+    store?.repository.isOwnCluster && relative(store.repository.root, store.repository.directory) !== ''
   const query = queryEach(candidates, (candidate) =>
     queryReviewer(
       context,
-      { ...request, skipsPreviews, like, inputOf: (name) => store?.candidateOf(name, candidate) ?? appliedInput() },
+      {
+        ...request,
+        skipsPreviews,
+        isPartOfRepository,
+        like,
+        inputOf: (name) => store?.candidateOf(name, candidate) ?? appliedInput(),
+      },
       source.directory,
     ),
   )

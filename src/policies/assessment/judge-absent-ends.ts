@@ -3,6 +3,7 @@
  * The ledger evaluates one stand-in for such an end, so this searches the others.
  */
 
+import { hasPort } from '#base/port-range'
 import { dnsPort } from '#flows/identify-peer'
 import type { EndpointPair } from '#network/policy/audit/denials'
 import { hopsOfPair } from '#network/policy/audit/explain-pair'
@@ -11,6 +12,7 @@ import { decideHop } from '#network/policy/evaluate/evaluate-direction'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { matchesPort } from '#network/policy/evaluate/port-match'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import { connectionsBetween } from '#network/policy/matrix/class-connections'
 import type { CompiledPolicy, PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
 import { labelsMatchSelector } from '#objects/model/meta'
 import type { Need, Side, Use } from '#policies/needs/need'
@@ -18,7 +20,7 @@ import { type AbsentPod, absentPods, withNamespaceLabels, withPortNames } from '
 import { demandOf, type Requirements } from '#policies/reach/pod-requirements'
 import { type Population, type PopulationSources, populationOf } from '#policies/reach/population'
 import { refusedLookupsOf } from '#policies/standing/judge-lookups'
-import { type Chance, chances, directions, judgeUse, type NeedVerdict } from '#policies/standing/judge-need'
+import { allowed, type Chance, chances, directions, judgeUse, type NeedVerdict } from '#policies/standing/judge-need'
 import type { Ledger } from '#policies/standing/ledger'
 
 type AbsentEndSources = Ledger & PopulationSources
@@ -45,6 +47,7 @@ const reasons: Readonly<Record<Chance, string>> = {
 /** Returns the ledger's verdict, or an unknown one without obstacles, so that no wider rule is offered. */
 export function judgeAbsentEnds(sources: AbsentEndSources, need: Need, verdict: NeedVerdict): NeedVerdict {
   if (verdict.kind === 'allowed' || verdict.kind === 'exempt' || verdict.change !== undefined) return verdict
+  if (reachesAbsentApiServer(sources, need)) return allowed
   const population = populationOf(sources)
   const failing = sources.usesOf(need).filter((use) => judgeUse(sources, need, use) !== undefined)
   const calls = [...failing, ...(need.possibleUses ?? [])].flatMap((use) => callsOf(sources, need, use))
@@ -60,6 +63,19 @@ export function judgeAbsentEnds(sources: AbsentEndSources, need: Need, verdict: 
   // Accepting a connection that can work does not accept the loss of its port.
   const change = chance === 'its-port' ? {} : { change: chance }
   return { ...verdict, kind: 'unknown', why: reasons[chance], obstacles: [], possible, ...change }
+}
+
+/** Without its Service, the API server is still Cilium's entity. A rule for only port 443 may name the Service's port by mistake, so it proves nothing. */
+function reachesAbsentApiServer(
+  { policyIndex, endpointOf }: AbsentEndSources,
+  { source, target, uses }: Need,
+): boolean {
+  const { hasEntities, view } = policyIndex.semantics
+  if (target.role !== 'api-server' || uses.length > 0 || source.owner === undefined) return false
+  if (!hasEntities || view?.lacksEntityRules) return false
+  const server = { kind: 'entity', name: 'kube-apiserver' } as const
+  const ranges = connectionsBetween(policyIndex, endpointOf(source.owner).endpoint, server).allowed.get('TCP') ?? []
+  return ranges.some((range) => hasPort(range, 6443))
 }
 
 /** Returns the declarations of a denied need that can still work, such as an Ingress beside a denied load balancer. */

@@ -21,6 +21,7 @@ export const outcomesOfCauses = {
   'deployer-fields': 'not-understood',
   'foreign-source': 'not-understood',
   'deployed-apart': 'not-understood',
+  'forbidden-kind': 'not-understood',
   'may-create-pods': 'not-understood',
   'unevaluated-object': 'not-understood',
   'no-pods-or-ports': 'not-understood',

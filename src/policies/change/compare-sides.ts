@@ -14,6 +14,7 @@ import {
   policyKinds,
 } from '#policies/files/deployed-state'
 import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
+import type { UnreadSource } from '#policies/files/rendering'
 import { workloadsOf } from '#policies/needs/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 import { type ChangeSide, haveSameEffect, type NamespaceDoubt, objectTextsOf } from './side'
@@ -33,6 +34,8 @@ export type Difference = {
   readonly changedWaits: ChangeSide['decisions']['waits']
   readonly changedSources: ChangeSide['unread']
   readonly removedSources: ChangeSide['unread']
+  /** The changed sources that were not read, and that no namespace is known to get. */
+  readonly straySources: ChangeSide['allUnread']
   readonly newDoubts: readonly NamespaceDoubt[]
 }
 
@@ -57,6 +60,11 @@ export function compareSides(base: ChangeSide, head: ChangeSide): Difference {
     ],
     changedSources: onlyIn(head.unread, base.unread, ({ namespace, name, digest }) => `${namespace} ${name} ${digest}`),
     removedSources: onlyIn(base.unread, head.unread, ({ namespace, name, mark }) => `${namespace} ${mark ?? name}`),
+    straySources: onlyIn(
+      onlyIn(head.allUnread, base.allUnread, ({ name, digest }) => `${name} ${digest}`),
+      head.unread,
+      ({ name, digest }: UnreadSource) => `${name} ${digest}`,
+    ),
     newDoubts: onlyIn(head.doubts, base.doubts, ({ namespace, message }) => `${namespace} ${message}`),
   }
 }
@@ -82,10 +90,10 @@ function unrenderedPolicies(base: ChangeSide, head: ChangeSide): ReadonlyMap<str
   return new Map([...policiesByName(base.policies)].filter(isUnrendered))
 }
 
-export function onlyIn<Entry>(
+export function onlyIn<Entry, Other = Entry>(
   entries: readonly Entry[],
-  others: readonly Entry[],
-  keyOf: (entry: Entry) => string,
+  others: readonly Other[],
+  keyOf: (entry: Entry | Other) => string,
 ): readonly Entry[] {
   const byKey = new Map(entries.map((entry) => [keyOf(entry), entry]))
   for (const other of others) byKey.delete(keyOf(other))
@@ -125,7 +133,9 @@ export function statesOf(applied: Cluster, difference: Difference): States {
     const policy = inCluster.get(name)
     return policy !== undefined && !isPruned(policy.meta, base.prunable.has(name))
   })
-  const before = withNamespaces(overlay(applied, base.policies), base.deployed)
+  // Without a cluster, `applied` has everything that the base renders.
+  const running = filterPolicies(applied, (policy) => base.arriving?.has(nameOfPolicy(policy)) !== true)
+  const before = withNamespaces(overlay(running, base.policies), base.deployed)
   const merged = withNamespaces(overlay(before, head.policies), head.deployed, base.deployed)
   const without = (names: readonly string[]): Cluster =>
     filterPolicies(merged, (policy) => !names.includes(nameOfPolicy(policy)))
@@ -134,7 +144,7 @@ export function statesOf(applied: Cluster, difference: Difference): States {
   )
   const unchanged = filterPolicies(before, (policy) => undeployed.includes(nameOfPolicy(policy)))
   const comparable = [...policies].flatMap(([name, { meta }]) =>
-    inBase.has(name) || !isBroken(base, meta.namespace, inCluster.get(name)) ? name : [],
+    inBase.has(name) || !(base.arriving?.has(name) || isBroken(base, meta.namespace, inCluster.get(name))) ? name : [],
   )
   return {
     applied,
@@ -171,7 +181,7 @@ function overlay(cluster: Cluster, files: Cluster): Cluster {
   return { ...cluster, ...Object.fromEntries(entries) }
 }
 
-function filterPolicies(cluster: Cluster, keeps: (policy: Policy) => boolean): Cluster {
+export function filterPolicies(cluster: Cluster, keeps: (policy: Policy) => boolean): Cluster {
   const entries = policyKinds.map((kind) => [
     kind,
     new Map([...policiesOf(cluster, kind)].filter(([, one]) => keeps(one))),

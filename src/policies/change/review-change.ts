@@ -16,7 +16,7 @@ import { printDecision } from '#policies/decisions/decisions-text'
 import { itemKinds } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
-import type { Item, ListedItem } from '#policies/items/item'
+import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { needTitle } from '#policies/needs/need'
 import { looksLikePattern } from '#policies/patterns/parse-pattern'
@@ -27,7 +27,6 @@ import { type DenialResult, resultOfDecision } from '#policies/review/checked-de
 import type { ReviewOptions } from '#policies/review/close-namespaces'
 import { describeItem, type ReviewItem } from '#policies/review/describe-item'
 import { withCounterexamples } from '#policies/review/final-items'
-import { withoutRemoval } from '#policies/review/judge-unrecorded'
 import { describeDecision, type ReviewStatus } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { objectNotes } from '#policies/review/review-notes'
@@ -44,14 +43,21 @@ import type { DefaultDenyRemoved } from './codes/default-deny-removed'
 import { type DenialLost, lostDenialItems } from './codes/denial-lost'
 import { type DenialUntested, untestedDenialItems, untestedDenialNotes } from './codes/denial-untested'
 import { type DenyPolicyRemoved, removedDenyPolicyItems } from './codes/deny-policy-removed'
+import type { DnsLost } from './codes/dns-lost'
+import {
+  changedEntranceItems,
+  type EntranceChanged,
+  type EntranceEdit,
+  entranceEditsOf,
+} from './codes/entrance-changed'
 import { changedMeshItems, type MeshChanged, meshEditsOf } from './codes/mesh-changed'
 import { lostNamespaceItems, type NamespaceRemoved } from './codes/namespace-removed'
 import { type NamespaceTrialStarted, newTrialItems, newTrials } from './codes/namespace-trial-started'
-import { closedPortItems, type ServicePortClosed } from './codes/service-port-closed'
+import type { ServicePortClosed } from './codes/service-port-closed'
 import { absentPortItems, lostServiceItems, type ServicePortLost } from './codes/service-port-lost'
 import { type SourceUnread, unreadSourceItems } from './codes/source-unread'
-import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
-import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
+import type { TargetPortMoved } from './codes/target-port-moved'
+import type { WorkloadLimited } from './codes/workload-limited'
 import { compareSides, type Difference } from './compare-sides'
 import { cutItems, dependsOnUnreadBase, isCut, uncomparedCutNote } from './cut-items'
 import { lostEntranceItems } from './lost-entrances'
@@ -60,7 +66,7 @@ import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
 import { replacedDenialNotes } from './replaced-denials'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
-import { countsWithoutRecord, openedAccessNotes, unjudgedPolicyItems } from './unrecorded-change'
+import { itemsWithoutRecord, openedAccessNotes } from './unrecorded-change'
 import { untestedGuaranteeNotes } from './untested-guarantees'
 
 /** Every code of an item: those of any review, and those that only a change has. */
@@ -73,6 +79,8 @@ export type ChangeSituation =
   | DenialLost
   | DenialUntested
   | DenyPolicyRemoved
+  | DnsLost
+  | EntranceChanged
   | MeshChanged
   | NamespaceRemoved
   | NamespaceTrialStarted
@@ -97,6 +105,8 @@ export type ChangeReview = {
   readonly policies: readonly string[]
   /** The objects whose mesh configuration it changes, if any. Their effect is not judged. */
   readonly meshObjects?: readonly string[]
+  /** The load balancers and routes whose outside access it edits, if any. */
+  readonly entrances?: readonly EntranceEdit[]
   /** What became of each file and object that differs. */
   readonly account: readonly AccountEntry[]
   readonly decisions: readonly ChangedDecision[]
@@ -215,6 +225,7 @@ function judge(
       ...lostNamespaceItems(change, namespace),
       ...lostServiceItems(change, namespace),
       ...lostEntranceItems(change, namespace),
+      ...changedEntranceItems(change, namespace),
       ...absentPortItems(change, namespace),
       ...openedItems(change, namespace),
       ...newWorkloadItems(change, namespace),
@@ -244,10 +255,11 @@ function judge(
     ...notUnderstoodItems(change, account),
     ...distinct,
   ]
-  const items = (isUnrecorded ? itemsWithoutRecord(change, all) : all).toSorted(
-    (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind),
+  const items = (isUnrecorded ? itemsWithoutRecord<ChangeSituation>(change, all) : all).toSorted(
+    (a, b) => itemKinds.indexOf(a.kind) - itemKinds.indexOf(b.kind) || doubtOf(a) - doubtOf(b),
   )
   const meshObjects = meshEditsOf(change).map(({ object }) => object)
+  const entrances = entranceEditsOf(change)
   const exposure = measureChange(change)
   const result: ChangeReview = {
     status: items.some(({ kind }) => kind !== 'unseen')
@@ -270,6 +282,7 @@ function judge(
     policies: [...change.policies.keys()],
     account,
     ...(meshObjects.length > 0 && { meshObjects }),
+    ...(entrances.length > 0 && { entrances }),
     decisions: [
       ...change.addedDecisions.map((decision) => describeAdded(change, decision)),
       ...change.removedDecisions.map((decision) => describeChanged('removed', decision)),
@@ -292,25 +305,10 @@ function judge(
   return { result, items }
 }
 
-function itemsWithoutRecord(
-  change: Change,
-  items: readonly ListedItem<ChangeSituation>[],
-): readonly ListedItem<ChangeSituation>[] {
-  const counted = items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval)
-  const ofNamespace = (namespace: string): readonly Item<ChangeSituation>[] => {
-    const own = counted.filter((item) => item.namespace === namespace)
-    const unjudged = unjudgedPolicyItems(change, namespace)
-    const hasCut = own.some(({ kind }) => kind === 'denied')
-    const moved = hasCut ? [] : movedPortItems(change, namespace)
-    // The item of a new default deny covers every loss, and a cut or a moved port says more about a closed one.
-    if (own.some(({ situation }) => situation.kind === 'access-lost-unrecorded')) return [...unjudged, ...moved]
-    const closed = hasCut || moved.length > 0 ? [] : closedPortItems(change, namespace)
-    return [...unjudged, ...moved, ...closed, ...limitedWorkloadItems(change, namespace)]
-  }
-  return [
-    ...counted,
-    ...change.touched.flatMap((namespace) => ofNamespace(namespace).map((item) => ({ ...item, namespace }))),
-  ]
+/** Within one kind, what is certain to fail comes first, and what Portolan cannot tell comes last. */
+function doubtOf({ situation: { kind } }: ListedItem<ChangeSituation>): number {
+  if (kind === 'dns-lost') return -1
+  return Number(kind === 'connection-unknown')
 }
 
 function describeAdded({ after, lingering = after }: Change, decision: Decision): ChangedDecision {
@@ -327,7 +325,7 @@ function describeChanged(change: ChangedDecision['change'], decision: Decision):
 }
 
 function notesOf(change: Change): readonly Finding[] {
-  const { states, changedSources, newDoubts, after, policies } = change
+  const { states, changedSources, straySources, newDoubts, after, policies } = change
   const { context, clusterNeeds, trials } = after.enforced
   const note = (
     code: Parameters<typeof reviewFinding>[0],
@@ -362,7 +360,7 @@ function notesOf(change: Change): readonly Finding[] {
     ...note(
       'review.not-read',
       'changed, and not read',
-      changedSources.map(({ name }) => name),
+      [...changedSources, ...straySources].map(({ name }) => name),
     ),
     ...note(
       'review.not-read',

@@ -29,7 +29,12 @@ export type SideFiles = {
   readonly textOf?: (path: string) => string | undefined
   /** The custom resources whose pods the input may lack. */
   readonly operatorResources?: readonly RawObject[]
+  /** Every source of the reviewed directory that was not read, whichever namespace it is for. */
+  readonly allUnread?: readonly StrayUnread[]
 }
+
+/** Unless it `hasNamespace`, it can deploy to any. */
+export type StrayUnread = UnreadSource & { readonly hasNamespace: boolean }
 
 export type NamespaceDoubt = { readonly namespace: string; readonly message: string }
 
@@ -41,6 +46,10 @@ export type ChangeSide = {
   readonly prunable: ReadonlySet<string>
   /** The names of those that a merge does not deploy. */
   readonly appliedByHand: ReadonlySet<string>
+  /** The names of those that Flux or Argo CD deploys as soon as they are merged. */
+  readonly deployedByMerge: ReadonlySet<string>
+  /** Only for a base: the names of the policies that its files have, and that only the change deploys. */
+  readonly arriving?: ReadonlySet<string>
   /** By the name of the policy. */
   readonly sourceKeys: ReadonlyMap<string, RenderedPolicy['sourceKeys']>
   /** Its Flux Kustomizations, Applications and releases, by their marks. */
@@ -52,11 +61,12 @@ export type ChangeSide = {
   readonly textOf: SideFiles['textOf']
   readonly operatorResources: readonly RawObject[]
   readonly unread: readonly (UnreadSource & { readonly namespace: string })[]
+  readonly allUnread: readonly StrayUnread[]
   readonly doubts: readonly NamespaceDoubt[]
 }
 
 export function sideOf(
-  { inputOf, prefixes, textOf, operatorResources = [] }: SideFiles,
+  { inputOf, prefixes, textOf, operatorResources = [], allUnread = [] }: SideFiles,
   namespaces: readonly string[],
 ): ChangeSide {
   const workspace = new Map(namespaces.map((name) => [name, inputOf(name)]))
@@ -72,6 +82,7 @@ export function sideOf(
     policies: { ...emptyCluster, ...Object.fromEntries(joined) },
     prunable: namesOf(rendered.filter(({ isPrunable }) => isPrunable)),
     appliedByHand: namesOf(rendered.filter(({ isAppliedByHand }) => isAppliedByHand)),
+    deployedByMerge: namesOf(rendered.filter(({ isDeployedByMerge }) => isDeployedByMerge)),
     sourceKeys: new Map(rendered.map(({ object, sourceKeys }) => [keyOfObject(object), sourceKeys])),
     owners: new Map(parsed.flatMap(({ sources }) => [...(sources.owners ?? [])])),
     deployed: joinDeployed(new Map(parsed.map(({ namespace, deployed }) => [namespace, deployed]))),
@@ -82,6 +93,7 @@ export function sideOf(
     unread: parsed.flatMap(({ namespace, sources }) =>
       (sources.unread ?? []).map((source) => ({ ...source, namespace })),
     ),
+    allUnread,
     doubts: parsed.flatMap(({ namespace, doubts }) =>
       doubts.map(({ message }) => ({ namespace, message: message.replaceAll(/[^\s'"(]+/g, withoutPrefix) })),
     ),

@@ -11,24 +11,53 @@ import { policiesByName } from '#policies/files/deployed-state'
 import { hasRecordedRule } from '#policies/files/older-rules'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import { reviewFinding } from '#policies/findings/review-findings'
-import type { Item, ListedItem } from '#policies/items/item'
+import type { AnySituation, Item, ListedItem } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
-import { isDeclaredCall, isOwnPublicUrl } from '#policies/review/judge-unrecorded'
+import { isDeclaredCall, isOwnPublicUrl, withoutRemoval } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
 import type { Change } from './assess-change'
 import { changedRules } from './changed-rules'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
+import { type DnsLost, lostDnsItems } from './codes/dns-lost'
+import { closedPortItems, type ServicePortClosed } from './codes/service-port-closed'
+import { movedPortItems, type TargetPortMoved } from './codes/target-port-moved'
+import { limitedWorkloadItems, type WorkloadLimited } from './codes/workload-limited'
+import { maySelectIn } from './example-pods'
 import { closedDirections } from './isolation'
 import { riskItem } from './risk-item'
 import { type ChangeSide, effectOf } from './side'
+
+type UnrecordedSituation = AccessLostUnrecorded | DnsLost | ServicePortClosed | TargetPortMoved | WorkloadLimited
+
+/** Returns the items that count without a record, and adds those that the policies alone show. */
+export function itemsWithoutRecord<Situation extends AnySituation>(
+  change: Change,
+  items: readonly ListedItem<Situation>[],
+): readonly ListedItem<Situation | UnrecordedSituation>[] {
+  const counted = items.filter((item) => countsWithoutRecord(change, item)).map(withoutRemoval)
+  const ofNamespace = (namespace: string): readonly Item<UnrecordedSituation>[] => {
+    const own = counted.filter((item) => item.namespace === namespace)
+    const unjudged = [...lostDnsItems(change, namespace), ...unjudgedPolicyItems(change, namespace)]
+    const hasCut = own.some(({ kind }) => kind === 'denied')
+    const moved = hasCut ? [] : movedPortItems(change, namespace)
+    // The item of a new default deny covers every loss, and a cut or a moved port says more about a closed one.
+    if (own.some(({ situation }) => situation.kind === 'access-lost-unrecorded')) return [...unjudged, ...moved]
+    const closed = hasCut || moved.length > 0 ? [] : closedPortItems(change, namespace)
+    return [...unjudged, ...moved, ...closed, ...limitedWorkloadItems(change, namespace)]
+  }
+  return [
+    ...counted,
+    ...change.touched.flatMap((namespace) => ofNamespace(namespace).map((item) => ({ ...item, namespace }))),
+  ]
+}
 
 /**
  * Whether an item affects the status without a record. One that only adds access or a workload does not.
  * If the base was written from a record, the job may have lost its broker, so all lost access counts.
  */
-export function countsWithoutRecord(change: Change, item: ListedItem): boolean {
+function countsWithoutRecord(change: Change, item: ListedItem): boolean {
   const { base, before, after } = change
   const { situation, namespace, connections } = item
   switch (situation.kind) {
@@ -78,15 +107,20 @@ export function openedAccessNotes(change: Change, items: readonly ListedItem[]):
 }
 
 /** Returns an item for the edits of policies whose effect the workloads of the input may not show. */
-export function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<AccessLostUnrecorded>[] {
-  const changed = [...change.policies].filter(([, { meta }]) => meta.namespace === namespace)
-  if (changed.length === 0 || onlyRenames(change, namespace)) return []
+function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<AccessLostUnrecorded>[] {
+  const changed = [...change.policies].filter(
+    ([name, { meta }]) =>
+      (meta.namespace === namespace || (meta.namespace === '' && reachOf(change, name).includes(namespace))) &&
+      !onlyRenames(change, meta.namespace),
+  )
+  if (changed.length === 0) return []
+  const isChanged = (policy: string): boolean => changed.some(([name]) => name === policy)
   const [before, after] = [viewOf(change.before.lasting, namespace), viewOf(change.after.lasting, namespace)]
   const lacksWorkloads = [before, after].every(({ inventory }) => !inventory.byLabel.has(namespace))
   const hasUnreadPods = lacksWorkloads || change.head.unread.some((source) => source.namespace === namespace)
   const resources = keptOperatorResources(change, namespace)
   const needsProof = (policy: string): boolean =>
-    hasUnreadPods ? change.policies.has(policy) : resources.length > 0 && closingPoliciesOf(change).has(policy)
+    isChanged(policy) && (hasUnreadPods || (resources.length > 0 && closingPoliciesOf(change).has(policy)))
   const kept = new Set(allowedPartsOf(after.policies).map((part) => keyOfAllowed(after, part)))
   const lost = allowedPartsOf(before.policies).filter((part) => !kept.has(keyOfAllowed(before, part)))
   const ofUnread = [
@@ -112,6 +146,17 @@ export function unjudgedPolicyItems(change: Change, namespace: string): readonly
     title: `the input cannot show what the change to ${joinWithLimit(names, 3)} does to traffic`,
     situation: { kind: 'access-lost-unrecorded', hasFlows: false, silent: [], unknown: [], gaps: [gap] },
   })
+}
+
+/** The namespaces in which a cluster-wide policy can select a pod, before or after the change. */
+function reachOf({ before, after, touched }: Change, name: string): readonly string[] {
+  return touched.filter((namespace) =>
+    [before.lasting, after.lasting].some((side) =>
+      viewOf(side, namespace).policies.some(
+        (policy) => printRef(policy.source.object) === name && maySelectIn(side, namespace, policy),
+      ),
+    ),
+  )
 }
 
 /** A resource that the change adds or deletes has no pods that could lose access. */
@@ -170,7 +215,7 @@ function restrictingPolicies(before: Assessed, after: Assessed): readonly Compil
   return after.policies.filter(
     (policy) =>
       policy.rules.some(({ action }) => action !== 'allow') ||
-      (!closed.includes(policy.direction) && !isolated.has(subjectOf(after, policy))),
+      (policy.isolates && !closed.includes(policy.direction) && !isolated.has(subjectOf(after, policy))),
   )
 }
 

@@ -21,6 +21,8 @@ export type Homes = Readonly<Record<'namespace' | 'workloads', Home>>
 export type RenderedPolicy = {
   /** Set if a merge does not deploy it. */
   readonly isAppliedByHand?: boolean
+  /** Set if a Flux or Argo CD object deploys it, and is neither suspended nor synced by hand. */
+  readonly isDeployedByMerge?: boolean
   readonly object: RawObject
   readonly source?: RawObject | undefined
   readonly lock?: string | undefined

@@ -14,6 +14,7 @@ import { queriedName } from '#diagnosis/dependencies/look-up'
 import { isCallToReplica, namesOwnRoute } from '#diagnosis/dependencies/own-service'
 import { calledServiceOfDeclared, seenConnectionsOf } from '#diagnosis/dependencies/seen-connections'
 import { isLookedUp } from '#diagnosis/dependencies/stages/dns-query'
+import { apiServerName } from '#flows/directory'
 import { workloadOwningPod } from '#flows/pod-workload'
 import { stableLabels } from '#flows/stable-labels'
 import type { CalledService } from '#network/policy/evaluate/endpoint'
@@ -158,6 +159,7 @@ export function trafficOfDeclared(
       return add({ kind: 'service', service: name, port: servicePort.port })
     const { namespace } = callee.name
     if (service !== undefined) return omit('its Service lacks the port')
+    if (name === apiServerName) return add(anywhere('kube-apiserver'))
     if (namespace === dependency.from.namespace)
       return omit('its Service is not in the input').map((one) =>
         typeof port === 'number' ? { ...one, absentService: { namespace, protocol, port } } : one,

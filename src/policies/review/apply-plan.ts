@@ -8,6 +8,8 @@ export type DeployerDraft = {
   readonly text: string
   readonly file?: string
   readonly kustomization?: string
+  /** A setting that would stop the draft from working, such as `sourceRepos` of `AppProject team`. */
+  readonly obstacle?: { readonly setting: string; readonly owner: string }
 }
 
 /** `unapplied` is null without the cluster's objects. `by` deploys the files from Git, and `apply` is for the rest. */

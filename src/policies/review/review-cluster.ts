@@ -35,6 +35,7 @@ import { keepCopiesCurrent } from './keep-copies-current'
 import { consultOtherCluster } from './like/consult-other-cluster'
 import type { OtherFiles } from './like/other-cluster'
 import { namespacesToStart } from './namespaces-to-start'
+import { ownPartOf } from './own-part'
 import { expandAnswers, hasTableIds } from './questions/expand-answers'
 import { listQuestions } from './questions/list-questions'
 import { chooseUnused, removesUnused, type UnusedRemoval, withUnusedIds } from './remove-unused'
@@ -49,6 +50,8 @@ export type ClusterRequest = ReviewOptions & {
   readonly start?: readonly string[] | undefined
   /** Set if the caller shows no items of the namespaces that stay open. Listing them takes a second evaluation of the cluster. */
   readonly skipsPreviews?: boolean | undefined
+  /** Set without a record, if the objects are the manifests of one directory of a larger repository. */
+  readonly isPartOfRepository?: boolean | undefined
   /** The files of another cluster, whose answers become proposals. */
   readonly like?: OtherFiles | undefined
   /** With `appliedInput`, the review judges the applied policies. */
@@ -253,13 +256,17 @@ function withGuarantees(outcome: Outcome, namespace?: string): Outcome {
 function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting: ClusterSetting): ClusterReview {
   const judged = decideFiles(given, setting, judgeUnrecorded)
   const isApplied = [...given.workspace.values()].some((input) => input.isApplied)
-  const outcome =
+  const whole =
     isApplied && setting.listsUnjudged ? withUnjudgedItems(judged, judgeApplied(given, [], setting)) : judged
+  const { outcome, namespaces } = setting.isPartOfRepository
+    ? ownPartOf(whole, setting.applied.cluster)
+    : { outcome: whole, namespaces: evidence.namespaces }
+  const names = [...evidence.namespaces].filter((name) => namespaces.has(name) || name === setting.namespace)
   const { edited, assessment } = outcome
   return {
     ...edited,
     outcome,
-    reports: [...evidence.namespaces].map((name) =>
+    reports: names.map((name) =>
       reportNamespace(outcome, name, { ...setting, files: edited.workspace, isStarted: assessment.judged.has(name) }),
     ),
     isCluster: setting.namespace === undefined,

@@ -30,10 +30,14 @@ function wordDeletions({ due, leftOut, waiting, others }: ApplyPlan): readonly s
 
 function layOutDeployer({ deployer, separate }: Deployment): readonly Block[] {
   if (deployer === undefined) return []
-  const { kind, file, kustomization, text } = deployer
+  const { kind, file, kustomization, text, obstacle } = deployer
   const action = file === undefined ? `Add this ${kind} to the others` : `Save this ${kind} as ${file}`
   const listing = kustomization === undefined ? '' : `, and list it in ${kustomization}`
-  const lines = [`Nothing deploys ${separate} yet.`, `${action}${listing}:`]
+  const condition =
+    obstacle === undefined
+      ? []
+      : [`First change ${obstacle.setting} of ${obstacle.owner}, which does not permit this ${kind} to deploy it.`]
+  const lines = [`Nothing deploys ${separate} yet.`, ...condition, `${action}${listing}:`]
   return [{ kind: 'field', label: 'Add', lines, code: text.trimEnd().split('\n') }]
 }
 

@@ -16,7 +16,7 @@ import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-wo
 import { wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
-import { wordClosedPort, wordLimitedWorkload, wordMovedPort } from './loss-words'
+import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
 import {
   wordDeniedPattern,
   wordExample,
@@ -297,6 +297,8 @@ const wordings: Wordings = {
   'target-port-moved': wordMovedPort,
   'service-port-closed': wordClosedPort,
   'workload-limited': wordLimitedWorkload,
+  'dns-lost': wordLostDns,
+  'entrance-changed': wordChangedEntrance,
   'workload-replaced': wordReplacedWorkload,
   'rule-exceeds': wordExceedingRule,
   'access-elsewhere': wordAccessElsewhere,
@@ -347,7 +349,9 @@ const unreadCauses = {
   ],
   chart: [
     why('it can change labels, ports or policies'),
-    fix('add --download or --charts for a remote chart, --values for a local one, or review the rendered manifests'),
+    fix(
+      'add --download (in the Action, download: true) or --charts for a remote chart, --values for a local one, or review the rendered manifests',
+    ),
   ],
   'render-failed': [fix('correct that, or review the rendered manifests')],
   'not-evaluated': [],

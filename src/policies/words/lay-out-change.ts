@@ -15,6 +15,7 @@ import { layOutDownload } from './download-words'
 import { wordPlaces } from './item-words'
 import { layOutItem } from './lay-out-items'
 import { type Block, field, gap } from './layout'
+import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
 import { counted, dayOf, firstLines, printCount } from './phrases'
 import { layOutDeclaredRepair } from './repair-words'
@@ -59,6 +60,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     verdictBlock(status, [
       ...(isUnrecorded ? ['No traffic was checked.'] : []),
       ...wordCuts(cuts),
+      ...wordLostDns(items),
       ...wordWeakenedGuarantees(change.summary.patterns),
       ...wordHeadline(change, access, unjudged.length > 0),
       ...unjudged,
@@ -97,8 +99,13 @@ function wordCuts(cuts: readonly ChangeItem[]): readonly string[] {
   return [`The policies would deny ${first.title}${others.length === 0 ? '' : `, and ${others.length} more`}.`]
 }
 
+function wordLostDns(items: readonly ChangeItem[]): readonly string[] {
+  const subjects = items.flatMap(({ facts: [situation] }) => (situation.kind === 'dns-lost' ? situation.subjects : []))
+  return subjects.length === 0 ? [] : [`DNS stops for ${joinWithLimit([...new Set(subjects)], 2)}.`]
+}
+
 function wordHeadline(
-  { items, trials, policies, findings, summary, account, meshObjects, rules = [] }: ChangeReview,
+  { items, trials, policies, findings, summary, account, meshObjects, entrances, rules = [] }: ChangeReview,
   access: readonly FoldedAccess[],
   hasUnjudged: boolean,
 ): readonly string[] {
@@ -115,6 +122,7 @@ function wordHeadline(
     closed.length === 0 && pairs('removed', 'loses access', 'lose access'),
     closed.length === 0 && pairs('changed', 'gets other ports', 'get other ports'),
     meshObjects !== undefined && `Portolan did not judge the mesh configuration in ${joinWithLimit(meshObjects, 3)}.`,
+    entrances !== undefined && wordEntrances(entrances),
     ...[...groupBy(rules, ({ effect }) => effect)].map(
       ([effect, { length }]) => `The change ${effect} access in ${counted(length, 'rule')}.`,
     ),

@@ -37,6 +37,8 @@ export type ReviewLayout = ItemOptions &
     readonly isBrief?: boolean
     /** The hosts of the charts and bases that `--download` would read. */
     readonly unreadHosts?: readonly string[]
+    /** The releases, charts and kustomizations of the directory that were not read in full. */
+    readonly unreadSources?: readonly string[] | undefined
     /** Set if this command has made decisions. */
     readonly hasDecided?: boolean
     /** Set for Markdown. */

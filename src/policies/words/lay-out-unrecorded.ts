@@ -39,6 +39,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
   return [
     verdictBlock(status, [
       ...wordUnenforced(review),
+      ...wordUnread(layout.unreadSources ?? []),
       'No traffic was checked.',
       ...(status === 'unknown' && problems.length > 0 ? ['Some policies were not read. Without them:'] : []),
       ...problems,
@@ -68,6 +69,11 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...layOutDenyApply(layout.apply?.denyPolicies),
     ...layOutTrials([...trials.values()], review.clusterFlags),
   ]
+}
+
+function wordUnread(sources: readonly string[]): readonly string[] {
+  if (sources.length === 0) return []
+  return [`${counted(sources.length, 'source was', 'sources were')} not read, so this covers only the rest.`]
 }
 
 function wordProblems(items: readonly AnyItem[]): readonly string[] {

@@ -1,6 +1,8 @@
 /** The words for the access that a change takes away, if no record can show who used it. */
 
 import { joinWithLimit } from '#base/text'
+import type { DnsLost } from '#policies/change/codes/dns-lost'
+import type { EntranceChanged, EntranceEdit } from '#policies/change/codes/entrance-changed'
 import type { ServicePortClosed } from '#policies/change/codes/service-port-closed'
 import type { TargetPortMoved } from '#policies/change/codes/target-port-moved'
 import type { WorkloadLimited } from '#policies/change/codes/workload-limited'
@@ -33,6 +35,35 @@ export function wordClosedPort({ admitted, targetPorts, policies }: ServicePortC
 }
 
 const checkAdvice = 'add --broker or --flows, or make sure that the rules are complete'
+
+export function wordLostDns({ policies }: DnsLost): LossWords {
+  return {
+    facts: [
+      { label: 'Why', text: 'their egress is limited, and none of their rules can reach a DNS server' },
+      { label: 'Policy', text: joinWithLimit(policies, 3) },
+      { label: 'Fix', text: 'allow port 53 over UDP and TCP to the DNS pods of the cluster' },
+    ],
+    accepting: 'Go on. These pods cannot look up any name.',
+  }
+}
+
+export function wordEntrances(edits: readonly EntranceEdit[]): string {
+  const names = edits.map(
+    ({ object, fields }) => `${object} (${fields.length === 0 ? 'deleted' : joinWithLimit(fields, 2)})`,
+  )
+  return `The change affects the outside clients of ${joinWithLimit(names, 3)}.`
+}
+
+export function wordChangedEntrance({ cause, lost }: EntranceChanged): LossWords {
+  const reason =
+    cause === 'route'
+      ? 'the change deletes this route and keeps its Service, and no other route has that host'
+      : `the change gives up ${joinWithLimit(lost, 3)}, which DNS records or outside clients may name`
+  return {
+    facts: [{ label: 'Why', text: reason }],
+    accepting: `Go on. Outside clients that still use the former ${cause === 'route' ? 'host' : 'address'} will fail.`,
+  }
+}
 
 export function wordLimitedWorkload({ policies }: WorkloadLimited): LossWords {
   return {

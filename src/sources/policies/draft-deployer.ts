@@ -5,8 +5,12 @@ import { recordOf } from '#base/json'
 import type { DeployerDraft } from '#policies/review/apply-plan'
 import { basename, dirname, join, relative } from '#system/paths'
 import { isWithin } from '../repository/boundary'
-import type { GitOpsTarget } from '../repository/targets'
+import { isAtOrBelow } from '../repository/glob'
+import { createSourceIgnore } from '../repository/source-ignore'
+import { type GitOpsTarget, listAt, normalize, textAt } from '../repository/targets'
+import { findProjectLimit, type ProjectLimit } from './argo-projects'
 import type { RepositoryCluster } from './find-clusters'
+import { gitRepositoryOf } from './find-hold'
 import { type GroupedRepository, holds, type NamespaceScope } from './group-pieces'
 import { lineageOf } from './lineage'
 import type { Piece } from './trace-policies'
@@ -46,9 +50,9 @@ export function draftDeployer(
   const metadata = { name, namespace: modelName.includes('/') ? dirname(modelName) : undefined }
   const path = relative(root, directory)
   const nearest = deployers.find(({ by }) => !by?.isFluxKustomization)?.by ?? model
-  const { apiVersion, kind, spec } = model.isFluxKustomization
-    ? kustomizationOf(model, path)
-    : applicationOf(model, nearest, path, scope.namespace)
+  const { apiVersion, kind, spec, obstacle } = model.isFluxKustomization
+    ? { ...kustomizationOf(model, path), obstacle: findSourceLimit(repository, local, path) }
+    : applicationOf(repository, model, nearest, { path, namespace: scope.namespace })
   const beside = dirname(local.definedIn ?? directory)
   const folder = cluster === undefined || isWithin(cluster.directory, beside) ? beside : cluster.directory
   const kustomization = layout?.fileAt(folder)
@@ -56,6 +60,7 @@ export function draftDeployer(
   return {
     kind,
     text: stringify({ apiVersion, kind, metadata, spec }, { lineWidth: 0 }),
+    ...(obstacle && { obstacle }),
     ...(isFolderDeployed && { file: join(folder, `${scope.namespace}-policies.yaml`) }),
     ...(isFolderDeployed && kustomization !== undefined && { kustomization }),
   }
@@ -66,7 +71,25 @@ function isWrittenInFile({ definedIn }: Piece): boolean {
   return definedIn !== undefined && !definedIn.includes('/templates/')
 }
 
-type DeployerParts = Pick<DeployerDraft, 'kind'> & { readonly apiVersion: string; readonly spec: unknown }
+type DeployerParts = Pick<DeployerDraft, 'kind'> & {
+  readonly apiVersion: string
+  readonly spec: unknown
+  readonly obstacle?: DeployerDraft['obstacle']
+}
+
+/** Returns the setting with which Flux leaves a directory out of the source of a piece. */
+function findSourceLimit({ pieces, layout }: GroupedRepository, piece: Piece, path: string): DeployerDraft['obstacle'] {
+  const source = gitRepositoryOf(pieces, piece)
+  const owner = `GitRepository ${textAt(piece.by?.definition, 'sourceRef', 'name')}`
+  const fetched = listAt(source, 'sparseCheckout').map((directory) => normalize(String(directory)))
+  if (fetched.length > 0 && !fetched.some((directory) => directory === '.' || isAtOrBelow([directory], path)))
+    return { setting: 'sparseCheckout', owner }
+  if (layout === undefined) return undefined
+  const isIgnored = (lines?: string): boolean =>
+    createSourceIgnore(layout.boundary, undefined, lines)(`${path}/policy.yaml`)
+  if (!isIgnored(textAt(source, 'ignore'))) return undefined
+  return isIgnored() ? { setting: '.sourceignore', owner: 'the repository' } : { setting: 'ignore', owner }
+}
 
 function kustomizationOf({ definition }: GitOpsTarget, path: string): DeployerParts {
   const { interval = '10m', sourceRef, serviceAccountName, kubeConfig } = recordOf(definition)
@@ -77,11 +100,29 @@ function kustomizationOf({ definition }: GitOpsTarget, path: string): DeployerPa
   }
 }
 
-/** `local` has its source in this repository. `nearest` deploys the namespace, so its project may do that. */
-function applicationOf(local: GitOpsTarget, nearest: GitOpsTarget, path: string, namespace: string): DeployerParts {
+/**
+ * `local` has its source in this repository. `nearest` deploys the namespace, so its project comes first.
+ * The project of `local` replaces it if only that one permits the draft.
+ */
+function applicationOf(
+  { pieces }: GroupedRepository,
+  local: GitOpsTarget,
+  nearest: GitOpsTarget,
+  { path, namespace }: { readonly path: string; readonly namespace: string },
+): DeployerParts {
   const { repoURL, targetRevision } = recordOf(local.definition)
-  const { project, destination, automated } = recordOf(nearest.application)
+  const { destination, automated } = recordOf(nearest.application)
+  const policy = { apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy' }
+  const limitOf = ({ application }: GitOpsTarget): ProjectLimit | undefined =>
+    findProjectLimit(pieces, application?.project, {
+      policy,
+      namespace,
+      repository: textAt(local.definition, 'repoURL'),
+    })
+  const model = [nearest, local].find((target) => limitOf(target) === undefined) ?? nearest
+  const [project, limit] = [model.application?.project, limitOf(model)]
   return {
+    obstacle: limit && { setting: limit.field, owner: `AppProject ${limit.project}` },
     apiVersion: 'argoproj.io/v1alpha1',
     kind: 'Application',
     spec: {

@@ -32,14 +32,10 @@ export function findSharer(
   const isDeployed = ({ isDeclared, isOmitted, isSample }: EntryPoint): boolean =>
     isDeclared || (chosen?.isDeclared === false && (!isOmitted || chosen.isOmitted) && (!isSample || chosen.isSample))
   const [first, second] = uses.filter(({ entry }) => isDeployed(entry))
-  // Another repository can deploy an overlay that this one does not.
+  // Another repository or a person can deploy an overlay that this one does not, whatever its name is.
   const top = first?.piece.slots[0]?.kustomization
   const sibling = uses.find(
-    ({ entry, piece }) =>
-      top !== undefined &&
-      !entry.isOmitted &&
-      !entry.isSample &&
-      piece.slots.every(({ kustomization }) => kustomization !== top),
+    ({ piece }) => top !== undefined && piece.slots.every(({ kustomization }) => kustomization !== top),
   )
   const other =
     second ?? sibling ?? uses.find(({ namespace }) => namespace !== undefined && namespace !== first?.namespace)

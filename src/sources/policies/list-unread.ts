@@ -1,6 +1,8 @@
 /** Lists the sources of a namespace that the review could not read, each with a digest that shows a change to it. */
 
+import { memoize } from '#base/memoize'
 import type { RawObject } from '#objects/manifests/text/raw-object'
+import type { StrayUnread } from '#policies/change/side'
 import { isNetworkPolicy, keyOfObject, mayHavePolicy, namespaceOf } from '#policies/files/policy-manifest'
 import type { UnreadSource } from '#policies/files/rendering'
 import { relative } from '#system/paths'
@@ -30,6 +32,29 @@ export function listUnread(
     ...templates.map(({ source }) => source),
   ]
   return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
+}
+
+/** Lists the unread sources of the reviewed directory. A change to one must be named, even if no namespace is known to get it. */
+export const listAllUnread = memoize((repository: GroupedRepository): readonly StrayUnread[] =>
+  regularPiecesOf(repository).flatMap((piece) => {
+    const { by, installed, slots, failures, omitted } = piece
+    const hasNamespace = (slots[0]?.namespace ?? (by ?? installed)?.namespace) !== undefined
+    const failed = failures.flatMap((failure) => {
+      if (failure.file !== undefined) return []
+      const hasPolicyFile = mayHidePolicyFiles(repository, { piece, failure })
+      return { ...sourceOfFailure(repository, piece, failure), hasPolicyFile }
+    })
+    return [...failed, ...omitted].map((source) => ({
+      name: source.name,
+      digest: source.digest ?? '',
+      hasPolicyFile: 'hasPolicyFile' in source && source.hasPolicyFile,
+      hasNamespace,
+    }))
+  }),
+)
+
+function regularPiecesOf({ entryPoints }: GroupedRepository): readonly Piece[] {
+  return entryPoints.filter(({ isRelated, isSample }) => isRelated && !isSample).flatMap(({ pieces }) => pieces)
 }
 
 /** The cluster-wide policies with a variable. Their pieces need not have any object of a namespace. */
@@ -98,8 +123,7 @@ function templateOf(object: RawObject, { namespace }: NamespaceScope): UnreadSou
 }
 
 /** Returns the hosts from which `--download` would get the parts that the reviewed directory deploys. */
-export function unreadHostsOf({ entryPoints }: GroupedRepository): readonly string[] {
-  const pieces = entryPoints.filter(({ isRelated, isSample }) => isRelated && !isSample).flatMap((one) => one.pieces)
-  const parts = pieces.flatMap(({ failures, omitted }) => [...failures, ...omitted])
+export function unreadHostsOf(repository: GroupedRepository): readonly string[] {
+  const parts = regularPiecesOf(repository).flatMap(({ failures, omitted }) => [...failures, ...omitted])
   return [...new Set(parts.flatMap(({ hosts = [] }) => hosts))].sort()
 }

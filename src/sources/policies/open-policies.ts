@@ -36,6 +36,7 @@ import { rejectConflictedPolicies } from './find-conflicts'
 import { type DecisionsFinder, openDecisions } from './find-decisions'
 import { findRoot, isUntrusted } from './find-root'
 import { type GroupedRepository, groupPieces, holds, type NamespaceScope } from './group-pieces'
+import { withoutImageEdits } from './image-edits'
 import { lineageOf } from './lineage'
 import type { Tree } from './pair-trees'
 import { proveEdits, refusal } from './prove-edits'
@@ -198,7 +199,8 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
   const rejectChanges: OpenedRepository['rejectChanges'] = async (texts) =>
     rejectChangedState(state, await readDirectoryState(directory, isRead), texts)
   const surroundings = { root, directory, marks, applied, isOwnCluster, base, listedPaths: settings.paths }
-  const repository = groupPieces(withoutPruned(await tracePolicies(root, options), root, base), surroundings)
+  const traced = withoutImageEdits(await tracePolicies(root, options), surroundings)
+  const repository = groupPieces(withoutPruned(traced, root, base), surroundings)
   const isBase = tree !== undefined && base === undefined
   const plain = await readPolicyFiles(given, mayRead, isSkipped, isBase, readBytes).then(
     (files) => {

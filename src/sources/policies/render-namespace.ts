@@ -30,6 +30,7 @@ import { type ChoiceDoubts, doubtChoice } from './doubt-choice'
 import { doubtRendering } from './doubt-rendering'
 import { draftDeployer } from './draft-deployer'
 import { clusterOf, clustersOf, otherClustersOf, readsBelow } from './find-clusters'
+import { findHold } from './find-hold'
 import { commonKeys } from './find-rivals'
 import { findSharer } from './find-sharer'
 import { findStrays } from './find-strays'
@@ -236,6 +237,7 @@ function collectPolicies(
           sourceKeys: [relative(repository.root, object.origin.file), keyOfPiece(repository.root, piece)],
           isPrunable: prunes(piece),
           isAppliedByHand: piece.isOwn === true,
+          isDeployedByMerge: piece.by !== undefined && findHold(repository.pieces, piece) === undefined,
         })
       }
     }

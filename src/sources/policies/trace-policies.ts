@@ -75,6 +75,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly isOwn?: true
   /** Set if only the cluster shows that these policies are applied, and nothing shows how. */
   readonly isStray?: true
+  /** Set if it was not read in full, and a change edits only the image tags and the resources in its values. */
+  readonly changesOnlyImages?: true
 }
 
 type OwnPiece = Piece & { readonly slots: readonly [Slot] }

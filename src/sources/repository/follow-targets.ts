@@ -56,8 +56,8 @@ export type RepositoryParts = {
   /** Returns an entry point once for each set of values that applies to it. */
   readonly variantsOf: (part: UnitOrSkipped) => Promise<readonly UnitOrSkipped[]>
   readonly renderOverlays: (unit: Unit, target: GitOpsTarget) => Promise<Unit | SkippedUnit>
-  /** Returns undefined unless the target adds components to a kustomization that then builds. */
-  readonly renderWithComponents: (target: GitOpsTarget) => Promise<UnitOrSkipped | undefined>
+  /** Returns undefined unless the target must edit a kustomization, which then builds. `found` is its plain render. */
+  readonly renderEdited: (target: GitOpsTarget, found: readonly UnitOrSkipped[]) => Promise<UnitOrSkipped | undefined>
   readonly hasRemoteCharts: boolean
   /** Returns undefined if the target is not a chart. */
   readonly renderRelease: (target: GitOpsTarget) => Promise<Unit | SkippedUnit> | undefined
@@ -247,7 +247,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
 function withDigest(
   parts: RepositoryParts,
   part: SkippedUnit,
-  { chart, definition, release, namespace, path, overlays = [] }: GitOpsTarget,
+  { chart, definition, release, namespace, path, overlays = [], unreadValues = [] }: GitOpsTarget,
   { own, by }: { readonly own: readonly UnitOrSkipped[]; readonly by: GitOpsTarget | undefined },
 ): SkippedUnit {
   const paths = [...(release?.valueFiles ?? []), ...overlays.flatMap(({ components }) => components)]
@@ -266,6 +266,7 @@ function withDigest(
       files,
       skippedParts,
       by?.overlays,
+      ...unreadValues,
     ),
   }
 }
@@ -364,7 +365,7 @@ async function resolve(
   const release = await parts.renderRelease(target)
   if (release !== undefined) return ['reason' in release ? release : await parts.renderOverlays(release, target)]
   if (path === undefined) return [{ name, reason: 'its chart is not in the repository', releases: 1 }]
-  const extended = await parts.renderWithComponents(target)
+  const extended = await parts.renderEdited(target, found)
   if (extended !== undefined) return [extended]
   const base = found.length === 0 && path !== '.' ? await parts.renderBase(path) : undefined
   const own = base === undefined ? found : [base]

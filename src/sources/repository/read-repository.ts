@@ -21,7 +21,7 @@ import { type ManifestReader, readManifest } from './read-manifest'
 import { createRemoteInputs, type RemoteOptions } from './remote-inputs'
 import { type Renderer, renderChart, renderRemoteChart } from './render-chart'
 import { renderKustomization } from './render-kustomization'
-import { renderOverlays, renderWithTargetComponents } from './render-overlay'
+import { renderEditedByTarget, renderOverlays } from './render-overlay'
 import { defaultSettings, type Settings, settingsFileName } from './settings'
 import { createSourceIgnore } from './source-ignore'
 import type { GitOpsTarget } from './targets'
@@ -106,7 +106,7 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
       ),
     ],
     renderOverlays: (unit, target) => renderOverlays(unit, target, layout),
-    renderWithComponents: (target) => renderWithTargetComponents(target, reader),
+    renderEdited: (target, found) => renderEditedByTarget(target, found, reader),
     isDirectory: (path) => isDirectory(path, layout),
     isInEntry,
     entryDirectory,

@@ -40,10 +40,10 @@ export async function renderKustomization({ file }: RenderRoot, renderer: Render
   }
 }
 
-/** Renders a kustomization as if it listed these components after its own. */
-export function renderWithComponents(
+/** Renders a kustomization as if it listed these components after its own, and had this namespace. */
+export function renderEdited(
   { file }: RenderRoot,
-  components: readonly RenderRoot[],
+  { components, namespace }: { readonly components: readonly RenderRoot[]; readonly namespace: string | undefined },
   renderer: Renderer,
 ): Promise<Unit | SkippedUnit> {
   const roots = [file, ...components.map((component) => component.file)]
@@ -52,7 +52,11 @@ export function renderWithComponents(
   const spec = kustomizations.get(file)
   const added = components.map((component) => relative(dirname(file), dirname(component.file)))
   if (spec !== undefined)
-    kustomizations.set(file, { ...spec, components: [...new Set([...listAt(spec, 'components'), ...added])] })
+    kustomizations.set(file, {
+      ...spec,
+      ...(namespace !== undefined && { namespace }),
+      components: [...new Set([...listAt(spec, 'components'), ...added])],
+    })
   const resources = parts.flatMap((part) => part.resources)
   const removed = parts.flatMap((part) => part.removed)
   return renderInParts(file, { kustomizations, resources, removed }, renderer, roots)

@@ -2,10 +2,10 @@
 
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { pathIn } from '../path-spelling'
-import type { RenderRoot, RepositoryLayout, SkippedUnit, Unit } from './find-units'
+import type { RenderRoot, RepositoryLayout, SkippedUnit, Unit, UnitOrSkipped } from './find-units'
 import { readDocuments } from './read-kustomizations'
 import type { Renderer } from './render-chart'
-import { renderCopy, renderWithComponents } from './render-kustomization'
+import { renderCopy, renderEdited } from './render-kustomization'
 import { type GitOpsTarget, type Overlay, valueAtPath } from './targets'
 
 /** Applies the overlays of a target in order. */
@@ -21,28 +21,44 @@ export async function renderOverlays(
 }
 
 /**
- * Returns the kustomization of a target with the target's components and overlays, or undefined if it has none or does not build so.
+ * Returns the kustomization of a target as its controller edits it, or undefined if no edit matters or it does not build so.
  * The controller adds its components to that kustomization, whose patches and namespace then apply to their objects too.
+ * Flux also sets its namespace there, and Kustomize resolves a generated name only within one namespace.
  */
-export async function renderWithTargetComponents(
+export async function renderEditedByTarget(
   target: GitOpsTarget,
+  found: readonly UnitOrSkipped[],
   renderer: Renderer,
-): Promise<Unit | SkippedUnit | undefined> {
+): Promise<UnitOrSkipped | undefined> {
   const { layout } = renderer
   const { path, overlays: [overlay, ...later] = [] } = target
   const root = path === undefined ? undefined : rootAt(layout, path)
-  if (root === undefined || overlay === undefined) return undefined
-  const { components, missing } = findComponents(overlay, layout)
-  if (components.length === 0 || missing !== undefined) return undefined
-  const unit = await renderWithComponents(
-    root,
-    components.flatMap((one) => rootAt(layout, one) ?? []),
-    renderer,
-  )
+  if (root === undefined) return undefined
+  const { components = [], missing } = overlay === undefined ? {} : findComponents(overlay, layout)
+  const added = components.flatMap((one) => rootAt(layout, one) ?? [])
+  const needsNamespace =
+    target.isFluxKustomization &&
+    hasGenerators([root, ...added], layout) &&
+    (added.length > 0 || !hasOneNamespace(found))
+  const namespace = needsNamespace ? target.namespace : undefined
+  if (missing !== undefined || (added.length === 0 && namespace === undefined)) return undefined
+  const unit = await renderEdited(root, { components: added, namespace }, renderer)
   if ('reason' in unit) return undefined
-  const isComplete = overlay.patches.length + Object.keys(overlay.fields).length === 0
+  const isComplete = overlay === undefined || overlay.patches.length + Object.keys(overlay.fields).length === 0
   const overlays = isComplete ? later : [{ ...overlay, components: [] }, ...later]
   return renderOverlays(unit, { ...target, overlays }, layout)
+}
+
+function hasGenerators(roots: readonly RenderRoot[], layout: RepositoryLayout): boolean {
+  return roots
+    .flatMap(({ file }) => [...layout.localContentsOf(file).kustomizations.values()])
+    .some((spec) => 'configMapGenerator' in spec || 'secretGenerator' in spec)
+}
+
+function hasOneNamespace(parts: readonly UnitOrSkipped[]): boolean {
+  const objects = parts.flatMap((part) => ('text' in part ? part.text.value : []))
+  const namespaced = objects.filter(({ kind }) => !/^Namespace$|Cluster|Admin/.test(kind))
+  return new Set(namespaced.map(({ value }) => valueAtPath(value, 'metadata', 'namespace'))).size === 1
 }
 
 function rootAt(layout: RepositoryLayout, path: string): RenderRoot | undefined {

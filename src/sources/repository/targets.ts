@@ -45,6 +45,8 @@ export type GitOpsTarget = {
   }
   /** Set for a chart from a registry. `origin` is the object that deploys it. */
   readonly chart?: RemoteChart & { readonly origin: Origin }
+  /** The ConfigMaps and Secrets that may have the values which the target lacks, to detect a change to them. */
+  readonly unreadValues?: readonly unknown[]
   /** The reason why the target cannot be rendered from the repository alone. */
   readonly blocker?: string
   /** Kustomizations that the controller applies to the objects, in order. */
@@ -178,6 +180,14 @@ function referenced(reference: unknown, { namespace, lookUp }: LookupScope): unk
   return named.find((one) => (textAt(one, 'metadata', 'namespace') ?? wanted) === wanted) ?? named[0]
 }
 
+/** Returns the data of each object with the referenced name, also with the suffix that a generator adds. */
+function withGeneratedNames(reference: unknown, lookUp: ObjectsOfKind): readonly unknown[] {
+  const name = textAt(reference, 'name')
+  return lookUp(textAt(reference, 'kind') ?? '')
+    .filter((one) => [/$/, /-\w{10}$/].some((suffix) => textAt(one, 'metadata', 'name')?.replace(suffix, '') === name))
+    .map((one) => [valueAtPath(one, 'data'), valueAtPath(one, 'stringData')])
+}
+
 /** Maps a path in an artifact to its path in Git, from where an ArtifactGenerator has copied it. */
 function pathInGit(artifact: unknown, path: string, lookUp: ObjectsOfKind): string | undefined {
   const copies = lookUp('ArtifactGenerator')
@@ -247,6 +257,7 @@ function remoteChart(spec: unknown, scope: LookupScope): RemoteChart | undefined
 function helmRelease({ owner, name, namespace, spec, origin, lookUp }: TargetSource): GitOpsTarget {
   const references = listAt(spec, 'valuesFrom').map((one) => ({
     title: `${valueAtPath(one, 'kind')} ${valueAtPath(one, 'name')}`,
+    candidates: () => withGeneratedNames(one, lookUp),
     text: textAt(referencedData(one, { namespace, lookUp }), textAt(one, 'valuesKey') ?? 'values.yaml'),
     targetPath: textAt(one, 'targetPath'),
     isOptional: valueAtPath(one, 'optional') === true,
@@ -287,6 +298,7 @@ function helmRelease({ owner, name, namespace, spec, origin, lookUp }: TargetSou
           : { name: targetPath, value: text ?? `\${UNREAD_VALUE}`, isString: false },
       ),
     },
+    ...(missing && { unreadValues: unread.flatMap(({ candidates }) => candidates()) }),
     ...(!isLocal && packagedValues(valueFiles)),
     ...(missing && { blocker: `its values come from ${missing.title}, which cannot be read from the repository` }),
   }

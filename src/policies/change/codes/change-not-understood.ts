@@ -23,6 +23,7 @@ export function notUnderstoodItems(
   const { lasting } = change.after
   const matters = ({ cause }: AccountEntry, namespace: string): boolean => {
     if (!lasting.workspace.has(namespace)) return false
+    if (cause === 'forbidden-kind') return true
     const view = viewOf(lasting, namespace)
     if (cause === 'may-create-pods') return closedDirections(view).length > 0 && !isOnTrial(view)
     return isRestricted(view) || isRestricted(viewOf(change.before.lasting, namespace))
@@ -37,7 +38,10 @@ export function notUnderstoodItems(
       meaning: `not understood ${meaning}`,
       isCommon: true,
       extent: entries.map(({ digest }) => digest),
-      title: `Portolan cannot tell what the change to ${object ?? file} does in ${namespace}`,
+      title:
+        cause === 'forbidden-kind'
+          ? `Argo CD would refuse ${object ?? file}`
+          : `Portolan cannot tell what the change to ${object ?? file} does in ${namespace}`,
       situation: { kind: 'change-not-understood', file, cause, details },
     }).map((item) => ({ ...item, namespace }))
   })

@@ -34,14 +34,15 @@ export function unreadSourceItems(change: Change, namespace: string): readonly U
   const removed = change.removedSources
     .filter(({ policyNames, name }) => policyNames && !isRendered(change.head, name))
     .map((one) => ({ ...one, digest: 'removed' }))
-  const all = [...change.changedSources, ...removed]
+  const unplaced = change.straySources.flatMap((source) => (source.hasNamespace ? [] : { ...source, namespace }))
+  const all: ChangeSide['unread'] = [...change.changedSources, ...removed, ...unplaced]
   const sources = all.filter(isOwn)
   const doubts = change.newDoubts.filter(isOwn)
   if (sources.length + doubts.length === 0) return []
   const view = viewOf(change.after.lasting, namespace)
   // The policies that restrict the namespace can themselves be unread, on either side.
   const hasPolicies =
-    sources.some(({ policyNames }) => policyNames) ||
+    sources.some(({ policyNames, hasPolicyFile }) => policyNames || hasPolicyFile) ||
     [...change.base.unread, ...change.head.unread].some((source) => isOwn(source) && source.hasPolicyFile)
   if (!hasPolicies && !isRestricted(view) && !isRestricted(viewOf(change.before.lasting, namespace))) return []
   const ofSources = [...groupBy(sources, ({ name }) => name)].flatMap(([name, versions]): readonly UnreadItem[] => {

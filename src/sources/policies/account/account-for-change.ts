@@ -19,7 +19,7 @@ import { type GroupedRepository, isUnplaced } from '../group-pieces'
 import { changedPodAnnotations } from './changed-pod-annotations'
 import { differingFiles, relatedPiecesOf } from './differing-files'
 import { differingObjects, type ObjectDifference } from './differing-objects'
-import { findHeldBack, isOfDeployer, judgeDeployer, type Sides } from './judge-deployers'
+import { findHeldBack, isOfDeployer, judgeDeployer, judgeProject, type Sides } from './judge-deployers'
 import { judgeFile } from './judge-files'
 import { judgeOtherKind } from './judge-other-kinds'
 import { operatorResourcesOf } from './operator-resources'
@@ -91,6 +91,8 @@ function createObjectJudge(
     if (!isEvaluated(difference)) return judgeOtherKind(difference, { policies, resources })
     if (isNetworkPolicy(object) && isTemplate(object)) return { cause: 'unread-source' }
     if (!isJudged(difference)) return { cause: 'other-deployment' }
+    const refusal = judgeProject(sides, difference)
+    if (refusal !== undefined) return refusal
     const hold = held.get(difference)
     if (hold !== undefined)
       return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }

@@ -21,7 +21,10 @@ export function relatedPiecesOf({ entryPoints }: GroupedRepository): readonly Pi
 }
 
 /** The files that a renderer reads, besides those of a chart. */
-export function inputsOfPiece({ root }: GroupedRepository, { slots, by, values }: Piece): readonly string[] {
+export function inputsOfPiece(
+  { root }: Pick<GroupedRepository, 'root'>,
+  { slots, by, values }: Piece,
+): readonly string[] {
   return [
     ...slots.flatMap((slot) => [...slot.files, ...filesOfKustomization(slot)]),
     ...(by?.release?.valueFiles ?? []).map((file) => join(root, file)),

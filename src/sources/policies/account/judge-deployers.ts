@@ -5,9 +5,11 @@ import { recordOf, recordsIn, sortedJson } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { AccountVerdict } from '#policies/change/account'
 import { onlyIn } from '#policies/change/compare-sides'
-import { namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { withoutHarmlessFields } from '../../repository/harmless-fields'
 import { ownerName, valueAtPath } from '../../repository/targets'
+import { findProjectLimit } from '../argo-projects'
+import { findHold, type Hold } from '../find-hold'
 import type { GroupedRepository } from '../group-pieces'
 import { lineageOf } from '../lineage'
 import type { Piece } from '../trace-policies'
@@ -48,7 +50,14 @@ export function judgeDeployer(sides: Sides, difference: ObjectDifference): Accou
   const ofValues = changed.length === 0 && old.length === next.length ? fields.filter(isOfSource) : []
   if (ofValues.length > 0 && difference.before && difference.after) return notUnderstood('deployer-fields', ofValues)
   if (changed.some(deploysOnlyUnknownFiles)) return notUnderstood('foreign-source', [])
-  return { cause: changed.some(({ failures }) => failures.length > 0) ? 'unread-source' : 'rendered' }
+  return { cause: causeOfReaders(changed) }
+}
+
+/** Returns the cause for a changed input of these pieces. */
+export function causeOfReaders(pieces: readonly Piece[]): AccountVerdict['cause'] {
+  const unread = pieces.filter(({ failures }) => failures.length > 0)
+  if (unread.length === 0) return 'rendered'
+  return unread.every(({ changesOnlyImages }) => changesOnlyImages) ? 'harmless-fields' : 'unread-source'
 }
 
 function piecesDeployedBy(repository: GroupedRepository, object: RawObject): readonly Piece[] {
@@ -108,7 +117,17 @@ function judgeSource(
   const ofFiles = users.filter(({ by }) => by?.chart === undefined)
   if (ofFiles.length > 0)
     return { cause: 'deployer-fields', details: fields, namespaces: namespacesBelow(sides, ofFiles) }
-  return { cause: users.some(({ failures }) => failures.length > 0) ? 'unread-source' : 'rendered' }
+  return { cause: causeOfReaders(users) }
+}
+
+/** Returns a verdict for a policy whose kind the project of its Application forbids. One such object fails the whole sync. */
+export function judgeProject(sides: Sides, { after }: ObjectDifference): AccountVerdict | undefined {
+  if (after === undefined || !isNetworkPolicy(after.object)) return undefined
+  const { object: policy, piece, repository } = after
+  const limit = findProjectLimit(repository.pieces, piece.by?.application?.project, { policy })
+  if (limit === undefined) return undefined
+  const details = [`${limit.field} of AppProject ${limit.project}`]
+  return { cause: 'forbidden-kind', details, namespaces: namespacesBelow(sides, [piece]) }
 }
 
 /** Returns the namespaces of these pieces, and of everything that their objects deploy. */
@@ -131,28 +150,23 @@ export function findHeldBack(differences: readonly ObjectDifference[]): Readonly
   const held = [...groupBy(differences, ({ latest }) => namespaceOf(latest.object)).values()].flatMap((same) => {
     const holds = same.map((difference) => ({ difference, hold: holdOf(difference) }))
     if (new Set(holds.map(({ hold }) => hold?.key)).size === 1) return []
-    return holds.flatMap(({ difference, hold }) => (hold ? [[difference, hold.text] as const] : []))
+    const ofOthers = holds.filter(({ difference }) => !isNetworkPolicy(difference.latest.object))
+    return holds.flatMap(({ difference, hold }) => {
+      const isRuleBehind =
+        isNetworkPolicy(difference.latest.object) && ofOthers.some((other) => other.hold?.key !== hold?.key)
+      return hold && (!hold.isRoutine || isRuleBehind) ? [[difference, hold.text] as const] : []
+    })
   })
   return new Map(held)
 }
 
-const movingRevisions = ['', 'HEAD', 'main', 'master']
-
-/** Objects with equal keys are deployed at the same time. */
-function holdOf({
-  before,
-  latest: { object, piece },
-}: ObjectDifference): { readonly key: string; readonly text: string } | undefined {
-  const { by } = piece
-  if (by === undefined) return undefined
+function holdOf({ before, latest: { object, piece, repository } }: ObjectDifference): Hold | undefined {
   const annotations = recordOf(valueAtPath(object.value, 'metadata', 'annotations'))
   const isIgnored =
     annotations['kustomize.toolkit.fluxcd.io/reconcile'] === 'disabled' ||
     annotations['kustomize.toolkit.fluxcd.io/ssa'] === 'Ignore' ||
     (annotations['kustomize.toolkit.fluxcd.io/ssa'] === 'IfNotPresent' && before !== undefined)
-  if (isIgnored && by.isFluxKustomization) return { key: 'ignored', text: 'an annotation tells Flux not to update it' }
-  if (valueAtPath(by.definition, 'suspend') === true) return { key: by.owner, text: `${by.owner} is suspended` }
-  const revision = String(valueAtPath(by.definition, 'targetRevision') ?? '')
-  const isPinned = by.chart === undefined && !movingRevisions.includes(revision)
-  return isPinned ? { key: revision, text: `${by.owner} follows ${revision}` } : undefined
+  if (isIgnored && piece.by?.isFluxKustomization)
+    return { key: 'ignored', text: 'an annotation tells Flux not to update it' }
+  return findHold(repository.pieces, piece)
 }

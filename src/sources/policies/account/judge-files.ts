@@ -10,7 +10,7 @@ import { settingsFileName } from '../../repository/settings'
 import type { GroupedRepository } from '../group-pieces'
 import type { Piece } from '../trace-policies'
 import { inputsOfPiece, relatedPiecesOf } from './differing-files'
-import { namespacesBelow, type Sides } from './judge-deployers'
+import { causeOfReaders, namespacesBelow, type Sides } from './judge-deployers'
 
 /** The languages from which other tools generate manifests. */
 const generatesManifests = /\.(?:jsonnet|libsonnet|cue|dhall|pkl)$/i
@@ -25,7 +25,9 @@ export function judgeFile(sides: Sides, name: string, templates: ReadonlySet<str
   const ofArgo = sides.flatMap((side) => applicationsAt(side, dirname(name)))
   const changesArgo = basename(name).startsWith('.argocd-source') || directivesOf(old) !== directivesOf(next)
   if (changesArgo && ofArgo.length > 0) return { cause: 'deployer-fields', namespaces: namespacesBelow(sides, ofArgo) }
-  if (sides.some((side) => isUnread(side, name))) return { cause: 'unread-source' }
+  const [unreadBefore = [], unreadAfter = []] = sides.map((side) => unreadReadersOf(side, name))
+  if (unreadAfter.length > 0) return { cause: causeOfReaders(unreadAfter) }
+  if (unreadBefore.length > 0) return { cause: 'unread-source' }
   if (sides.some((side) => filesWithObjects(side).has(name)))
     return { cause: readers.some(({ slots }) => slots[0]?.kind === 'chart') ? 'rendered' : 'same-objects' }
   if (readers.length > 0) return { cause: 'rendered' }
@@ -61,8 +63,8 @@ function readersOf(repository: GroupedRepository, name: string): readonly Piece[
   )
 }
 
-function isUnread(repository: GroupedRepository, name: string): boolean {
-  return readersOf(repository, name).some(({ failures }) =>
+function unreadReadersOf(repository: GroupedRepository, name: string): readonly Piece[] {
+  return readersOf(repository, name).filter(({ failures }) =>
     failures.some(({ file }) => file === undefined || relative(repository.root, file) === name),
   )
 }
