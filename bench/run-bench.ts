@@ -33,6 +33,7 @@ import { benchNodes } from './bench-nodes'
 import { benchPatterns } from './bench-patterns'
 import { benchPipedLog } from './bench-piped-log'
 import { benchPolicies } from './bench-policies'
+import { benchPullRequest } from './bench-pull-request'
 import { benchQuestion } from './bench-question'
 import { benchQuietBroker } from './bench-quiet-broker'
 import { benchRecord } from './bench-record'
@@ -219,6 +220,7 @@ const benches = {
   rules: benchRules,
   check: () => benchCheck(Math.min(rounds, 3), directory),
   'absent-names': () => benchAbsentNames(Math.min(rounds, 3), directory),
+  'pull-request': async () => benchPullRequest(directory),
   repository: () => benchRepository(directory),
   dependencies: () => benchDependencies(rounds, directory),
   routes: () => benchRoutes(rounds, directory),

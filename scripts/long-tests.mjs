@@ -102,6 +102,7 @@ export const longSystemTests = [
   'test/lab/repository-rendering.test.ts',
   'test/lab/review-alternatives.test.ts',
   'test/lab/review-charts.test.ts',
+  'test/lab/review-cluster-simulation.test.ts',
   'test/lab/review-evidence.test.ts',
   'test/lab/review-operated.test.ts',
   'test/lab/review-overlay-simulation.test.ts',

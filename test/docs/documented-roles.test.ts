@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { type ClusterCommand, commandKinds } from '../../src/cli/input/read-inputs-kinds'
+import { deployerKindNames } from '../../src/objects/manifests/deployer-kinds'
 import { trafficGroup, trafficGroupAlias } from '../../src/objects/model/traffic-policy/traffic-policy'
 import { type ClusterKind, clusterKinds, kindsNamed } from '../../src/sources/cluster/kinds'
 
@@ -70,6 +71,8 @@ test('the shipped role allows what every command reads', () => {
     'metadata: {name: portolan-reader}',
     'rules:',
     ...rulesOf(kindsOf(Object.keys(commandKinds) as ClusterCommand[])),
+    '  # policy review --base reads the commits that Flux and Argo CD have deployed. Without these rules, it renders everything.',
+    ...rulesOf(kindsNamed(deployerKindNames)),
     '  # check and explain read the addresses in the ConfigMaps that pods use. Without this rule, they list those as not checked.',
     '  - {apiGroups: [""], resources: [configmaps], verbs: [get]}',
     '  # They also read recent logs, which can hold secrets. Without this rule, they say that logs were not read.',

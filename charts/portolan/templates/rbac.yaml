@@ -126,6 +126,10 @@ rules:
   - apiGroups: [gateway.networking.k8s.io]
     resources: [httproutes, grpcroutes, tlsroutes, tcproutes, udproutes, referencegrants]
     verbs: [list, watch]
+  # The check of a pull request reads the commits that Flux and Argo CD have deployed. The broker serves none of their values.
+  - {apiGroups: [kustomize.toolkit.fluxcd.io], resources: [kustomizations], verbs: [list, watch]}
+  - {apiGroups: [helm.toolkit.fluxcd.io], resources: [helmreleases], verbs: [list, watch]}
+  - {apiGroups: [argoproj.io], resources: [applications], verbs: [list, watch]}
   # These kinds refer to Services, or decide what a mesh allows.
   - {apiGroups: [traefik.io, traefik.containo.us], resources: [ingressroutes, ingressroutetcps, ingressrouteudps, traefikservices, middlewares], verbs: [list, watch]}
   - {apiGroups: [projectcontour.io], resources: [httpproxies], verbs: [list, watch]}

@@ -45,6 +45,8 @@ export type ObjectSelection = {
   readonly isOneCluster?: boolean
   /** The connection is also tried, so the result does not depend on the Nodes, which the role `edit` cannot list. */
   readonly isTried?: boolean | undefined
+  /** Further kinds of a live read. */
+  readonly also?: readonly string[]
   /** Kinds to leave out of a live read. */
   readonly without?: readonly string[]
   /** Files whose objects are added to those of the cluster. */
@@ -136,7 +138,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
   // Import lazily, because the kinds of `check` come from all its rules.
   const { commandKinds } = await import('./read-inputs-kinds')
   const { needed, helpful } = commandKinds[wanted.command]
-  const { targets, without = [], beside = [] } = wanted
+  const { targets, also = [], without = [], beside = [] } = wanted
   const say = (text: string): void => io.err(`${text}\n`)
   const namespace = wanted.onlyNamespace?.(chosen.namespace)
   // The namespace becomes part of a URL path, where a value such as `..` would change the request.
@@ -147,7 +149,7 @@ async function readCluster(io: Io, chosen: ChosenCluster, wanted: ObjectSelectio
   const { cluster, findings, unread, serverVersion } = await readLiveCluster(
     chosen,
     {
-      kinds: [...needed, ...helpful].filter((kind) => !without.includes(kind)),
+      kinds: [...needed, ...helpful, ...also].filter((kind) => !without.includes(kind)),
       ...(namespace !== undefined && { namespace }),
       ...(targets !== undefined && { fallbackNamespaces: namespacesOf(targets, chosen.namespace) }),
       namespaces: wanted.namespaces,

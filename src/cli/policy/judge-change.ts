@@ -12,8 +12,9 @@ import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type AccountEntry, needsRecord } from '#policies/change/account'
 import { withoutArrivingPolicies } from '#policies/change/arriving-policies'
 import { compareSides, type Difference, isEmpty } from '#policies/change/compare-sides'
+import { type RenderScope, withSettledObjects } from '#policies/change/render-scope'
 import { type ChangeReview, noChange, queryChange } from '#policies/change/review-change'
-import { type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
+import { type ChangeSide, type SideFiles, sideOf, toleratingErrors } from '#policies/change/side'
 import { policiesByName } from '#policies/files/deployed-state'
 import { createPolicyParser } from '#policies/files/policy-parser'
 import { reviewFinding } from '#policies/findings/review-findings'
@@ -29,6 +30,7 @@ import { type GroupedRepository, namespacesOfRepository } from '#sources/policie
 import { listAllUnread, unreadHostsOf } from '#sources/policies/list-unread'
 import { type OpenOptions, openPolicies, type PolicyStore } from '#sources/policies/open-policies'
 import { pairTrees, pathsInBase, type TreePair } from '#sources/policies/pair-trees'
+import { openSettledSides, type SettledSides, type StorePair } from '#sources/policies/settled/open-settled'
 import { basename, join, relative, resolve } from '#system/paths'
 import type { openFlowSource } from '../input/flow-source'
 import { candidatesIn, queryEach, rejectDisagreement } from './judge-candidates'
@@ -52,7 +54,8 @@ export type ChangeSetting = {
 
 export type OpenedChange = {
   readonly files: ChangedFiles
-  readonly stores: readonly [base: PolicyStore, head: PolicyStore]
+  readonly stores: StorePair
+  readonly scope: RenderScope | undefined
 }
 
 /** `warnings` are the problems of the record. */
@@ -65,14 +68,14 @@ export type JudgedChange = Pick<ChangeSetting, 'directory' | 'base' | 'command'>
 
 export async function openChange(setting: ChangeSetting): Promise<OpenedChange> {
   const trees = await pairTrees(setting.base, setting.directory)
-  const stores = await openSides(trees, setting)
-  return { stores, files: await readChangedFiles([stores[0].repository, stores[1].repository]) }
+  const { stores, scope } = await openSides(trees, setting)
+  return { stores, scope, files: await readChangedFiles([stores[0].repository, stores[1].repository]) }
 }
 
 /** `judgedApart` has the directories of the clusters with a review of their own, relative to the repository. */
 export async function judgeChange(
   setting: ChangeSetting,
-  { files, stores }: OpenedChange,
+  { files, stores, scope }: OpenedChange,
   judgedApart: readonly string[] = [],
 ): Promise<JudgedChange> {
   const { context, namespace, isUnrecorded, directory, command } = setting
@@ -87,12 +90,18 @@ export async function judgeChange(
     return all.includes(namespace) ? [namespace] : []
   }
   const hasApplied = policiesByName(context.cluster).size > 0 && !setting.reading.isOwnCluster
+  const settled = new Set(head.repository.entryPoints.flatMap(({ settledKeys }) => settledKeys))
+  const withCluster = (side: ChangeSide): ChangeSide => withSettledObjects(side, context.cluster, settled)
+  const complete = (review: ChangeReview): ChangeReview => ({
+    ...withLeftOver(review),
+    ...(scope && { renderScope: scope }),
+  })
   const errors = new Set<string>()
   const differences = new Map<string, Difference>()
   const compare = (names: readonly string[], candidate: number): Difference =>
     getOrAdd(differences, `${candidate} ${names}`, () => {
-      const written = sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names)
-      const after = sideOf(filesOf(head, candidate), names)
+      const written = withCluster(sideOf(toleratingErrors(filesOfBase(base, candidate), errors), names))
+      const after = withCluster(sideOf(filesOf(head, candidate), names))
       const before = withoutArrivingPolicies(written, after, hasApplied ? context.cluster : undefined)
       const gaps = gapsOfBase(before, after, context.cluster)
       const unrendered = [...new Set(gaps.map(({ name }) => name))].sort()
@@ -116,7 +125,7 @@ export async function judgeChange(
     const unchanged = { ...noChange, account, ...(isUnrecorded && { isUnrecorded, findings: objectNotes(context) }) }
     // Only the policies of a namespace show whether something that was not understood matters there.
     if (account.every(({ namespaces }) => namespaces.length === 0))
-      return { ...place, review: withLeftOver(unchanged), warnings: [], written: [] }
+      return { ...place, review: complete(unchanged), warnings: [], written: [] }
   }
 
   const { source, request } = await setting.openRecord()
@@ -162,7 +171,7 @@ export async function judgeChange(
     }),
   )
   const warnings = ofFlows.filter((finding) => !isCaptureGap(finding) && finding.severity !== 'info')
-  return { ...place, review: withLeftOver({ ...result, findings: [...ofBase, ...result.findings] }), warnings, written }
+  return { ...place, review: complete({ ...result, findings: [...ofBase, ...result.findings] }), warnings, written }
 }
 
 /** Adds a warning for what was not understood and has no item. */
@@ -186,26 +195,26 @@ function without(repository: GroupedRepository, clusterNames: readonly string[])
   return { ...repository, entryPoints: entriesOutside(repository, clusters) }
 }
 
-async function openSides(
-  trees: TreePair,
-  { directory, reading, namespace }: ChangeSetting,
-): Promise<readonly [PolicyStore, PolicyStore]> {
+async function openSides(trees: TreePair, { directory, reading, namespace }: ChangeSetting): Promise<SettledSides> {
   // The head has most files of the base.
   const parse = createPolicyParser(() => true)
   const common = { ...reading, parse, baseSettings: trees.baseSettings, rootName: basename(trees.head.root) }
   const inBase = (paths: readonly string[] | undefined): readonly string[] | undefined =>
     pathsInBase(paths, trees.base, trees.head)
   const ofBase = { ...common, tree: trees.base, values: inBase(reading.values), snapshots: inBase(reading.snapshots) }
-  const before = await openPolicies(trees.base.directory, ofBase, namespace)
-  const after = await openPolicies(directory, { ...common, tree: trees.head, base: before.repository }, namespace)
+  const ofHead = { ...common, tree: trees.head }
+  const sides = await openSettledSides(trees, reading.isOwnCluster ? undefined : reading.applied, async (settled) => {
+    const before = await openPolicies(trees.base.directory, { ...ofBase, settled }, namespace)
+    return [before, await openPolicies(directory, { ...ofHead, settled, base: before.repository }, namespace)]
+  })
   // Once they are merged, invalid settings would stop every review.
   if (trees.baseSettings !== undefined)
     await openPolicies(
       directory,
-      { ...common, tree: trees.head, baseSettings: undefined, download: undefined },
+      { ...ofHead, settled: sides.settled, baseSettings: undefined, download: undefined },
       namespace,
     )
-  return [before, after]
+  return sides
 }
 
 /** The author of a change cannot repair its base, so an unreadable file there is tolerated like an invalid one. */

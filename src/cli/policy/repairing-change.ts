@@ -1,8 +1,9 @@
 /** A change whose base is broken or incomplete. Only the cluster can then show what the change deletes. */
 
+import { printRef } from '#base/finding'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Cluster } from '#objects/model/cluster'
-import { keyOf, type Meta } from '#objects/model/meta'
+import { keyOf, type Meta, refOf } from '#objects/model/meta'
 import { onlyIn } from '#policies/change/compare-sides'
 import { backendsOf, type ServicePort, samePortOf, targetPortsAt, withoutReplicas } from '#policies/change/service-pods'
 import type { ChangeSide, NamespaceDoubt } from '#policies/change/side'
@@ -57,7 +58,8 @@ export function withPossibleDeletions(
 }
 
 /** True if the files should have this applied object. What a controller or an unread source has created is exempt. */
-function isExpected({ unread }: ChangeSide, meta: Meta): boolean {
+function isExpected({ unread, settled }: ChangeSide, meta: Meta): boolean {
+  if (settled?.has(printRef(refOf(meta)))) return false
   return (
     meta.ownerReferences.length === 0 && !unread.some(({ mark }) => mark !== undefined && mark === ownerMarkOf(meta))
   )

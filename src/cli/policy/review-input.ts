@@ -6,6 +6,7 @@ import { groupBy } from '#base/group-by'
 import { escapeControlCharacters, joinWithLimit } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { Instant } from '#flows/instant'
+import { deployerKindNames } from '#objects/manifests/deployer-kinds'
 import type { Cluster } from '#objects/model/cluster'
 import { reviewFinding } from '#policies/findings/review-findings'
 import type { ReviewOptions } from '#policies/review/close-namespaces'
@@ -173,8 +174,9 @@ type ReviewObjects = { readonly objects?: LoadedObjects; readonly doubts: readon
  */
 async function readReviewObjects(io: Io, flags: ReviewFlags): Promise<ReviewObjects> {
   const own = (await treeOf(flags)) ? flags : { ...flags, charts: undefined, download: undefined, values: undefined }
+  const also = flags.base === undefined ? [] : deployerKindNames
   const read = (): Promise<LoadedObjects> =>
-    readQueryObjects(io, own, { command: 'check', settingsOf: 'all', isOneCluster: true })
+    readQueryObjects(io, own, { command: 'check', also, settingsOf: 'all', isOneCluster: true })
   const namesObjects = flags.from !== undefined || selectsLiveCluster(flags)
   const saved = findSavedRecord(flags.flows)
   if (saved !== undefined) {

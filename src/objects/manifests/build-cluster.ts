@@ -18,6 +18,7 @@ import { assumeServiceAddresses } from './assume/assume-service-addresses'
 import { clusterFamilies } from './assume/families'
 import { addPlaceholderPods } from './assume/placeholder-pods'
 import { reportMissingNamespaces } from './assume/report-missing-namespaces'
+import { addDeployer, isAppliedDeployer } from './deployer-kinds'
 import { type ClusterDraft, checkpointDraft, createClusterDraft } from './draft'
 import { manifestFinding } from './findings'
 import { attachedPodsGap } from './gaps/attached-pods'
@@ -120,6 +121,10 @@ function parseIntoDraft(object: RawObject, draft: ClusterDraft): void {
   if (kind === 'ServiceAccount' && apiVersion === 'v1') addServiceAccount(object, draft)
   if (kind === 'Secret' && apiVersion === 'v1') {
     addSecret(object, draft)
+    return
+  }
+  if (isAppliedDeployer(object)) {
+    addDeployer(object, draft)
     return
   }
   const ownKind = referenceKind(kind, apiVersion)

@@ -32,6 +32,20 @@ export type MonitorEndpoint = {
   readonly targetPort: number | string | undefined
 }
 
+/** What a Flux Kustomization, a HelmRelease or an Argo CD Application has deployed. */
+export type DeployerStatus = {
+  /** The directories and value files that it takes from Git, as they are written. */
+  readonly paths: readonly string[]
+  /** The objects from which it takes variables, values or its chart, each as `Kind name`. */
+  readonly references: readonly string[]
+  /** The Git commits that it has last deployed. A HelmRelease has none of its own. */
+  readonly commits: readonly string[]
+  /** Whether its controller reports that the cluster has all of that. */
+  readonly isSynced: boolean
+  /** The name of a HelmRelease's Helm release. */
+  readonly release?: string
+}
+
 export type PlatformObject = {
   readonly meta: Meta
 } /** `problem` is the Available condition of an APIService, if it is not True. */ & (
@@ -108,6 +122,7 @@ export type PlatformObject = {
     }
   /** An object of an unread kind that attaches to others, as the policies of Gateway API do. `targets` are their `printRef`. */
   | { readonly type: 'attachment'; readonly targets: readonly string[] }
+  | ({ readonly type: 'deployer' } & DeployerStatus)
   /** A Calico IPPool. */
   | { readonly type: 'pod-pool'; readonly cidr: string; readonly isAlwaysTunneled: boolean }
   /** A load balancer address pool. Each range is a CIDR or `FIRST-LAST`. */

@@ -64,6 +64,7 @@ import { lostEntranceItems } from './lost-entrances'
 import { newWorkloadItems } from './new-workloads'
 import { openedItems } from './opened-items'
 import { newlyRefutedItems } from './refuted-change'
+import type { RenderScope } from './render-scope'
 import { replacedDenialNotes } from './replaced-denials'
 import { type ChangeExposure, type ChangeSummary, measureChange, summarizeChange } from './summarize-change'
 import { itemsWithoutRecord, openedAccessNotes } from './unrecorded-change'
@@ -107,6 +108,8 @@ export type ChangeReview = {
   readonly meshObjects?: readonly string[]
   /** The load balancers and routes whose outside access it edits, if any. */
   readonly entrances?: readonly EntranceEdit[]
+  /** Set if the input has a cluster, and the repository has kustomizations or charts. */
+  readonly renderScope?: RenderScope
   /** What became of each file and object that differs. */
   readonly account: readonly AccountEntry[]
   readonly decisions: readonly ChangedDecision[]

@@ -50,6 +50,8 @@ export type ChangeSide = {
   readonly deployedByMerge: ReadonlySet<string>
   /** Only for a base: the names of the policies that its files have, and that only the change deploys. */
   readonly arriving?: ReadonlySet<string>
+  /** The keys of the cluster's objects that belong to the units which were not rendered. */
+  readonly settled?: ReadonlySet<string>
   /** By the name of the policy. */
   readonly sourceKeys: ReadonlyMap<string, RenderedPolicy['sourceKeys']>
   /** Its Flux Kustomizations, Applications and releases, by their marks. */

@@ -126,7 +126,7 @@ function unjudgedPolicyItems(change: Change, namespace: string): readonly Item<A
   const ofUnread = [
     ...lost.filter((part) => lacksWorkloads || mayConcernUnreadPods(before, part)).map(({ policy }) => policy),
     ...restrictingPolicies(before, after).filter((policy) => mayConcernUnreadPods(after, { policy })),
-    ...(lacksWorkloads ? liftingPolicies(before, after) : []),
+    ...(lacksWorkloads ? liftingPolicies(before, after).filter(({ source }) => source.object.namespace) : []),
   ].filter(({ source }) => needsProof(printRef(source.object)))
   const ofRecord = isWrittenFromRecord(change.base) ? lost.map(({ policy }) => policy) : []
   const names = [...new Set([...ofUnread, ...ofRecord].map(({ source }) => printRef(source.object)))]

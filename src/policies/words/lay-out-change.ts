@@ -18,6 +18,7 @@ import { type Block, field, gap } from './layout'
 import { wordEntrances } from './loss-words'
 import { layOutChangedPatterns, wordWeakenedGuarantees } from './pattern-words'
 import { counted, dayOf, firstLines, printCount } from './phrases'
+import { wordRenderScope } from './render-words'
 import { layOutDeclaredRepair } from './repair-words'
 import {
   exposureTable,
@@ -87,6 +88,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...layOutAccess(access, layout.isWide || layout.isBrief === true, !isUnrecorded),
     ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
+    ...field('Rendered', wordRenderScope(change.renderScope)),
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),
     ...layOutNextSteps(items, layout),

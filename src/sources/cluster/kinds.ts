@@ -1,5 +1,6 @@
 /** The kinds that are read from a live cluster, with their API groups and resource names. */
 
+import { deployerKinds } from '#objects/manifests/deployer-kinds'
 import { unsupportedPolicyKinds } from '#objects/manifests/gaps/foreign-policy'
 import { kindTable } from '#objects/manifests/kind-table'
 import { calicoKinds } from '#objects/manifests/kinds/calico/kinds'
@@ -104,6 +105,10 @@ export const optionalClusterKinds: ReadonlyMap<string, ClusterKind> = new Map([
       isNamespaced: true,
       hasOwnObjects: true,
     },
+  ]),
+  ...[...deployerKinds].map(([kind, { group }]): [string, ClusterKind] => [
+    `${kind}.${group}`,
+    { ...optional, kind, groups: [group], resource: resourceOf(kind), isNamespaced: true },
   ]),
   ...[...platformConfigMaps, { name: 'istio' }]
     .filter(({ name }) => !configMaps.some((one) => one.name === name))

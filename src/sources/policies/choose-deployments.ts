@@ -9,6 +9,7 @@ import {
   clusterWidePoliciesOf,
   compareWithCluster,
   equalsCluster,
+  isNamedByCluster,
   isPathOfOwner,
   type Presence,
   wholeCluster,
@@ -56,6 +57,7 @@ export function chooseDeployments(repository: GroupedRepository, scope: Namespac
   )
   const declared = preferring(listed, ({ isDeclared }) => isDeclared)
   const evidence: readonly SignOfDeployment[] = [
+    (entry) => isNamedByCluster(repository, entry),
     (entry) => presenceOf(entry) === 'marked',
     (entry) => isPathOfOwner(repository, entry, scope),
     (entry, rivals) => equalsCluster(repository, entry, rivals, scope),

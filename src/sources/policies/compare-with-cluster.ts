@@ -9,6 +9,7 @@ import { pathIn } from '../path-spelling'
 import { markOfPiece } from './applied-marks'
 import { validCluster } from './deployed-objects'
 import { type EntryPoint, type GroupedRepository, holds, type NamespaceScope, place, slotsIn } from './group-pieces'
+import { areDeployedAsWritten, settledMarksOf } from './settled/applied-deployers'
 
 /**
  * - `marked`: its objects have its mark, or that of an owner outside the repository.
@@ -59,7 +60,9 @@ export function compareWithCluster(
   const applied = repository.marks.get(scope.namespace)
   if (applied === undefined) return () => 'unknown'
   const expectedMarksOf = ({ pieces }: EntryPoint): readonly string[] =>
-    pieces.flatMap((piece) => (holds(repository, piece, scope) && markOfPiece(piece)) || [])
+    pieces
+      .filter((piece) => holds(repository, piece, scope))
+      .flatMap((piece) => [markOfPiece(piece) ?? [], ...settledMarksOf(repository, piece)].flat())
   const ofRepository = new Set(entries.flatMap(expectedMarksOf))
   const ofCluster = new Set(applied.values())
   const objectsOf = memoize((entry: EntryPoint) => objectsIn(repository, entry, scope))
@@ -106,6 +109,14 @@ export function compareWithCluster(
 
   const presences = new Map(entries.map((entry) => [entry, isLoose(entry) ? 'loose' : presenceOf(entry)]))
   return (entry) => presences.get(entry) ?? 'unknown'
+}
+
+/** Whether the cluster's own Kustomizations or Applications name its paths. The cluster does not have a change yet, so the base decides. */
+export function isNamedByCluster(given: GroupedRepository, entry: EntryPoint): boolean {
+  const earlier = given.base?.entryPoints.find(({ name }) => name === entry.name)
+  return given.base && earlier
+    ? areDeployedAsWritten(given.base, earlier.pieces)
+    : areDeployedAsWritten(given, entry.pieces)
 }
 
 /** Whether a Kustomization or an Application that nothing deploys names its path, and has marked objects of the namespace. */

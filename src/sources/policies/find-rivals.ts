@@ -48,7 +48,8 @@ export function exclusiveObjectsOf({ pieces }: EntryPoint): readonly RawObject[]
 
 export const keysOf = memoize((entry: EntryPoint): ReadonlySet<string> => {
   const placed = exclusiveObjectsOf(entry).filter((one) => !isUnplaced(one))
-  return new Set(placed.map(keyOfObject))
+  const settled = entry.settledKeys.filter((key) => exclusiveKind.test(key.split(' ', 1).join()))
+  return new Set([...placed.map(keyOfObject), ...settled])
 })
 
 const overlapsOf = memoize((entry: EntryPoint) =>

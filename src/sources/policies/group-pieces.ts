@@ -12,6 +12,7 @@ import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Marks, markOfPiece, supersededPieces } from './applied-marks'
+import { settledObjectsOf } from './settled/settled-objects'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
 /** What one entry point deploys to one cluster. */
@@ -21,6 +22,8 @@ export type EntryPoint = {
   readonly location: string
   readonly cluster: string
   readonly pieces: readonly Piece[]
+  /** The objects that the cluster has in place of its settled pieces. */
+  readonly settledKeys: readonly string[]
   /** A Flux Kustomization or an Application names its paths. */
   readonly isDeclared: boolean
   /** It is below a kustomization that does not list it. */
@@ -87,8 +90,9 @@ const startOf = (pieces: readonly Piece[]): Piece | undefined => pieces.find(({ 
 function splitByCluster(
   together: readonly [Piece, ...Piece[]],
   isSample: boolean,
-  { root, directory, marks }: Surroundings,
+  surroundings: Surroundings,
 ): readonly EntryPoint[] {
+  const { root, directory, marks } = surroundings
   const [
     {
       entry,
@@ -99,7 +103,8 @@ function splitByCluster(
   // Targets in plain files have no entry point with a path.
   const title = (start === undefined && relative(root, top?.directory ?? root)) || entry
   const targets = together.filter(
-    ({ by, objects, slots }) => by?.path !== undefined && (objects.length > 0 || (by.path !== '.' && slots.length > 0)),
+    ({ by, objects, slots, outline }) =>
+      by?.path !== undefined && (objects.length > 0 || outline !== undefined || (by.path !== '.' && slots.length > 0)),
   )
   // A kustomization that includes what its own targets deploy only collects them, such as for a test.
   const deployed = new Set(targets.flatMap(({ slots }) => slots[0]?.kustomization ?? []))
@@ -114,6 +119,7 @@ function splitByCluster(
     location: locationOf(pieces, root),
     cluster: cluster ?? '',
     pieces,
+    settledKeys: pieces.flatMap((piece) => settledObjectsOf(surroundings, piece).map(({ key }) => key)),
     isSample,
     isDeclared: !isSample && targets.length > 0 && cluster !== undefined,
     isOmitted: false,
@@ -264,6 +270,7 @@ export function takesAnyNamespace({ root, directory }: GroupedRepository, { by, 
 function mayHold(repository: GroupedRepository, piece: Piece, scope: NamespaceScope): boolean {
   const { namespace } = scope
   if (namespacesIn(piece).has(namespace) || piece.slots.some((slot) => slot.namespace === namespace)) return true
+  if (settledObjectsOf(repository, piece).some((object) => object.namespace === namespace)) return true
   if (takesAnyNamespace(repository, piece)) return true
   if (piece.failures.length === 0) return claims(repository, piece, scope)
   if (hasApplied(repository, piece, scope)) return true

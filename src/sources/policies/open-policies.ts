@@ -27,6 +27,7 @@ import { type Boundary, createBoundary, isWithin } from '../repository/boundary'
 import { isAtOrBelow } from '../repository/glob'
 import type { BaseSettings } from '../repository/open-repository'
 import { readSettings } from '../repository/settings'
+import type { SettledUnits } from '../repository/settled-units'
 import { createTreeReader } from '../tree-reader'
 import type { AppliedMarks } from './applied-marks'
 import { readDirectoryState, rejectChangedState } from './directory-state'
@@ -84,6 +85,8 @@ export type OpenOptions = ReadOptions &
     readonly base?: GroupedRepository
     /** They apply in place of the tree's own settings. */
     readonly baseSettings?: BaseSettings | undefined
+    /** Set for both sides of a change, if the cluster replaces some of their units. */
+    readonly settled?: SettledUnits | undefined
   }
 
 type OpenedRepository = {
@@ -166,6 +169,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     snapshots = [],
     parse = createPolicyParser(),
     rootName,
+    settled,
     ...wanted
   } = all
   const top = tree?.root ?? (await findRoot(given))
@@ -180,6 +184,7 @@ async function readDirectory(given: string, all: OpenOptions): Promise<OpenedRep
     baseSettings,
     without,
     rootName,
+    settled,
     reviewedDirectory: relative(top, given),
   }
   const options = { ...(isWithin(top, meantFor ?? top) && wanted), ...reading }

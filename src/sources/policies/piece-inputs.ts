@@ -34,15 +34,32 @@ export function listInputs(repository: ReadRepository, piece: Piece): PieceInput
     ...inputsOfPiece(repository, piece),
     ...kustomizations.flatMap((file) => [...layout.includesOf(file), ...layout.dataFilesOf(file)]),
     ...findValueFiles(piece.by?.release, layout.boundary).found,
-    ...directories.flatMap((directory) =>
-      listBelow(directory)
-        .map((name) => join(directory, name))
-        .filter(isFile),
-    ),
   ]
+  return namedInputs(root, files, directories)
+}
+
+/** The inputs of a release that the cluster names by these paths: its chart, and its value files. */
+export function listInputsAt(repository: ReadRepository, paths: readonly string[]): PieceInputs {
+  const { root, layout } = repository
+  const inside = paths.map((path) => pathIn(root, path)).filter((path) => layout?.boundary.containsAll(path))
+  const directories = withDependencies(repository, inside.filter(isDirectory)).filter(isDirectory)
+  return namedInputs(
+    root,
+    inside.filter((path) => !isDirectory(path)),
+    directories.filter((one) => layout?.boundary.containsAll(one)),
+  )
+}
+
+function namedInputs(root: string, files: readonly string[], directories: readonly string[]): PieceInputs {
+  const below = directories
+    .flatMap((directory) => listBelow(directory).map((name) => join(directory, name)))
+    .filter(isFile)
   const namesOf = (paths: readonly string[]): readonly string[] =>
     [...new Set(paths.filter((one) => !isRemote(one)).map((one) => relative(root, one)))].sort()
-  return { files: namesOf(files).filter((name) => !name.startsWith('.git/')), directories: namesOf(directories) }
+  return {
+    files: namesOf([...files, ...below]).filter((name) => !name.startsWith('.git/')),
+    directories: namesOf(directories),
+  }
 }
 
 /** The local charts that the `helmCharts` of a kustomization name. */

@@ -29,6 +29,7 @@ import { type BaseSettings, openRepository } from '../repository/open-repository
 import { intendedPathFrom } from '../repository/read-kustomizations'
 import { listBelow } from '../repository/render-chart'
 import { readSettings } from '../repository/settings'
+import type { SettledUnits } from '../repository/settled-units'
 import { readTemplateFiles, type TemplateFile } from '../repository/template-files'
 import { findExcludedUsers } from './find-excluded-users'
 import { findValueFiles, type ValueFiles } from './find-value-files'
@@ -75,6 +76,8 @@ export type Piece = Pick<Delivery, 'entry' | 'by' | 'definedIn'> & {
   readonly isOwn?: true
   /** Set if only the cluster shows that these policies are applied, and nothing shows how. */
   readonly isStray?: true
+  /** Set if it is settled: it was not rendered, because the cluster has its objects. These are the ones in its files. */
+  readonly outline?: readonly RawObject[] | undefined
   /** Set if it was not read in full, and a change edits only the image tags and the resources in its values. */
   readonly changesOnlyImages?: true
 }
@@ -85,6 +88,7 @@ type OwnPiece = Piece & { readonly slots: readonly [Slot] }
 export type TraceOptions = ReadOptions & {
   readonly baseSettings?: BaseSettings | undefined
   readonly without?: readonly string[]
+  readonly settled?: SettledUnits | undefined
   /** Relative to the repository. */
   readonly reviewedDirectory?: string
 }
@@ -219,12 +223,17 @@ function pieceOf(
         (files?.has(origin?.file) ?? true) && /^(?:source\.un|manifest\.(?:broken|dupl))/.test(code),
     )
     .map(({ message, hint, origin }) => ({ reason: message, hint, file: origin?.file }))
+  const outline = units.find((unit) => unit.outline)?.outline
   const chart = !by && slots[0]?.kind === 'chart' ? slots[0].directory : undefined
   return {
     entry,
     ...(by && { by, definedIn }),
+    outline,
     installed: parts[0]?.installed,
-    values: chart === undefined ? undefined : { ...tracer.valueFilesOf(chart, objects), given: parts[0]?.given },
+    values:
+      chart === undefined || outline !== undefined
+        ? undefined
+        : { ...tracer.valueFilesOf(chart, objects), given: parts[0]?.given },
     slots,
     objects,
     policies: trace(objects, slots, tracer.textOf, tracer.parse),

@@ -2,6 +2,7 @@
 
 import { isRecord } from '#base/json'
 import { buildCluster, createClusterBuilder } from '#objects/manifests/build-cluster'
+import { deployerKinds, isAppliedDeployer } from '#objects/manifests/deployer-kinds'
 import { reduceConfigMap } from '#objects/manifests/kinds/config-map'
 import { referenceKinds } from '#objects/manifests/reference-kinds'
 import type { RawObject, RawRecord } from '#objects/manifests/text/raw-object'
@@ -79,7 +80,9 @@ function reducePodConfigMaps(
   })
 }
 
-function isRead({ kind, value }: RawObject): boolean {
+function isRead(object: RawObject): boolean {
+  const { kind, value } = object
+  if (deployerKinds.has(kind)) return isAppliedDeployer(object)
   if (kind === 'Event') return value.type === 'Warning'
   const name = isRecord(value.metadata) ? value.metadata.name : undefined
   return (

@@ -4,6 +4,7 @@ import { existsSync, statSync } from 'node:fs'
 import type { UnitContext } from '#diagnosis/checks/change/pair-units'
 import type { SkippedInput, Template } from '#diagnosis/checks/repository-coverage'
 import type { ParsedText } from '#objects/manifests/parse-text'
+import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Gap } from '#objects/model/gap'
 import { absolutePathOf, basename, dirname } from '#system/paths'
 import { listDirectory, manifestFileName } from '../list-directory'
@@ -50,6 +51,8 @@ export type Unit = {
   /** The paths of the value files that the user gave a chart. */
   readonly given?: readonly string[] | undefined
   readonly isUnreached?: UnitContext['isUnreached']
+  /** Set for a settled unit, which has no objects. These are the objects of its files, as they are written. */
+  readonly outline?: readonly RawObject[]
 }
 
 export type SkippedUnit = SkippedInput & Pick<Unit, 'installed' | 'given'>

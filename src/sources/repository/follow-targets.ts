@@ -2,7 +2,6 @@
 
 import { groupBy } from '#base/group-by'
 import { kindTable } from '#objects/manifests/kind-table'
-import type { RawObject } from '#objects/manifests/text/raw-object'
 import { posix } from '#system/paths'
 import { sourceFinding } from '../findings'
 import { digestOf } from '../render-cache'
@@ -21,47 +20,10 @@ import {
 import { matchesGlob } from './glob'
 import { withoutHarmlessFields } from './harmless-fields'
 import { networkValues } from './network-values'
+import type { RepositoryParts } from './repository-parts'
+import { resolveTarget } from './resolve-target'
 import { splitAtCluster, splitDeployers } from './split-deployers'
 import { type GitOpsTarget, gitOpsTargetsOf, type ObjectsOfKind, ownerName } from './targets'
-
-export type RepositoryParts = {
-  /** Kustomizations, and charts with their default values. */
-  readonly rendered: readonly (Unit | SkippedUnit)[]
-  /** Plain manifests, one per file. */
-  readonly files: readonly Unit[]
-  /** Whether a directory has a kustomization. */
-  readonly isKustomization: (path: string) => boolean
-  /** Manifests below a kustomization that does not include them. Only a target makes them part of a unit. */
-  readonly looseFiles: readonly Unit[]
-  /** Renders a kustomization that is not in `rendered`, because another one includes it. */
-  readonly renderBase: (path: string) => Promise<Unit | SkippedUnit> | undefined
-  readonly isDirectory: (path: string) => boolean
-  /** Every directory that has manifests, a kustomization or a chart below it. */
-  readonly directories: readonly string[]
-  /** The targets of the objects that stand for Helmfile releases. */
-  readonly helmfileTargets: ReadonlyMap<RawObject, GitOpsTarget>
-  /** Set if only the cluster with this directory is read. */
-  readonly entryDirectory: string | undefined
-  /** Set if the whole repository is read for the cluster with this directory. */
-  readonly reviewedDirectory: string | undefined
-  /** False for a path outside that directory. */
-  readonly isInEntry: (name: string) => boolean
-  /** Whether the settings allow a file or directory as an entry point. */
-  readonly isSelected: (name: string) => boolean
-  /** The path of the settings file in a directory, if it has one. `origin` is that path as messages print it. */
-  readonly settingsIn: (directory: string) => { readonly name: string; readonly origin: string } | undefined
-  readonly isIgnoredByFlux: (name: string) => boolean
-  /** Hashes files and directories of the repository. */
-  readonly digestOf: (paths: readonly string[]) => string
-  /** Returns an entry point once for each set of values that applies to it. */
-  readonly variantsOf: (part: UnitOrSkipped) => Promise<readonly UnitOrSkipped[]>
-  readonly renderOverlays: (unit: Unit, target: GitOpsTarget) => Promise<Unit | SkippedUnit>
-  /** Returns undefined unless the target must edit a kustomization, which then builds. `found` is its plain render. */
-  readonly renderEdited: (target: GitOpsTarget, found: readonly UnitOrSkipped[]) => Promise<UnitOrSkipped | undefined>
-  readonly hasRemoteCharts: boolean
-  /** Returns undefined if the target is not a chart. */
-  readonly renderRelease: (target: GitOpsTarget) => Promise<Unit | SkippedUnit> | undefined
-}
 
 type DeployedUnit = {
   readonly cluster: string
@@ -139,7 +101,7 @@ export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<
         // An entry point that deploys itself is already included.
         if (own.length === 1 && own[0] === entry) continue
         const resolved = [
-          ...(await resolve(parts, target, own)),
+          ...(await resolveTarget(parts, target, own)),
           ...settingsThatFluxReads(parts, target),
           ...encodingsThatFluxRejects(own, target),
         ]
@@ -352,35 +314,6 @@ function partsAt(
     ...looseFiles.filter((one) => isBelow(one) && !isKustomized(one.name)),
     ...outermost,
   ]
-}
-
-async function resolve(
-  parts: RepositoryParts,
-  target: GitOpsTarget,
-  found: readonly UnitOrSkipped[],
-): Promise<readonly UnitOrSkipped[]> {
-  const { owner: name, path, blocker, overlays = [] } = target
-  if (blocker !== undefined) return [{ name, reason: blocker, ...(path === undefined && { releases: 1 }) }]
-  if (path !== undefined && !parts.isDirectory(path)) return [{ name, reason: `${path} is not in the repository` }]
-  const release = await parts.renderRelease(target)
-  if (release !== undefined) return ['reason' in release ? release : await parts.renderOverlays(release, target)]
-  if (path === undefined) return [{ name, reason: 'its chart is not in the repository', releases: 1 }]
-  const extended = await parts.renderEdited(target, found)
-  if (extended !== undefined) return [extended]
-  const base = found.length === 0 && path !== '.' ? await parts.renderBase(path) : undefined
-  const own = base === undefined ? found : [base]
-  if (overlays.length === 0) return own
-  const units = own.filter((part) => 'text' in part)
-  const [whole, ...apart] = combineUnits(units, units.length === 1 ? (units[0]?.name ?? path) : path)
-  const matters = (object: RawObject): boolean =>
-    kindTable.has(object.kind) || gitOpsTargetsOf(object).some((one) => one.path !== undefined || parts.hasRemoteCharts)
-  // Many repositories patch every release, including those whose charts are not available.
-  if (
-    whole === undefined ||
-    (overlays.every(({ components }) => components.length === 0) && !whole.text.value.some(matters))
-  )
-    return own
-  return [await parts.renderOverlays(whole, target), ...apart, ...own.filter((part) => 'reason' in part)]
 }
 
 /** True for a kind that has checks of its own. Namespaces and ConfigMaps only support the checks of other objects. */

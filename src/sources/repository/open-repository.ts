@@ -12,6 +12,7 @@ import { findUnitAt, findUnits, type TracedRepository } from './find-units'
 import { isAtOrBelow } from './glob'
 import { readRepository } from './read-repository'
 import { readSettings, type Settings, settingsFileName } from './settings'
+import type { SettledUnits } from './settled-units'
 
 export type RepositoryReader = {
   /**
@@ -30,7 +31,10 @@ export type BaseSettings = { readonly directory: string; readonly settings: Sett
 
 export async function openRepository(
   path: string,
-  options: ReadOptions & { readonly reviewedDirectory?: string | undefined },
+  options: ReadOptions & {
+    readonly reviewedDirectory?: string | undefined
+    readonly settled?: SettledUnits | undefined
+  },
   base?: BaseSettings,
 ): Promise<RepositoryReader> {
   const settings = base?.settings ?? (await readSettings(path))
@@ -45,6 +49,7 @@ export async function openRepository(
       options,
       entryDirectory,
       reviewedDirectory: options.reviewedDirectory,
+      settled: options.settled,
       progress: progressFromOptions(options),
       charts: options.charts,
       download: options.download ? { allowedHosts, timeoutSeconds, silentHosts } : undefined,

@@ -23,6 +23,7 @@ import { type Renderer, renderChart, renderRemoteChart } from './render-chart'
 import { renderKustomization } from './render-kustomization'
 import { renderEditedByTarget, renderOverlays } from './render-overlay'
 import { defaultSettings, type Settings, settingsFileName } from './settings'
+import { type SettledUnits, settledUnit, settleRoot } from './settled-units'
 import { createSourceIgnore } from './source-ignore'
 import type { GitOpsTarget } from './targets'
 
@@ -35,6 +36,7 @@ type Reader = ManifestReader &
     readonly entryDirectory?: string | undefined
     /** The same for a review, which also reads the other clusters, to know the files that they share. */
     readonly reviewedDirectory?: string | undefined
+    readonly settled?: SettledUnits | undefined
   }
 
 export async function readRepository(layout: RepositoryLayout, given: Reader): Promise<TracedRepository> {
@@ -62,7 +64,8 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
   const work = async (): Promise<void> => {
     for (const [index, root] of queue) {
       progress.report(() => `rendering ${dirname(root.file)} (${index + 1} of ${layout.roots.length})`)
-      results[index] = await render(root)
+      const settled = given.settled?.hasPath(nameOf(dirname(root.file))) ? await settleRoot(root, reader) : undefined
+      results[index] = settled ?? (await render(root))
     }
   }
   await Promise.all(Array.from({ length: Math.min(8, availableParallelism()) }, work))
@@ -124,9 +127,16 @@ export async function readRepository(layout: RepositoryLayout, given: Reader): P
         paths.map((path) => pathIn(directory, path)).filter((path) => layout.boundary.containsAll(path)),
       ),
     renderRelease,
+    settle: async (target) => {
+      if (!given.settled?.hasTarget(target)) return undefined
+      if (target.path === undefined) return settledUnit(target.owner)
+      const chart = charts.get(target.path)
+      const root = chart === undefined ? layout.kustomizationAt(pathIn(directory, target.path)) : { file: chart }
+      return root && settleRoot(root, reader)
+    },
     variantsOf: async (part) => {
       const file = given.settings && charts.get(part.name)
-      return file === undefined ? [part] : renderVariants(part, file, settings, reader)
+      return file === undefined || 'outline' in part ? [part] : renderVariants(part, file, settings, reader)
     },
   })
   const targets = traced.deliveries.flatMap(({ by }) => by?.path ?? [])
@@ -163,7 +173,7 @@ function mergeSkipped(skipped: readonly SkippedUnit[]): readonly SkippedUnit[] {
  */
 function servedApis(parts: readonly UnitOrSkipped[]): readonly string[] {
   const used = parts
-    .flatMap((part) => ('text' in part ? part.text.value : []))
+    .flatMap((part) => ('text' in part ? (part.outline ?? part.text.value) : []))
     .filter(({ kind }) => [kindTable, platformKinds, referenceKinds].some((table) => table.has(kind)))
     .filter(({ apiVersion }) => /^[\w-]+\.[\w.-]+\/\w+$/.test(apiVersion))
   return [...new Set(used.flatMap(({ apiVersion, kind }) => [apiVersion, `${apiVersion}/${kind}`]))].sort()

@@ -176,7 +176,7 @@ function callersOfRemovedPort(
 function brokenDeclarations(change: Change, service: KnownService, isDeleted: boolean): readonly Resolution[] {
   const { after, head } = change
   // Only the head shows whether a route stays, because the cluster still has the ones that the change deletes.
-  const written = new Set(head.deployed?.objects.map(keyOfObject))
+  const written = new Set([...(head.deployed?.objects.map(keyOfObject) ?? []), ...(head.settled ?? [])])
   const stays = (resolution: Resolution): boolean =>
     resolution.dependency.client.kind === 'workload'
       ? !stopsRunning(change, clientOf(resolution))

@@ -14,10 +14,11 @@ test.each([
     'can no longer call the whole internet',
   ],
 ])('without a record, %s is an item of a workload', async (_, base, head, title) => {
-  expect(await changedQueue(base, head)).toMatchObject({
-    code: 3,
-    items: [{ code: 'workload-limited', title: `shop/queue ${title}`, isAcceptable: true }],
-  })
+  const { code, items } = await changedQueue(base, head)
+  expect([code, items.at(-1)]).toMatchObject([
+    3,
+    { code: 'workload-limited', title: `shop/queue ${title}`, isAcceptable: true },
+  ])
 })
 
 test.each([

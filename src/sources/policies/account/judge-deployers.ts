@@ -12,6 +12,7 @@ import { findProjectLimit } from '../argo-projects'
 import { findHold, type Hold } from '../find-hold'
 import type { GroupedRepository } from '../group-pieces'
 import { lineageOf } from '../lineage'
+import { settledObjectsOf } from '../settled/settled-objects'
 import type { Piece } from '../trace-policies'
 import { changedFields } from './changed-fields'
 import { relatedPiecesOf } from './differing-files'
@@ -135,9 +136,10 @@ export function namespacesBelow(sides: Sides, tops: readonly Piece[]): readonly 
   const below = sides.flatMap((side) =>
     relatedPiecesOf(side).filter((piece) => lineageOf(side.pieces, piece).some((one) => tops.includes(one))),
   )
-  const names = below.flatMap(({ by, objects }) => [
-    by?.namespace,
-    ...objects.filter((object) => !isOfDeployer(object)).map(namespaceOf),
+  const names = below.flatMap((piece) => [
+    piece.by?.namespace,
+    ...piece.objects.filter((object) => !isOfDeployer(object)).map(namespaceOf),
+    ...settledObjectsOf(sides[0], piece).map(({ namespace }) => namespace || undefined),
   ])
   return [...new Set(names.filter((name) => name !== undefined))].sort()
 }
