@@ -3,8 +3,8 @@
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
 import { relative } from '#system/paths'
+import { ownerName } from '../../repository/targets'
 import type { GroupedRepository } from '../group-pieces'
-import { lineageOf } from '../lineage'
 import { listInputs, listInputsAt, type PieceInputs } from '../piece-inputs'
 import type { Piece } from '../trace-policies'
 import { type AppliedDeployer, type AppliedDeployers, deployersIn, deployersOfPiece } from './applied-deployers'
@@ -45,26 +45,46 @@ export function createSyncCheck(base: GroupedRepository, checkout: Checkout, rev
         slots.flatMap(({ kind, files }) => (kind === 'chart' ? [] : files.map((file) => relative(base.root, file)))),
       ),
   )
-  const isDefinitionBehind = (child: Piece, parent: Piece, owners: readonly AppliedDeployer[]): boolean => {
-    const definedIn = child.definedIn && relative(base.root, child.definedIn)
-    const mayAffect = (name: string): boolean => name === definedIn || !manifestsOf(parent).has(name)
+  const isDefinitionBehind = ({ parent, file }: Definition, owners: readonly AppliedDeployer[]): boolean => {
+    const mayAffect = (name: string): boolean => name === relative(base.root, file) || !manifestsOf(parent).has(name)
     return outdatedAbove(parent, owners)?.some(mayAffect) ?? true
   }
   return {
     isBehind(piece) {
       const owners = deployersOfPiece(base, piece)
-      const lineage = lineageOf(base.pieces, piece)
       const releases = owners.flatMap(deployers.childrenOf)
       return (
         ofPiece(piece)?.length !== 0 ||
         releases.some((release) => outdatedOf([release], listInputsAt(base, release.paths))?.length !== 0) ||
-        lineage.slice(1).some((parent, at) => isDefinitionBehind(lineage[at] ?? piece, parent, owners))
+        definitionsAbove(base, piece).some((definition) => isDefinitionBehind(definition, owners))
       )
     },
     isFileBehind: (piece, file) =>
       deployersOfPiece(base, piece).length > 0 && (ofPiece(piece)?.includes(relative(base.root, file)) ?? true),
   }
 }
+
+/** The piece and the file that define a deployer. */
+type Definition = { readonly parent: Piece; readonly file: string }
+
+/** Returns the definition of the piece's deployer or of its ApplicationSet, then that of its parent, and so on. */
+function definitionsAbove(repository: GroupedRepository, piece: Piece): readonly Definition[] {
+  const definitionOf = ({ entry, by }: Piece): Definition | undefined =>
+    by && definitionsIn(repository).get(`${entry} ${by.generator ?? by.owner}`)
+  const above = new Set<Definition>()
+  for (let next = definitionOf(piece); next !== undefined && !above.has(next); next = definitionOf(next.parent))
+    above.add(next)
+  return [...above]
+}
+
+const definitionsIn = memoize(
+  ({ pieces }: GroupedRepository): ReadonlyMap<string, Definition> =>
+    new Map(
+      pieces.flatMap((parent) =>
+        parent.objects.map((object) => [`${parent.entry} ${ownerName(object)}`, { parent, file: object.origin.file }]),
+      ),
+    ),
+)
 
 /** A release and an Application with only a chart get their definition from the commit of their parent. */
 function commitsOf(deployers: AppliedDeployers, deployer: AppliedDeployer): readonly string[] {
