@@ -29,6 +29,10 @@ rules:
   - {apiGroups: [batch], resources: [jobs, cronjobs], verbs: [list]}
   - {apiGroups: [portolan.dev, galactic.datumapis.com], resources: [trafficpolicies, trafficpolicybindings, vpcattachments, edgeservices, edgeattachments], verbs: [list]}
   - {apiGroups: [""], resources: [configmaps], verbs: [list], resourceNames: [kube-proxy, coredns, coredns-custom, cilium-config, ip-masq-agent, istio, amazon-vpc-cni, antrea-config, kube-proxy-config, canal-config, rke2-canal-config, kube-flannel-cfg, dns-default, rke2-coredns-rke2-coredns]}
+  # policy review --base reads the commits that Flux and Argo CD have deployed. Without these rules, it renders everything.
+  - {apiGroups: [kustomize.toolkit.fluxcd.io], resources: [kustomizations], verbs: [list]}
+  - {apiGroups: [helm.toolkit.fluxcd.io], resources: [helmreleases], verbs: [list]}
+  - {apiGroups: [argoproj.io], resources: [applications], verbs: [list]}
   # check and explain read the addresses in the ConfigMaps that pods use. Without this rule, they list those as not checked.
   - {apiGroups: [""], resources: [configmaps], verbs: [get]}
   # They also read recent logs, which can hold secrets. Without this rule, they say that logs were not read.

@@ -11,6 +11,7 @@ import { wordExceedingRule, wordReplacedClient, wordReplacedWorkload } from './a
 import { wordNotUnderstood } from './account-words'
 import { wordContradiction } from './breach-words'
 import { wordRemovedDenyPolicies } from './deny-words'
+import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
 import { wordLack } from './lack-words'
@@ -310,10 +311,7 @@ const wordings: Wordings = {
     accepting:
       'Go on, after you have checked it yourself. If it cuts or opens a connection, this review does not notice.',
   }),
-  'source-unread': ({ cause, reason }) => ({
-    facts: [...(reason === null ? [] : [why(reason)]), ...unreadCauses[cause]],
-    accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
-  }),
+  'source-unread': wordUnreadSource,
 }
 
 const excesses = {
@@ -341,21 +339,6 @@ const silences: Readonly<Record<WorkloadUnseen['why'], string>> = {
   'no-flows': 'it has no recorded flows in this period',
   new: 'it is new, and its namespace has a default deny',
 }
-
-const unreadCauses = {
-  template: [
-    why('its policies depend on a variable or a controller outside the files'),
-    fix('review the rendered manifests'),
-  ],
-  chart: [
-    why('it can change labels, ports or policies'),
-    fix(
-      'add --download (in the Action, download: true) or --charts for a remote chart, --values for a local one, or review the rendered manifests',
-    ),
-  ],
-  'render-failed': [fix('correct that, or review the rendered manifests')],
-  'not-evaluated': [],
-} as const
 
 function wordNewest(since: string, recordedUntil: string): string {
   const quiet = printLength({ from: parseInstant(since) ?? 0, until: parseInstant(recordedUntil) ?? 0 })

@@ -1,7 +1,34 @@
-/** The next step of a review that has left out remote charts or bases. */
+/** The words for the sources that a review has left out, such as remote charts or bases, and for the step that reads them. */
 
 import { joinWithLimit } from '#base/text'
-import type { Block } from './layout'
+import type { SourceUnread } from '#policies/change/codes/source-unread'
+import type { Block, FactLine } from './layout'
+
+const unreadCauses: Readonly<Record<SourceUnread['cause'], readonly FactLine[]>> = {
+  template: [
+    { label: 'Why', text: 'its policies depend on a variable or a controller outside the files' },
+    { label: 'Fix', text: 'review the rendered manifests' },
+  ],
+  chart: [
+    { label: 'Why', text: 'it can change labels, ports or policies' },
+    {
+      label: 'Fix',
+      text: 'add --download (in the Action, download: true) or --charts for a remote chart, --values for a local one, or review the rendered manifests',
+    },
+  ],
+  'render-failed': [{ label: 'Fix', text: 'correct that, or review the rendered manifests' }],
+  'not-evaluated': [],
+}
+
+export function wordUnreadSource({ cause, reason }: SourceUnread): {
+  readonly facts: readonly FactLine[]
+  readonly accepting: string
+} {
+  return {
+    facts: [...(reason === null ? [] : [{ label: 'Why', text: reason }]), ...unreadCauses[cause]],
+    accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
+  }
+}
 
 /** `command` repeats the review. */
 export function layOutDownload(command: string, hosts: readonly string[]): readonly Block[] {

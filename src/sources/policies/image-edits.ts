@@ -12,7 +12,7 @@ import { identityOf, lineageOf } from './lineage'
 import { listInputs } from './piece-inputs'
 import type { Piece, Traced } from './trace-policies'
 
-type Side = Traced & Pick<Surroundings, 'root'>
+type TracedSide = Traced & Pick<Surroundings, 'root'>
 
 /** Gives each unread piece with only such edits the digests that it has in the base, so that it counts as unchanged. */
 export function withoutImageEdits(traced: Traced, surroundings: Surroundings): Traced {
@@ -52,7 +52,7 @@ function isRunning(piece: Piece, { applied, marks, isOwnCluster }: Surroundings)
   })
 }
 
-function digestWithoutImages(side: Side, piece: Piece): string {
+function digestWithoutImages(side: TracedSide, piece: Piece): string {
   const { by } = piece
   // The release has the content of these fields.
   const {

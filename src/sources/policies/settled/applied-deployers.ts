@@ -54,7 +54,7 @@ export function deploysTarget({ paths }: AppliedDeployer, { path }: GitOpsTarget
   return path === undefined || paths.includes(path)
 }
 
-type PieceSurroundings = { readonly root: string; readonly applied: Cluster }
+export type PieceSurroundings = { readonly root: string; readonly applied: Cluster }
 
 /** Returns the deployers of the cluster that deploy a piece. Without an object of its own in the repository, its path decides. */
 export function deployersOfPiece(

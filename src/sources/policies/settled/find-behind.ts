@@ -8,10 +8,10 @@ import type { GroupedRepository } from '../group-pieces'
 import { listInputs, listInputsAt, type PieceInputs } from '../piece-inputs'
 import type { Piece } from '../trace-policies'
 import { type AppliedDeployer, type AppliedDeployers, deployersIn, deployersOfPiece } from './applied-deployers'
-import type { Checkout, Revision } from './read-revision'
+import type { HashedFiles, Revision } from './read-revision'
 
 /** Has each commit of the cluster's deployers that the checkout has. */
-export type Revisions = ReadonlyMap<string, Revision>
+export type DeployedCommits = ReadonlyMap<string, Revision>
 
 export type SyncCheck = {
   /** True unless the piece, its releases, and the definition of each deployer above it are known to be in the cluster. */
@@ -20,7 +20,7 @@ export type SyncCheck = {
   readonly isFileBehind: (piece: Piece, file: string) => boolean
 }
 
-export function createSyncCheck(base: GroupedRepository, checkout: Checkout, revisions: Revisions): SyncCheck {
+export function createSyncCheck(base: GroupedRepository, checkout: HashedFiles, revisions: DeployedCommits): SyncCheck {
   const deployers = deployersIn(base.applied)
   /** Returns undefined if the commits do not show what the cluster has. */
   const outdatedOf = (owners: readonly AppliedDeployer[], inputs: PieceInputs): readonly string[] | undefined => {
@@ -45,7 +45,7 @@ export function createSyncCheck(base: GroupedRepository, checkout: Checkout, rev
         slots.flatMap(({ kind, files }) => (kind === 'chart' ? [] : files.map((file) => relative(base.root, file)))),
       ),
   )
-  const isDefinitionBehind = ({ parent, file }: Definition, owners: readonly AppliedDeployer[]): boolean => {
+  const isDefinitionBehind = ({ parent, file }: DeployerDefinition, owners: readonly AppliedDeployer[]): boolean => {
     const mayAffect = (name: string): boolean => name === relative(base.root, file) || !manifestsOf(parent).has(name)
     return outdatedAbove(parent, owners)?.some(mayAffect) ?? true
   }
@@ -65,20 +65,20 @@ export function createSyncCheck(base: GroupedRepository, checkout: Checkout, rev
 }
 
 /** The piece and the file that define a deployer. */
-type Definition = { readonly parent: Piece; readonly file: string }
+type DeployerDefinition = { readonly parent: Piece; readonly file: string }
 
 /** Returns the definition of the piece's deployer or of its ApplicationSet, then that of its parent, and so on. */
-function definitionsAbove(repository: GroupedRepository, piece: Piece): readonly Definition[] {
-  const definitionOf = ({ entry, by }: Piece): Definition | undefined =>
+function definitionsAbove(repository: GroupedRepository, piece: Piece): readonly DeployerDefinition[] {
+  const definitionOf = ({ entry, by }: Piece): DeployerDefinition | undefined =>
     by && definitionsIn(repository).get(`${entry} ${by.generator ?? by.owner}`)
-  const above = new Set<Definition>()
+  const above = new Set<DeployerDefinition>()
   for (let next = definitionOf(piece); next !== undefined && !above.has(next); next = definitionOf(next.parent))
     above.add(next)
   return [...above]
 }
 
 const definitionsIn = memoize(
-  ({ pieces }: GroupedRepository): ReadonlyMap<string, Definition> =>
+  ({ pieces }: GroupedRepository): ReadonlyMap<string, DeployerDefinition> =>
     new Map(
       pieces.flatMap((parent) =>
         parent.objects.map((object) => [`${parent.entry} ${ownerName(object)}`, { parent, file: object.origin.file }]),

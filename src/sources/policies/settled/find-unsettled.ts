@@ -12,8 +12,8 @@ import { identityOf } from '../lineage'
 import { listInputs, listInputsAt } from '../piece-inputs'
 import type { Piece } from '../trace-policies'
 import { type AppliedDeployer, deployersIn, deployersOfPiece } from './applied-deployers'
-import { createSyncCheck, type Revisions } from './find-behind'
-import type { Checkout } from './read-revision'
+import { createSyncCheck, type DeployedCommits } from './find-behind'
+import type { HashedFiles } from './read-revision'
 import { settledObjectsOf } from './settled-objects'
 
 /**
@@ -26,8 +26,8 @@ export type Unsettled = { readonly piece: Piece; readonly repository: GroupedRep
 
 export function findUnsettled(
   sides: Sides,
-  checkouts: readonly [Checkout, Checkout],
-  revisions: Revisions,
+  checkouts: readonly [HashedFiles, HashedFiles],
+  revisions: DeployedCommits,
 ): readonly Unsettled[] {
   const [base, head] = sides
   const sync = createSyncCheck(base, checkouts[0], revisions)
@@ -78,7 +78,7 @@ function withReleases(repository: GroupedRepository, piece: Piece): readonly App
 }
 
 /** Returns a text that is the same on both sides if the pieces render the same. */
-function describe(repository: GroupedRepository, checkout: Checkout, pieces: readonly Piece[]): string {
+function describe(repository: GroupedRepository, checkout: HashedFiles, pieces: readonly Piece[]): string {
   return JSON.stringify(
     pieces.map((piece) => {
       const { chart, ...target } = piece.by ?? {}

@@ -20,9 +20,9 @@ import {
   deployersOfPiece,
   deploysTarget,
 } from './applied-deployers'
-import type { Revisions } from './find-behind'
+import type { DeployedCommits } from './find-behind'
 import { findUnsettled, isSettled, keyOfUnsettled, type RenderReason } from './find-unsettled'
-import { type Checkout, openCheckout, type Revision, readRevision } from './read-revision'
+import { type HashedFiles, openHashedFiles, type Revision, readRevision } from './read-revision'
 
 export type StorePair = readonly [base: PolicyStore, head: PolicyStore]
 
@@ -47,7 +47,7 @@ export async function openSettledSides(
     const rendered = unitsOf(stores[1].repository).length
     return { stores, settled: undefined, scope: rendered === 0 ? undefined : { kind: 'whole', cause, rendered } }
   }
-  const checkoutAt = (root: string): Checkout => openCheckout(root, createBoundary(root).contains)
+  const checkoutAt = (root: string): HashedFiles => openHashedFiles(root, createBoundary(root).contains)
   const checkouts = [checkoutAt(trees.base.root), checkoutAt(trees.head.root)] as const
   const reasons = new Map<string, RenderReason>()
   const settled = settledUnitsOf(deployers, reasons)
@@ -60,7 +60,7 @@ export async function openSettledSides(
   }
 }
 
-async function readRevisions({ base, head }: TreePair, { all }: AppliedDeployers): Promise<Revisions> {
+async function readRevisions({ base, head }: TreePair, { all }: AppliedDeployers): Promise<DeployedCommits> {
   const revisions = new Map<string, Revision>()
   for (const commit of new Set(all.flatMap(({ commits }) => commits))) {
     const revision = await readRevision([head.root, base.root], commit)
@@ -69,7 +69,11 @@ async function readRevisions({ base, head }: TreePair, { all }: AppliedDeployers
   return revisions
 }
 
-function whyWhole(applied: Cluster, { all }: AppliedDeployers, revisions: Revisions): WholeRenderCause | undefined {
+function whyWhole(
+  applied: Cluster,
+  { all }: AppliedDeployers,
+  revisions: DeployedCommits,
+): WholeRenderCause | undefined {
   if (policiesByName(applied).size === 0) return 'no-policies'
   if (all.every(({ commits }) => commits.length === 0)) return 'no-revisions'
   return revisions.size === 0 ? 'commits-absent' : undefined

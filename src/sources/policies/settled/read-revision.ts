@@ -28,14 +28,14 @@ export async function readRevision(roots: readonly string[], commit: string): Pr
   return undefined
 }
 
-export type Checkout = {
+export type HashedFiles = {
   /** Returns the inputs whose content the revision does not have, and those that only the revision has. */
   readonly differingFrom: (revision: Revision, inputs: PieceInputs) => readonly string[]
   /** Returns a key that is equal in two checkouts if these inputs are. */
   readonly contentOf: (inputs: PieceInputs) => string
 }
 
-export function openCheckout(root: string, mayRead: (path: string) => boolean): Checkout {
+export function openHashedFiles(root: string, mayRead: (path: string) => boolean): HashedFiles {
   const known = new Map<string, readonly string[]>()
   const idsOf = (name: string): readonly string[] =>
     getOrAdd(

@@ -8,19 +8,17 @@ import { refOf } from '#objects/model/meta'
 import { policiesByName } from '#policies/files/deployed-state'
 import { ownerMarkOf } from '#policies/files/policy-fate'
 import type { Piece } from '../trace-policies'
-import { settledMarksOf } from './applied-deployers'
+import { type PieceSurroundings, settledMarksOf } from './applied-deployers'
 
 /** `key` is `Kind namespace/name`. */
 export type SettledObject = { readonly key: string; readonly namespace: string }
 
-type Surroundings = { readonly root: string; readonly applied: Cluster }
-
 /** Returns its workloads, Services, routes and policies. A piece that was rendered has none. */
-export function settledObjectsOf(repository: Surroundings, piece: Piece): readonly SettledObject[] {
+export function settledObjectsOf(repository: PieceSurroundings, piece: Piece): readonly SettledObject[] {
   return piece.outline === undefined ? [] : objectsOfPieces(repository)(piece)
 }
 
-const objectsOfPieces = memoize((repository: Surroundings) =>
+const objectsOfPieces = memoize((repository: PieceSurroundings) =>
   memoize((piece: Piece) =>
     settledMarksOf(repository, piece).flatMap((mark) => objectsByMark(repository.applied).get(mark) ?? []),
   ),
