@@ -3,6 +3,7 @@
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isHeld, viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { noDecisions } from '#policies/decisions/decisions'
 import {
   printDecision,
   printQuestion,
@@ -10,12 +11,20 @@ import {
   removeQuestionLines,
 } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
+import { overlapsNeed, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
 import { homeOf, isRecorded, type Need, namespacesOf, needTitle } from '#policies/needs/need'
 import type { Choices } from './choose-items'
-import { type DecisionLine, type Edited, editDecisionFiles, editDecisions, joinPaths } from './edit-workspace'
+import {
+  type DecisionId,
+  type DecisionLine,
+  type Edited,
+  editDecisionFiles,
+  editDecisions,
+  joinPaths,
+} from './edit-workspace'
 import { findAllowedItem, findDecidedItem, type Listing } from './find-item'
 
 /**
@@ -69,6 +78,24 @@ export function updateQuestions(
     ),
   ])
   return { workspace: added.workspace, paths: joinPaths(removed.paths, added.paths) }
+}
+
+/** Returns the acceptances of the connections behind a withdrawn pattern that are no item without them, because they have their own rule. */
+export function endedWideAcceptances(after: ClusterAssessment, { pattern }: StatedPattern): readonly DecisionId[] {
+  const { decisions, clusterNeeds, judged } = after
+  const accepted = [...clusterNeeds.all.values()].filter(
+    (need) => decisions.acceptances.has(idOfWideAcceptance(need)) && overlapsNeed(after, pattern, need),
+  )
+  if (accepted.length === 0) return []
+  const unaccepted = { ...decisions, acceptances: noDecisions.acceptances }
+  const listed = new Set(
+    [...judged]
+      .flatMap((namespace) => undecidedItems({ ...viewOf(after, namespace), decisions: unaccepted }))
+      .flatMap(({ connections }) => connections),
+  )
+  return accepted
+    .filter((need) => !listed.has(need))
+    .flatMap((need) => namespacesOf(need).map((namespace) => ({ namespace, id: idOfWideAcceptance(need) })))
 }
 
 function hasLine({ decisions }: Pick<ClusterAssessment, 'decisions'>, need: Need): boolean {

@@ -34,6 +34,7 @@ import { draftPermits, rejectUnchosen } from './draft-permits'
 import type { DecisionId } from './edit-workspace'
 import { type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
 import { followAcceptances, withdrawnAcceptances } from './follow-acceptances'
+import { endedWideAcceptances } from './open-questions'
 import { rulesOfPattern } from './pattern-rules'
 
 /** `problem` completes "the rules would". */
@@ -86,7 +87,11 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
   const between = assess(narrowed.workspace, before.judged)
   const ended = [...narrowed.paths.keys()].flatMap((namespace) => endedAcceptances(before, between, namespace))
   const lines = [...before.workspace.keys()].map((namespace) => ({ namespace, id: stated.id }))
-  const { workspace, paths } = removeDecisions(narrowed.workspace, [...lines, ...ended])
+  const { workspace, paths } = removeDecisions(narrowed.workspace, [
+    ...lines,
+    ...ended,
+    ...endedWideAcceptances(between, stated),
+  ])
   const left = assess(workspace, before.judged).decisions.patterns.find(({ id }) => id === stated.id)
   if (left !== undefined)
     throw badRequest(

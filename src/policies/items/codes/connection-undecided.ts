@@ -84,8 +84,8 @@ function hasLostItsLine(view: Assessed, need: Need): boolean {
   return (
     view.verdictOf(need).kind === 'allowed' &&
     idsOfAccess(need).every((id) => linesWithId(decisions, id).length === 0) &&
-    markedAccessIn(workspace, namespace, [idOfNeed(need)]).some(({ id }) => id === idOfNeed(need)) &&
-    isUnexplained(view, need)
+    isUnexplained(view, need) &&
+    markedAccessIn(workspace, namespace, [idOfNeed(need)]).some(({ id }) => id === idOfNeed(need))
   )
 }
 
