@@ -93,7 +93,7 @@ export function printRolloutNotes(plans: readonly TrialPlan[], options: NoteOpti
   return [
     printField(style, 'Trial', [
       `${names} until ${until}.`,
-      'Once applied, the own end of each namespace allows every connection.',
+      'Once applied, the policies of these namespaces block no connection.',
     ]),
     printField(style, 'Overrides', overridden.length === 0 ? [] : [printList(overridden, options)]),
     printField(style, 'Closed', [

@@ -70,7 +70,10 @@ export function addDnsNeeds(needs: Map<string, NeedDraft>, sources: NeedSources,
     if (need.uses.length > 0) return
     const source =
       follows?.uses[0]?.pair.source ?? endpointOfOwner(sources.inventory, sources.evaluator.policyIndex, owner)
-    Object.assign(need, { bundle: used, serverBundle: served }, follows && { follows }).reasons.add(clusterDns)
+    need.bundle = used
+    need.serverBundle = served
+    if (follows !== undefined) need.follows = follows
+    need.reasons.add(clusterDns)
     need.uses.push(...uses.map(({ pair, peer }) => ({ pair: { ...pair, source, protocol }, peer, lastSeen: 0 })))
   }
   const own = all.filter(({ bundle }) => bundle === used)

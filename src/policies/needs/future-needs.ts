@@ -156,8 +156,11 @@ function addChangingPeers(
   }
   for (const need of members) need.bundle = group
   const unrecorded = { kind: 'address', address: next, ...(isManyNames && { dnsName: 'any.invalid' }) } as const
-  for (const [need] of isChanging ? groupBy(members, ({ source }) => source.owner).values() : [])
-    Object.assign(addNeed(needs, { ...need, [side]: peer }), { group }).uses.push(...usesAt(sources, need, unrecorded))
+  for (const [need] of isChanging ? groupBy(members, ({ source }) => source.owner).values() : []) {
+    const predicted = addNeed(needs, { ...need, [side]: peer })
+    predicted.bundle = group
+    predicted.uses.push(...usesAt(sources, need, unrecorded))
+  }
 }
 
 /** A crawler calls many names, each for a short time, and begins to call new ones on many days. */

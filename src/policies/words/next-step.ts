@@ -31,7 +31,7 @@ export function layOutNextStep(items: readonly AnyItem[], { command, clusterComm
   if (repairs.length > 0) {
     const onward = onwardCalls(repairs, items)
     return [
-      next('Next', 'Restore what worked before, or is declared:', `${command} ${allowFlags(repairs)}`),
+      next('Next', 'Restore the connections that are marked as suggested:', `${command} ${allowFlags(repairs)}`),
       ...(onward.length === 0
         ? []
         : [
