@@ -3,9 +3,14 @@
  * It starts with every synced deployer as settled, and reads again until no settled piece is needed.
  */
 
+import { readdirSync } from 'node:fs'
+import { undefinedOnError } from '#base/failure'
+import { printRef } from '#base/finding'
 import type { Cluster } from '#objects/model/cluster'
+import { refOf } from '#objects/model/meta'
 import type { RenderScope, WholeRenderCause } from '#policies/change/render-scope'
 import { policiesByName } from '#policies/files/deployed-state'
+import { join, posix } from '#system/paths'
 import { createBoundary } from '../../repository/boundary'
 import type { SettledUnits } from '../../repository/settled-units'
 import type { GroupedRepository } from '../group-pieces'
@@ -49,7 +54,9 @@ export async function openSettledSides(
   }
   const checkoutAt = (root: string): HashedFiles => openHashedFiles(root, createBoundary(root).contains)
   const checkouts = [checkoutAt(trees.base.root), checkoutAt(trees.head.root)] as const
-  const reasons = new Map<string, RenderReason>()
+  const reasons = new Map<string, RenderReason>(
+    editedDeployers(deployers, trees, checkouts).map((key) => [key, 'changed']),
+  )
   const settled = settledUnitsOf(deployers, reasons)
   for (;;) {
     const stores = await open(settled)
@@ -58,6 +65,20 @@ export async function openSettledSides(
     if (further.length === 0) return { stores, settled, scope: scopeOf(stores[1].repository, reasons) }
     for (const one of further) reasons.set(keyOfUnsettled(one), one.reason)
   }
+}
+
+/** The deployers in whose own directory a manifest differs. Starting with them saves most changes a second read. */
+function editedDeployers(
+  { all }: AppliedDeployers,
+  { head }: TreePair,
+  [before, after]: readonly [HashedFiles, HashedFiles],
+): readonly string[] {
+  const isEdited = (path: string): boolean => {
+    const names = path.split('/').includes('..') ? [] : undefinedOnError(() => readdirSync(join(head.root, path)))
+    const files = (names ?? []).filter((name) => /\.ya?ml$/.test(name)).map((name) => posix.join(path, name))
+    return before.contentOf({ files, directories: [] }) !== after.contentOf({ files, directories: [] })
+  }
+  return all.filter(({ paths }) => paths.some(isEdited)).map(({ meta }) => printRef(refOf(meta)))
 }
 
 async function readRevisions({ base, head }: TreePair, { all }: AppliedDeployers): Promise<DeployedCommits> {
