@@ -8,7 +8,7 @@ const first = Number(process.env.PORTOLAN_SEED ?? 1)
 const regressions = [382, 516, 883, 938]
 const regressionsWithVariations = [
   131, 171, 192, 354, 387, 471, 510, 596, 652, 742, 853, 955, 1132, 1152, 1186, 1331, 2089, 2100, 2245, 2251, 2291,
-  3184, 3207, 3209, 5001, 5029, 20031, 20050, 41002, 41031, 41126, 42073, 43007, 43408, 43529,
+  3184, 3207, 3209, 5001, 5029, 20031, 20050, 41002, 41031, 41126, 42073, 43007, 43408, 43529, 100097,
 ]
 const seeds = [...Array.from({ length: 40 }, (_, at) => first + at), ...regressionsWithVariations]
 
@@ -22,7 +22,7 @@ test.each(regressions)('the claims hold in the plain scenario of seed %i', async
   expect(failure && printFailure(await shrink(failure))).toBeUndefined()
 })
 
-test.each([91009, 91012, 91015, 91025, 91035, 110009])(
+test.each([91009, 91012, 91015, 91025, 91035, 110009, 110097])(
   'every order of the same decisions gives the same policies (npm run fuzz:review -- --orders %i)',
   async (seed) => {
     const failure = await simulate(orderScenarioOf(seed))

@@ -10,7 +10,7 @@ import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rule
 import { viewOf } from '#policies/assessment/namespace-view'
 import type { Workspace } from '#policies/assessment/workspace'
 import { isStillDecided } from '#policies/assessment/written-rules'
-import { titleOfDecision } from '#policies/decisions/decisions'
+import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision, printGroupLine, printQuestion, removeQuestionLines } from '#policies/decisions/decisions-text'
 import { idOfGroup } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
@@ -177,7 +177,10 @@ function memberRulesOf(assessment: ClusterAssessment, removed: readonly LabeledP
       .filter(({ scope, memberOf = {} }) => scope === 'member' && Object.values(memberOf).every(isOfRemoved))
       .map(({ title = '' }) => subjectOfMemberRule(title)),
   )
-  const ended = removed.length === 0 ? [] : assessment.decisions.all.filter((one) => subjects.has(titleOfDecision(one)))
+  // A call that only a handwritten rule admits has no line.
+  const recorded = new Set(removed.flatMap((set) => allNeedsOfGroup(assessment, set)).map(idOfMemberRule))
+  const isEnded = (one: Decision): boolean => recorded.has(one.id) || subjects.has(titleOfDecision(one))
+  const ended = removed.length === 0 ? [] : assessment.decisions.all.filter(isEnded)
   return [...assessment.workspace.keys()].flatMap((namespace) => ended.map(({ id }) => ({ namespace, id })))
 }
 

@@ -88,9 +88,11 @@ function dependsOnBaseline(assessed: Assessed, direction: Direction): boolean {
       new Set(allowingRules(view, need, [direction]).flatMap(({ matched }) => matched.map(({ policy }) => policy)))
     const allowing = allowingUnder(assessed)
     if (allowing.size === 0 || [...allowing].some((policy) => !general.policies.includes(policy))) return false
-    if (policiesSelecting(policyIndex, direction, assessed.endpointOf(owner).of).policies.length === allowing.size)
-      return false
-    return ![...allowingUnder({ ...assessed, ...today })].some((policy) => applied.includes(policy))
+    const allowingToday = [...allowingUnder({ ...assessed, ...today })]
+    if (allowingToday.some((policy) => applied.includes(policy))) return false
+    // The applied default deny isolates the pod as soon as its own policy has given up the rule.
+    if (allowingToday.length > 0 && applied.some(({ isolates }) => isolates)) return true
+    return policiesSelecting(policyIndex, direction, assessed.endpointOf(owner).of).policies.length > allowing.size
   })
 }
 
