@@ -11,20 +11,28 @@ export async function benchChange(namespaces: number, rounds: number, directory:
   execFileSync(process.execPath, ['bench/simulation/large.mjs', String(namespaces), root])
   const [objects, flows] = [join(root, 'objects.json'), join(root, 'flows.jsonl')]
   const inputs = ['--flows', flows, '--from', objects]
-  // A release reads the files of an earlier one, but not those of a later one.
-  const base = await closeCluster(join(root, 'policies'), ['-A', ...inputs], process.env.PORTOLAN_BENCH_BASELINE || '.')
-  const head = copyOf(base, 'head')
-  const file = join(head, 'team1/team1.app3-deployment.networkpolicy.yaml')
-  writeFileSync(file, readFileSync(file, 'utf8').replace('port: 9090', 'port: 9091'))
-  const reviewAll = (checkout = '.'): Promise<Usage> => measureReview([base, '-A', ...inputs], checkout, [0])
+  // Each release writes its own files: an earlier one cannot read those of a later one, which converts them in each review.
+  const closeWith = async (checkout: string, suffix: string) => {
+    const base = await closeCluster(copyOf(join(root, 'policies'), suffix), ['-A', ...inputs], checkout)
+    const head = copyOf(base, 'head')
+    const file = join(head, 'team1/team1.app3-deployment.networkpolicy.yaml')
+    writeFileSync(file, readFileSync(file, 'utf8').replace('port: 9090', 'port: 9091'))
+    return { base, head }
+  }
+  const baseline = process.env.PORTOLAN_BENCH_BASELINE
+  const own = await closeWith('.', 'own')
+  const other = baseline ? await closeWith(baseline, 'baseline') : own
+  const filesOf = (checkout: string): typeof own => (checkout === '.' ? own : other)
+  const reviewAll = (checkout = '.'): Promise<Usage> =>
+    measureReview([filesOf(checkout).base, '-A', ...inputs], checkout, [0])
   const reviewChange = (checkout = '.'): Promise<Usage> =>
-    measureReview([head, '--base', base, ...inputs], checkout, [1])
+    measureReview([filesOf(checkout).head, '--base', filesOf(checkout).base, ...inputs], checkout, [1])
   const { all, baselineAll, change, baselineChange, parsing } = await alternate(rounds, {
     all: reviewAll,
     baselineAll: withBaseline(reviewAll),
     change: reviewChange,
     baselineChange: withBaseline(reviewChange),
-    parsing: () => runScript('bench/parse-input.mjs', [base, objects, flows]),
+    parsing: () => runScript('bench/parse-input.mjs', [own.base, objects, flows]),
   })
   const allTitle = `policy review -A of ${namespaces * 20} workloads`
   const changeTitle = `policy review --base for one changed port among ${namespaces * 20} workloads`

@@ -16,7 +16,7 @@ export function podOf(number: number) {
   return {
     namespace: `team-${Math.floor(number / workloadsOfNamespace)}`,
     name: `app-${number}-0`,
-    uid: uids.get(number) ?? '',
+    uid: uids.get(number) ?? `uid-${number}`,
     address: `10.16.${number >> 7}.${(number & 127) + 2}`,
   }
 }
