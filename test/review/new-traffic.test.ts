@@ -99,6 +99,29 @@ describe('an upload to a new server behind a rule for the internet', () => {
     expect(firstTenLines(out)).toContain('library/notify → drop.example.net:443, 4 GB')
   })
 
+  test('is not hidden by spreading it over many servers', async () => {
+    const { json, read, write } = await closedLibrary()
+    const upload = JSON.parse(read('upload.jsonl'))
+    const parts = Array.from({ length: 8 }, (_, at) => {
+      const time = `2026-12-15T1${at}:00:00Z`
+      const peer = { kind: null, address: `${40 + 20 * at}.1.2.3`, port: 443 }
+      return `${JSON.stringify({ ...upload, firstSeen: time, lastSeen: time, bytes: 5e8, peer })}\n`
+    })
+    write('spread.jsonl', parts.join(''))
+
+    const review = await json('spread.jsonl', '--fail-on', 'new')
+
+    expect([review.code, newTitles(review).length]).toEqual([1, 8])
+  })
+
+  test('is no news for a client that has always called changing servers', async () => {
+    const { json } = await closedLibrary()
+
+    const review = await json('crawler.jsonl', '--fail-on', 'new')
+
+    expect([review.code, newTitles(review)]).toEqual([0, []])
+  })
+
   test('keeps the released values of its JSON', async () => {
     const { items } = await (await closedLibrary()).json('upload.jsonl')
 

@@ -22,6 +22,7 @@ import { activityOf } from '#policies/needs/owner-activity'
 import { namesOfPeer } from '#policies/reach/outside-members'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
+import { isOfKnownChangingPeer } from './changing-peers'
 import { isUnexplained } from './irregularity'
 import type { RulePart } from './item'
 import { allowingRules, keyOfPart, partsOf, strangerOf } from './rule-parts'
@@ -34,8 +35,7 @@ export function isNewBehindWiderRule(view: Assessed, need: Need): boolean {
   if (!hasKnownEnds(view, need) || view.standingOf(need) !== 'allowed') return false
 
   const isLarge = (countUse([need])?.bytes ?? 0) >= largeTransferBytes
-  // Each address or port of a peer that keeps changing is new by itself.
-  if (!isLarge && (need.bundle?.widening !== undefined || beganWithWorkload(view, need))) return false
+  if (!isLarge && (isOfKnownChangingPeer(view, need) || beganWithWorkload(view, need))) return false
   if (!isUnexplained(homeViewOf(view, need), need) || allowedLinesOfNeed(view, need).length > 0) return false
 
   const rules = allowingRules(view, need, editableDirections(view, need))

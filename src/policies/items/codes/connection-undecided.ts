@@ -5,7 +5,7 @@ import { parseIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
 import { printDay } from '#flows/instant'
 import { judgeNextMember } from '#policies/assessment/group-rules'
-import type { Assessed, EditScope } from '#policies/assessment/namespace-view'
+import type { Assessed } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfAccess, idOfNeed, idsOfAccess } from '#policies/decisions/ids'
@@ -28,6 +28,7 @@ import {
   ownersOf,
 } from '#policies/needs/need'
 import { opensNamespace } from '#policies/patterns/pattern'
+import { isOfKnownChangingPeer } from '../changing-peers'
 import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
 import { irregularityOf, isUnexplained } from '../irregularity'
@@ -89,15 +90,11 @@ function hasLostItsLine(view: Assessed, need: Need): boolean {
   )
 }
 
-/**
- * True for a recent, unexplained call to an outside server.
- * The servers of a client whose servers keep changing are one group, and only a large transfer among them is news.
- */
-function isNewOutsideCall(view: EditScope & Pick<Assessed, 'needs' | 'period' | 'since'>, need: Need): boolean {
-  const { bundle, lastSeen } = need
-  if (!isOutsideCallOf(view.namespace, need)) return false
-  const isNews = bundle?.widening === undefined || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
-  return isNews && lastSeen >= view.since && isUnexplained(view, need)
+/** True for a recent, unexplained call to an outside server. Among the servers of a crawler, only a large transfer is news. */
+function isNewOutsideCall(view: Assessed, need: Need): boolean {
+  if (!isOutsideCallOf(view.namespace, need) || need.lastSeen < view.since) return false
+  const isNews = !isOfKnownChangingPeer(view, need) || (countUse([need])?.bytes ?? 0) >= largeTransferBytes
+  return isNews && isUnexplained(view, need)
 }
 
 /** True for an unexplained call that works through the rule of its group, or through a pattern that opens its namespace. */
