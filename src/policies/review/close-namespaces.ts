@@ -349,14 +349,17 @@ type Closing = Edited & Pick<Outcome, 'closed' | 'assumed'>
 function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], wanted: Direction | undefined): Closing {
   const closed = new Map<string, readonly Direction[]>([...given.namespaces].map((name) => [name, []]))
   const assumed = new Map<string, readonly Direction[]>()
-  const edited = changeLines(given, names, (view) => {
+  for (const view of names.map((name) => viewOf(given, name))) {
     const remembered = rememberedDirections(view.namespace, view.input)
     const named = [...remembered, ...(wanted === undefined ? [] : [wanted])]
     const own = directions.filter((one) => named.length === 0 || named.includes(one) || hasDefaultDeny(view, one))
     const missing = own.filter((one) => !hasDefaultDeny(view, one))
     closed.set(view.namespace, own)
-    if (missing.length === 0) return undefined
-    assumed.set(view.namespace, missing)
+    if (missing.length > 0) assumed.set(view.namespace, missing)
+  }
+  // A closed namespace is left out, because making the lines of an earlier release's files takes long.
+  const edited = changeLines(given, assumed.keys(), (view) => {
+    const missing = assumed.get(view.namespace) ?? []
     const allowed = missing.includes('egress')
       ? permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace))
       : []
