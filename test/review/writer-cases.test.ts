@@ -110,6 +110,15 @@ test('a group gets an allowed connection whose flows have left the record', asyn
   expect(unrecorded.text('pods-search')).toContain('10.30.0.5')
 })
 
+test('a denial outranks usual in a command that also states a group', async () => {
+  const [together, apart] = [writerCase('search'), writerCase('search')]
+  const { status } = await together.review('--deny', '70a24106', '--allow', 'usual', '--group', group)
+  await apart.review('--deny', '70a24106', '--allow', 'usual')
+  await apart.review('--group', group)
+  expect([status, await together.evaluate('web', 'cold:9200')]).toEqual(['ready', 'denied'])
+  expect(together.policies()).toEqual(apart.policies())
+})
+
 test('a new group lists what its members gain from a connection whose flows have left the record', async () => {
   const { review, later } = writerCase('search')
   await review(...allow('usual'))

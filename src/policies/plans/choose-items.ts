@@ -98,11 +98,19 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const gone = choices.remove?.includes('gone')
     ? review.items.filter((item) => isAboutGoneEnd(item) && verbsOf(item).includes('remove') && isUndecided(item))
     : []
+  const deny = itemsOf('deny')
+  // A group of the same command can have joined the item of a denied connection with others.
+  const denied = new Set(deny.flatMap(({ connections }) => connections.map(({ key }) => key)))
+  const withoutDenied = (item: ChosenItem): readonly ChosenItem[] => {
+    const connections = item.connections.filter(({ key }) => !denied.has(key))
+    if (connections.length === item.connections.length) return [item]
+    return connections.length === 0 ? [] : [{ ...item, connections }]
+  }
   return {
     allow: itemsOf('allow'),
-    deny: itemsOf('deny'),
+    deny,
     remove: [...itemsOf('remove'), ...gone.flatMap((item) => rest(item, 'gone'))],
-    routine: review.items.flatMap(takenInBulk),
+    routine: review.items.flatMap(takenInBulk).flatMap(withoutDenied),
     settled: distinct.flatMap(({ verb, id, item }) => (verbsOf(item).includes(verb) ? [] : rest(item, id))),
   }
 }
