@@ -120,9 +120,16 @@ type Edit = { readonly kind: RegExp; readonly apply: (object: Manifest, unit: Ma
 const remove: Edit['apply'] = (object, unit) => unit.splice(unit.indexOf(object), 1)
 const containerOf = ({ spec }: Manifest): Manifest => spec.template.spec.containers[0]
 
+/** The API server rejects an FQDNNetworkPolicy without a rule. */
+function deleteRule(policy: Manifest, unit: Manifest[]): void {
+  const rules = policy.spec.ingress ?? policy.spec.egress
+  rules?.pop()
+  if (policy.kind === 'FQDNNetworkPolicy' && rules.length === 0) remove(policy, unit)
+}
+
 const edits: Readonly<Record<string, Edit>> = {
   'delete a policy': { kind: /Policy$/, apply: remove },
-  'delete a rule': { kind: /Policy$/, apply: ({ spec }) => (spec.ingress ?? spec.egress)?.pop() },
+  'delete a rule': { kind: /Policy$/, apply: deleteRule },
   'open a policy': { kind: /^NetworkPolicy$/, apply: ({ spec }) => spec.ingress?.push({}) },
   'add an idle policy': {
     kind: /^NetworkPolicy$/,
