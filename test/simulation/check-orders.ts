@@ -22,7 +22,10 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
   const compare = async (kind: string, commands: readonly (Words | (() => void))[]): Promise<void> => {
     const found = await policiesAfter(session, commands)
     if (found === undefined) throw new Violation(`${kind}-refused`, session.log.at(-3) ?? '')
-    const name = [...expected.keys(), ...found.keys()].find((one) => expected.get(one) !== found.get(one))
+    const compared = kind === 'undo-needs-flows' ? withoutAcceptedRules : (text?: string) => text
+    const name = [...expected.keys(), ...found.keys()].find(
+      (one) => compared(expected.get(one)) !== compared(found.get(one)),
+    )
     if (name !== undefined)
       throw new Violation(kind, `${name}\n${printDifference(expected.get(name), found.get(name))}`)
   }
@@ -48,8 +51,11 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
 }
 
 /** Picks a choice for each of some connections that have no rule yet. A repair is left out, because it writes no default deny. */
-function pickDecisions({ review }: Session, random: Random): (Choice & { item: Item; isSingle: boolean })[] {
-  const items = review.items.filter(({ code, section }) => code === 'connection-denied' && section !== 'blocked')
+function pickDecisions({ review, world }: Session, random: Random): (Choice & { item: Item; isSingle: boolean })[] {
+  const items = review.items
+    .filter(({ code, section }) => code === 'connection-denied' && section !== 'blocked')
+    // Cilium has one rule for ambient mode's probes and for the nodes, so their decisions can contradict each other.
+    .filter(({ title }) => world.platform !== 'cilium' || !title.startsWith('169.254.7.127'))
   return random.some(items, maxDecisions).flatMap((item) => {
     const choices = item.choices.filter(({ effect }) => ownEffects.test(effect.kind))
     const choice = random.pickFrom([...choices, ...choices.filter(({ verb }) => verb === 'allow')])
@@ -122,4 +128,9 @@ function printDifference(expected = '', found = ''): string {
 /** `--start all` is stored in the decisions files that exist at the first write, and copied from there. */
 function withoutStartAll(text: string): string {
   return text.replace(/^ +accept \w+ --start all.*\n/m, '').replace(/^ +portolan\.dev\/decisions: \|\n(?! {6})/m, '')
+}
+
+/** A wide rule is accepted only while it selects a known pod, and the flows can be all that shows a pod. */
+function withoutAcceptedRules(text?: string): string | undefined {
+  return text?.replace(/^ +accept .* \| digest=\w+\n/gm, '').replace(/^ +portolan\.dev\/decisions: \|\n(?! {6})/m, '')
 }

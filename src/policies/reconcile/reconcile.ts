@@ -23,6 +23,7 @@ import { accessOfParts } from '#policies/items/part-access'
 import { compiledRuleOf, compileFiles, compileWithout } from './compile-files'
 import { createDefaultDeny, createPolicies } from './create-policy'
 import type { Edits } from './edit-policy'
+import { endAdditions } from './end-additions'
 import type { WrittenRule } from './own-policies'
 import { beyondRules, isUnlocked, rulesOfPolicy, writtenRulesOf } from './own-policies'
 import type { ClosedPart } from './parts-to-close'
@@ -90,6 +91,7 @@ export function reconcile(view: Assessed, change: LinesChange, edits: Edits): vo
       rules: byDefaultDeny.filter((rule) => rule.direction === direction),
     })
   for (const { kind, rules } of groupByPolicy(view, homeless)) createPolicies(view, edits, kind, rules)
+  if (change.closes.length > 0) endAdditions(view, edits)
   replaceWave(view, { from: waveOf(before), to: wave }, edits)
 }
 
