@@ -3,14 +3,14 @@
 import type { Command } from 'commander'
 import { gapMayHidePolicy } from '#diagnosis/context/coverage/policy-gaps'
 import { policyFindings } from '#diagnosis/context/policies'
-import { planIsolation } from '#policies/review/plan-isolation'
+import { hasUnfilteredTraffic, planIsolation } from '#policies/review/plan-isolation'
 import type { CommandContext, ExitCode } from '../command'
 import { buildQueryContext, type ContextFlags, readQueryObjects } from '../input/read-context'
 import { type Io, terminalStyle } from '../io'
 import { addObjectOptions, addRepositoryOptions, asNamespace } from '../options'
 import { outputOption, printData } from '../output'
 import { printFindings } from '../print-findings'
-import { printIsolationNotes, printNoIsolation } from './print-isolation'
+import { printIsolationNotes, printNoEnforcement, printNoIsolation } from './print-isolation'
 
 type IsolateFlags = ContextFlags & { readonly output: 'text' | 'wide' | 'json' | 'yaml' }
 
@@ -38,8 +38,8 @@ async function runIsolate(io: Io, workload: string, flags: IsolateFlags): Promis
 
   const plan = planIsolation(context, workload, Date.now() * 1000)
   const options = { ...flags, style: terminalStyle(io), isWide: output === 'wide' }
-  if (plan.kind === 'unsupported') {
-    io.err(printNoIsolation(plan, options))
+  if (plan.kind !== 'policies') {
+    io.err(plan.kind === 'unenforced' ? printNoEnforcement(plan, options) : printNoIsolation(plan, options))
     return 2
   }
   const { manifests: items } = plan
@@ -50,5 +50,5 @@ async function runIsolate(io: Io, workload: string, flags: IsolateFlags): Promis
     (gap) => gapMayHidePolicy(context, gap) && gap.namespace === undefined && !gap.policy?.isDenyOnly,
   )
   io.err(printIsolationNotes(plan, gaps, options))
-  return gaps.length > 0 ? 3 : 0
+  return gaps.length > 0 || hasUnfilteredTraffic(plan) ? 3 : 0
 }

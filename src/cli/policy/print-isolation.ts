@@ -4,7 +4,12 @@ import { shellCommand } from '#base/shell-command'
 import { escapeControlCharacters } from '#base/text'
 import { printSelector } from '#network/policy/selector-text'
 import type { Gap } from '#objects/model/gap'
-import type { IsolationPlan, NoIsolation } from '#policies/review/plan-isolation'
+import {
+  hasUnfilteredTraffic,
+  type IsolationPlan,
+  type NoEnforcement,
+  type NoIsolation,
+} from '#policies/review/plan-isolation'
 import { describeSubject } from '#policies/trial/trial-marks'
 import { type NoteStyle, printCommand, printField, printList } from './print-notes'
 
@@ -15,10 +20,11 @@ export function printIsolationNotes(plan: IsolationPlan, gaps: readonly Gap[], o
     gaps.map(({ message }) => message),
     options,
   )
+  const denied = hasUnfilteredTraffic(plan) || doubt !== undefined ? 'the filtered traffic' : 'all traffic'
   return [
     printField(style, 'Isolate', [
       `${describeSubject(subject)}, with a ${plan.denyKind.kind}.`,
-      `Once applied, it denies all traffic, DNS included, of the pods of ${subject.namespace} with ${printSelector(selector)}.`,
+      `Once applied, it denies ${denied}, DNS included, of the pods of ${subject.namespace} with ${printSelector(selector)}.`,
     ]),
     printField(
       style,
@@ -26,7 +32,7 @@ export function printIsolationNotes(plan: IsolationPlan, gaps: readonly Gap[], o
       alsoSelected.map((other) => `Those labels also cut off ${describeSubject(other)}.`),
     ),
     printField(style, 'Will fail', describeCallers(plan, options)),
-    printField(style, 'Warning', describeRequiredCalls(plan, options)),
+    printField(style, 'Warning', [...describeUnfiltered(plan, options), ...describeRequiredCalls(plan, options)]),
     printField(style, 'Not cut', describeLimits(plan, options)),
     printField(style, 'Unknown', [
       ...(doubt === undefined ? [] : [`${doubt}.`]),
@@ -48,6 +54,18 @@ function describeCallers(plan: IsolationPlan, options: NoteStyle): readonly stri
     stopsProbes && 'The probes of the kubelet in ambient mode, so the containers can be restarted.',
   ]
   return sentences.filter((sentence) => sentence !== false)
+}
+
+function describeUnfiltered(
+  { unfilteredPods, unfilteredEgress }: IsolationPlan,
+  options: NoteStyle,
+): readonly string[] {
+  const ofPods = unfilteredPods.map(
+    ({ names, clause, isUncertain }) =>
+      `The isolation ${isUncertain ? 'may' : 'does'} not stop the pods that ${clause}. Stop them: ${printList(names, options)}.`,
+  )
+  if (unfilteredEgress === undefined) return ofPods
+  return [...ofPods, `The isolation does not stop all egress: ${unfilteredEgress.reason}.`]
 }
 
 function describeRequiredCalls({ requiredCalls }: IsolationPlan, options: NoteStyle): readonly string[] {
@@ -72,9 +90,19 @@ function describeLimits({ denyKind, earlierPolicies }: IsolationPlan, options: N
   return sentences.filter((sentence) => sentence !== false)
 }
 
-export function printNoIsolation({ subject, reason, removable }: NoIsolation, options: NoteStyle): string {
+function printRefusal({ subject, reason }: NoIsolation | NoEnforcement): string {
+  return `portolan: ${escapeControlCharacters(`${describeSubject(subject)} cannot be isolated: ${reason}`)}\n`
+}
+
+export function printNoEnforcement(refusal: NoEnforcement, { style }: NoteStyle): string {
+  const advice = 'No policy can cut it off. Stop its pods, and revoke the credentials of the workload.'
+  return printRefusal(refusal) + printField(style, 'Instead', [advice])
+}
+
+export function printNoIsolation(refusal: NoIsolation, options: NoteStyle): string {
+  const { subject, removable } = refusal
   const { style } = options
-  const error = `portolan: ${escapeControlCharacters(`${describeSubject(subject)} cannot be isolated: ${reason}`)}\n`
+  const error = printRefusal(refusal)
   if (removable === undefined)
     return [
       error,

@@ -1,9 +1,18 @@
 /** The query of `policy isolate`: the policies that cut a workload off, and what they will and will not stop. */
 
 import { printRef } from '#base/finding'
+import { groupBy } from '#base/group-by'
 import { compareText } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
+import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { downAgentOf } from '#diagnosis/context/platform/policy-enforcement'
+import {
+  type Cause,
+  isPlaced,
+  type Unfiltered,
+  unfilteredIpv4EgressOf,
+  whyUnfiltered,
+} from '#diagnosis/context/platform/unfiltered-traffic'
 import { badRequest } from '#diagnosis/context/query-error'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { Instant } from '#flows/instant'
@@ -12,6 +21,7 @@ import { classOf } from '#network/policy/evaluate/classify'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
+import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import type { ApiServerCall } from '#objects/model/platform-object'
 import { platformObjectsOf } from '#objects/model/platform-object'
@@ -59,8 +69,16 @@ export type IsolationPlan = {
   readonly stopsProbes: boolean
   /** Why the policies may have no effect on some nodes. */
   readonly doubt: string | undefined
+  /** The selected pods that the isolation does not stop, or may not. */
+  readonly unfilteredPods: readonly UnfilteredPods[]
+  readonly unfilteredEgress: Unfiltered | undefined
   readonly endCommand: string
 }
+
+export type UnfilteredPods = Cause & { readonly names: readonly string[] }
+
+/** No policy of any kind stops the pods. */
+export type NoEnforcement = { readonly kind: 'unenforced'; readonly subject: TrialSubject; readonly reason: string }
 
 export type NoIsolation = {
   readonly kind: 'unsupported'
@@ -71,13 +89,24 @@ export type NoIsolation = {
 }
 
 /** `text` is `[NAMESPACE/][KIND/]NAME`. */
-export function planIsolation(context: Context, text: string, now: Instant): IsolationPlan | NoIsolation {
+export function planIsolation(
+  context: Context,
+  text: string,
+  now: Instant,
+): IsolationPlan | NoIsolation | NoEnforcement {
   const { cluster } = context
   const workload = findWorkload(cluster, text, context.namespace)
   const { namespace, pods } = workload
   const subject = { namespace, workload: workload.workload }
   const selector = selectorToIsolate(workload)
   const choice = chooseDenyKind(cluster, 'isolation')
+  if (choice.answer !== 'yes' && platformOf(cluster).enforcement.kind === 'none')
+    return { kind: 'unenforced', subject, reason: choice.reason }
+  const placed = pods.filter(isPlaced)
+  const certain = findUnfilteredPods(cluster, placed).filter(({ isUncertain }) => !isUncertain)
+  if (placed.length > 0 && certain.flatMap(({ names }) => names).length === placed.length)
+    return { kind: 'unenforced', subject, reason: `its pods ${certain.map(({ clause }) => clause).join(', or ')}` }
+
   const assessment = assessApplied(context, now)
   if (choice.answer !== 'yes')
     return { kind: 'unsupported', subject, reason: choice.reason, removable: removablePatterns(assessment, workload) }
@@ -122,8 +151,20 @@ export function planIsolation(context: Context, text: string, now: Instant): Iso
     earlierPolicies: findEarlierPolicies(assessment.policyIndex, denyKind, pods),
     stopsProbes: denyKind.form === 'cilium' && pods.some((pod) => membershipOf(cluster, pod) === 'ambient'),
     doubt: downAgentOf(cluster)?.reason,
+    unfilteredPods: findUnfilteredPods(cluster, selected.flatMap((one) => one.pods).filter(isPlaced)),
+    unfilteredEgress: unfilteredIpv4EgressOf(cluster),
     endCommand: printEndOfIsolation(trialIdOf(subject), [resourceOfKind(denyKind)]),
   }
+}
+
+function findUnfilteredPods(cluster: Cluster, pods: readonly Pod[]): readonly UnfilteredPods[] {
+  return [...groupBy(pods, (pod) => whyUnfiltered(cluster, pod))].flatMap(([cause, own]) =>
+    cause === undefined ? [] : { ...cause, names: own.map(({ meta }) => meta.name) },
+  )
+}
+
+export function hasUnfilteredTraffic({ unfilteredPods, unfilteredEgress }: IsolationPlan): boolean {
+  return unfilteredPods.length > 0 || unfilteredEgress !== undefined
 }
 
 function selectorToIsolate(workload: TrialWorkload): LabelSelector {

@@ -2,28 +2,35 @@
 
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { joinWithLimit } from '#base/text'
 import { isTerminated } from '#network/policy/evaluate/endpoint-facts'
 import type { Cluster } from '#objects/model/cluster'
+import { completenessOf } from '#objects/model/completeness'
 import type { ClusterNode } from '#objects/model/node'
 import { fargateLabel, podEniAnnotation, virtualNodeLabel, windowsLabel } from '#objects/model/platforms'
 import type { Pod } from '#objects/model/pod'
-import { agentsOf, flagValueOf } from './agents'
+import { agentsOf, flagValueOf, realNodesOf } from './agents'
 import { platformOf } from './detect-platform'
 import type { PolicyEnforcement } from './kind-support'
 
 export type Unfiltered = Extract<PolicyEnforcement, { fix: string }>
 
 /** `clause` continues a sentence whose subject is the pods. */
-type Cause = { readonly clause: string; readonly fix: string }
+export type Cause = { readonly clause: string; readonly fix: string; readonly isUncertain?: true }
+
+/** Whether the pod runs on a node with its own address, so that an agent could filter it. */
+export function isPlaced(pod: Pod): boolean {
+  return Boolean(pod.nodeName) && !pod.hostNetwork && !isTerminated(pod)
+}
 
 /** By namespace. One that also has other pods is only partly closed, so its answer is `unknown`. */
 export const unfilteredPodsOf = memoize((cluster: Cluster): ReadonlyMap<string, Unfiltered> => {
-  const placed = [...cluster.pods.values()].filter((pod) => pod.nodeName && !pod.hostNetwork && !isTerminated(pod))
+  const placed = [...cluster.pods.values()].filter(isPlaced)
   const answers = [...groupBy(placed, ({ meta }) => meta.namespace)].flatMap(([namespace, own]) => {
-    const causes = own.flatMap((pod) => findCause(cluster, pod) ?? [])
+    const causes = own.flatMap((pod) => whyUnfiltered(cluster, pod) ?? [])
     const [cause] = causes
     if (cause === undefined) return []
-    const isWhole = causes.length === own.length
+    const isWhole = causes.length === own.length && !causes.some(({ isUncertain }) => isUncertain)
     const answer: Unfiltered = {
       answer: isWhole ? 'no' : 'unknown',
       reason: `${causes.filter((one) => one === cause).length === own.length ? 'the' : 'some'} pods of ${namespace} ${cause.clause}`,
@@ -57,7 +64,7 @@ const causes = {
   },
 } as const satisfies Record<string, Cause>
 
-function findCause(cluster: Cluster, { nodeName = '', meta }: Pod): Cause | undefined {
+export function whyUnfiltered(cluster: Cluster, { nodeName = '', meta }: Pod): Cause | undefined {
   const node = cluster.nodes.get(nodeName)
   const ofNode = node && causeOfNode(cluster, node)
   if (ofNode !== undefined || !(podEniAnnotation in meta.annotations)) return ofNode
@@ -71,8 +78,39 @@ function causeOfNode(cluster: Cluster, { meta }: ClusterNode): Cause | undefined
   const has = ([key, value]: readonly [string, string]): boolean => meta.labels[key] === value
   if (has(fargateLabel)) return causes.fargate
   if (has(virtualNodeLabel)) return causes.virtual
-  return has(windowsLabel) && isEnforcedOnlyBy(cluster, 'aws-policy-agent') ? causes.windows : undefined
+  if (has(windowsLabel) && isEnforcedOnlyBy(cluster, 'aws-policy-agent')) return causes.windows
+  return nodesWithoutAgent(cluster).get(meta.name)
 }
+
+/**
+ * The nodes on which no enforcing agent has a pod, if the input would show that pod. That holds for a node whose kube-proxy
+ * is in the input, and for a Windows node, where the Linux DaemonSet cannot run. An agent can still be a service of the node.
+ */
+const nodesWithoutAgent = memoize((cluster: Cluster): ReadonlyMap<string, Cause> => {
+  const { enforcement } = platformOf(cluster)
+  if (enforcement.kind !== 'enforced') return new Map()
+  const podsOfAgents = enforcement.agents.map(({ agent }) => agentsOf(cluster, agent).flatMap(({ pod }) => pod ?? []))
+  const isListed = ({ meta }: Pod): boolean => completenessOf(cluster, 'Pod', meta.namespace) === 'complete'
+  // A distribution can have an agent that is not a pod.
+  if (!podsOfAgents.every((pods) => pods.slice(0, 1).some(isListed))) return new Map()
+
+  // The Windows build of an agent has other containers, and a name such as calico-node-windows.
+  const otherBuilds = [...cluster.pods.values()].filter(
+    ({ hostNetwork, meta }) => hostNetwork && enforcement.agents.some(({ agent }) => meta.name.startsWith(agent)),
+  )
+  const covered = new Set([...podsOfAgents.flat(), ...otherBuilds].map(({ nodeName }) => nodeName))
+  const withProxy = new Set(agentsOf(cluster, 'kube-proxy').map(({ pod }) => pod?.nodeName))
+  const names = realNodesOf(cluster)
+    .filter(({ meta }) => meta.labels[windowsLabel[0]] === windowsLabel[1] || withProxy.has(meta.name))
+    .map(({ meta }) => meta.name)
+    .filter((name) => !covered.has(name))
+  const cause: Cause = {
+    clause: `run on a node without a pod of ${joinWithLimit(enforcement.by)}, where the policies may not be enforced`,
+    fix: `run the agent on ${joinWithLimit(names, 3)}, or move the pods to nodes that have it`,
+    isUncertain: true,
+  }
+  return new Map(names.map((name) => [name, cause]))
+})
 
 function isEnforcedOnlyBy(cluster: Cluster, name: 'calico' | 'aws-policy-agent'): boolean {
   const { enforcement } = platformOf(cluster)
