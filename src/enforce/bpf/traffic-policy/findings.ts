@@ -52,7 +52,7 @@ export const trafficPolicyFindings = {
   'traffic-policy.ipv4-behind-vip': {
     severity: 'warning',
     meaning:
-      'A rule for IPv4 sources never matches clients of an IPv4 VIP: behind it, they come from addresses in 64:ff9b::/96.',
+      'A rule for IPv4 sources never matches clients of an IPv4 VIP: behind it, they come from addresses in 64:ff9b::/96. A note, unless the rule names the path VIP.',
     fix: 'Add the NAT64 form of the CIDR, which the message gives.',
   },
   'traffic-policy.missing-reply-rule': {

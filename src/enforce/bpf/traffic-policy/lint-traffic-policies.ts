@@ -236,13 +236,13 @@ function lintNat64({ meta, spec, isTranslated }: TrafficPolicy): readonly Findin
     const what =
       sources.length > 0 ? `its IPv4 ${ipv4.length === 1 ? 'source' : 'sources'} ${ipv4.join(', ')}` : 'ipFamily IPv4'
     const isSure = paths.length === 1
-    return [
-      trafficFinding('traffic-policy.ipv4-behind-vip', meta, {
-        path: `spec.rules[${index}].match.${sources.length > 0 ? 'sources' : 'ipFamily'}`,
-        message: `rule "${rule.name}": ${what} cannot match the clients of an IPv4 VIP${isSure ? ', so that the rule never matches' : ''}: they arrive as 64:ff9b::<client IPv4>`,
-        hint: `the equivalent is ${isTranslated === true ? 'sourceCIDRs' : 'sources'}: [${missing.join(', ')}] in a rule for IPv6`,
-      }),
-    ]
+    const finding = trafficFinding('traffic-policy.ipv4-behind-vip', meta, {
+      path: `spec.rules[${index}].match.${sources.length > 0 ? 'sources' : 'ipFamily'}`,
+      message: `rule "${rule.name}": ${what} cannot match the clients of an IPv4 VIP${isSure ? ', so that the rule never matches' : ''}: they arrive as 64:ff9b::<client IPv4>`,
+      hint: `the equivalent is ${isTranslated === true ? 'sourceCIDRs' : 'sources'}: [${missing.join(', ')}] in a rule for IPv6`,
+    })
+    // Unless the rule names the path VIP, nothing shows that the interface has one.
+    return paths.includes('VIP') ? finding : { ...finding, severity: 'info' }
   })
 }
 

@@ -102,7 +102,7 @@ test('lint reports a CIDR covered by another CIDR of the rule, and list items of
   ])
 })
 
-test('lint warns that IPv4 ingress matches miss clients behind NAT64, and suggests the IPv6 equivalent', () => {
+test('lint reports that IPv4 ingress matches miss clients behind NAT64, and suggests the IPv6 equivalent', () => {
   const [sources] = lint(
     policy('{name: a, action: Allow, match: {sources: [198.51.100.0/24, 203.0.113.7/32, 10.0.0.0/8]}}'),
   )
@@ -116,6 +116,14 @@ test('lint warns that IPv4 ingress matches miss clients behind NAT64, and sugges
   const [family] = lint(policy('{name: a, action: Deny, match: {ipFamily: IPv4, paths: [VIP]}}'))
   expect(family?.message).toContain('so that the rule never matches')
   expect(family?.hint).toContain('[64:ff9b::/96]')
+})
+
+test.each([
+  ['', 'info'],
+  [', paths: [VIP]', 'warning'],
+])('the NAT64 finding is a warning only if the rule names the path VIP: "%s"', (paths, severity) => {
+  const { value } = parseCluster(policy(`{name: a, action: Allow, match: {sources: [10.0.0.0/8]${paths}}}`))
+  expect(lintTrafficPolicies(value)).toMatchObject([{ code: 'traffic-policy.ipv4-behind-vip', severity }])
 })
 
 test('lint gives no NAT64 warning on egress, for the Private path class, or if a rule covers the NAT64 range', () => {
