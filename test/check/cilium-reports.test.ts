@@ -77,6 +77,29 @@ describe('a line of hubble observe', () => {
   })
 })
 
+describe('an audited flow', () => {
+  const hubble = `store/${podNameOf(till)}:40100 (ID:901) -> store/${podNameOf(stock)}:7000 (ID:902) policy-verdict:none INGRESS AUDITED (TCP Flags: SYN)`
+  const monitor = `Policy verdict log: flow 0x1c2d local EP ID 77, remote ID 901, proto 6, ingress, action audit, match none, ${till.ip}:40100 -> ${stock.ip}:7000 tcp SYN`
+  const auditMode = { 'policy-audit-mode': 'true' }
+  const explain = (line: string, objects: readonly object[]) =>
+    withScratch({ 'objects.yaml': [...objects, ...apps] }).run('explain --from @objects.yaml', line)
+
+  test.each([
+    ['Hubble', hubble, auditMode],
+    ['cilium monitor', monitor, auditMode],
+    ['Hubble, with the mode set for one endpoint', hubble, {}],
+  ])('of %s is a warning that names the policy', async (_, line, config) => {
+    const { text } = await explain(line, [...platform(config), defaultDeny('Ingress')])
+    expect(text).toMatch(/^WARN .*a policy would deny it, but audit mode lets it through/)
+    expect(text).toContain('NetworkPolicy store/default-deny')
+    expect(text).not.toMatch(/no policy restricts it|policies apply as written/)
+  })
+
+  test('has no proven cause if the policies allow it', async () => {
+    expect((await explain(hubble, platform(auditMode))).code).toBe(3)
+  })
+})
+
 describe('a call to the cluster’s own name at Cilium’s Gateway', () => {
   const group = 'gateway.networking.k8s.io/v1'
   const gateway = [

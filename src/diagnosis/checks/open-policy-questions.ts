@@ -3,7 +3,7 @@ import { printRef } from '#base/finding'
 import { pluralize } from '#base/text'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
-import { withEgress } from '#diagnosis/dependencies/resolve-external'
+import { missingDnsRuleOf, withEgress } from '#diagnosis/dependencies/resolve-external'
 import { keyOf, refOf } from '#objects/model/meta'
 import { isInScope, type Scope } from './scope'
 
@@ -20,9 +20,10 @@ export function openPolicyQuestions(scope: Scope): readonly string[] {
       ? []
       : `whether policies let ${printRef(refOf(from))} reach ${name ? keyOf(name) : target}, because ${policyDoubt}`,
   )
-  // Settings often hold external URLs that the pod never calls, so a denial is no finding.
+  // Settings often hold external URLs that the pod never calls, so a denial is no finding, unless a rule is meant to allow the name.
+  const mayBeUnused = own.map((one) => one.outcome.kind === 'external' && !missingDnsRuleOf(context, one))
   const denied = all.flatMap(({ outcome, dependency: { from, target }, service }, index) =>
-    outcome.kind === 'denied' && own[index]?.outcome.kind === 'external'
+    outcome.kind === 'denied' && mayBeUnused[index]
       ? `whether ${printRef(refOf(from))} needs ${service?.externalName ?? target}, because ${outcome.reason}`
       : [],
   )

@@ -24,9 +24,10 @@ import { proxyServiceOf } from '#network/routes/listeners'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
-import type { Dependency, Resolution } from './dependency'
+import type { Denial, Dependency, Resolution } from './dependency'
 import { queriedName } from './look-up'
 import { podOfSet } from './pod-sets'
+import { lookupsOfPod } from './proxied-lookups'
 import { resolveDependency } from './resolve-dependency'
 
 /** A declared call to a name outside the cluster, with the result of the policies. Any other dependency is unchanged. */
@@ -34,6 +35,15 @@ export function withEgress(context: Context, resolution: Resolution): Resolution
   const { outcome, dependency } = resolution
   const isPublic = outcome.kind === 'external' && dependency.doubt === undefined && dependency.port !== undefined
   return isPublic ? withPublicAddress(context, dependency) : resolution
+}
+
+/** The denial of a declared call that a toFQDNs rule is meant to allow, and that fails only for want of a DNS rule. */
+export function missingDnsRuleOf(context: Context, resolution: Resolution): Denial | undefined {
+  const { client } = resolution.dependency
+  if (resolution.outcome.kind !== 'external' || client.kind !== 'workload' || resolution.blockedQuery) return undefined
+  if (!lookupsOfPod(context, podOfSet(client.workload))?.isNamed(queriedName(context, resolution))) return undefined
+  const { outcome } = withEgress(context, resolution)
+  return outcome.kind === 'denied' && (outcome.isOfLookup || outcome.lacksDnsRule) ? outcome : undefined
 }
 
 /** Uses the addresses that traffic shows for the name. Without one, only a result that holds for any public address counts. */
@@ -124,7 +134,7 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
     }
   if (outcome.isOfLookup) return { ...own, outcome, stage: 'policy' }
   if (outcome.lacksDnsRule !== undefined && dnsName !== undefined) {
-    const reason = `${printRef(outcome.lacksDnsRule)} allows ${dnsName} with toFQDNs, but no DNS rule sends the pod’s lookup through Cilium’s DNS proxy, so Cilium never learns the addresses`
+    const reason = `no DNS rule sends the pod’s lookup through Cilium’s DNS proxy, so Cilium never learns the addresses of ${dnsName}, which ${printRef(outcome.lacksDnsRule)} allows with toFQDNs`
     const fix = `add rules.dns with a matchPattern to the egress rule for the pod’s DNS server`
     return { ...own, outcome: { ...outcome, reason, fix }, stage: 'policy' }
   }

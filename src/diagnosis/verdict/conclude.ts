@@ -58,7 +58,9 @@ function concludeFromText(assessment: Assessment, question: SymptomQuestion, exa
   const { proven, seen, others, isLogged, hasProvenFault, isPast } = weighFaults(assessment, question, examined)
   const text = factOfText(symptom)
   const [lead, ...further] = [...proven, ...seen]
-  if (lead !== undefined) return leadBy(lead, 'failed', [...further, ...others], [text])
+  // An audited connection gets through.
+  const statusOfLead = symptom.isAudited && lead?.cause.status === 'warning' ? 'warning' : 'failed'
+  if (lead !== undefined) return leadBy(lead, statusOfLead, [...further, ...others], [text])
   const continues = isLogged || (symptom.count >= minRepeats && symptom.hasStopped === false)
   const status = continues || hasProvenFault ? 'failed' : 'unknown'
   const stage = symptom.addressFlaw ? 'name' : stageShownBy(symptom.error)

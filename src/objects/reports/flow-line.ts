@@ -10,6 +10,8 @@ export type FlowLine = {
   readonly server: string
   readonly error: ConnectionError
   readonly isDropped: boolean
+  /** A policy denies the connection, and audit mode lets it through. */
+  readonly isAudited: boolean
 }
 
 export function droppedPacketError(): ConnectionError {

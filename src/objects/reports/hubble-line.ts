@@ -28,6 +28,7 @@ export function parseHubbleLine(line: string): FlowLine | undefined {
     server: lookup ?? to,
     error: { ...(isDropped ? errorOf(kind, lookup) : unknownError), ...address, ...(isUdp && { protocol: 'UDP' }) },
     isDropped,
+    isAudited: verdict === 'AUDITED' || verdict === 'AUDIT',
   }
 }
 

@@ -28,5 +28,6 @@ export function parseMonitorLine(line: string): FlowLine | undefined {
       ...(protocol === 'udp' && { protocol: 'UDP' }),
     },
     isDropped,
+    isAudited: line.includes(', action audit,'),
   }
 }

@@ -41,6 +41,7 @@ export type Symptom = {
   readonly isOfReverseProxy: boolean
   /** The line is an event of Hubble or `cilium monitor`, which names both ends. */
   readonly isFlowEvent?: true
+  readonly isAudited?: true
   /** Set if what the client takes for an address cannot be one. */
   readonly addressFlaw?: AddressFlaw | undefined
   /** The report without its stack frames, and the line of it that has the error. Neither is masked. */
@@ -98,7 +99,7 @@ export function parseFlowLine(line: string): FlowLine | undefined {
 }
 
 /** The text has only the server, so that no search for names takes the client or an identity for the destination. */
-function symptomOfFlow({ client, server, error }: FlowLine, line: string): Symptom {
+function symptomOfFlow({ client, server, error, isAudited }: FlowLine, line: string): Symptom {
   return {
     error,
     ...timeOfText(line),
@@ -108,6 +109,7 @@ function symptomOfFlow({ client, server, error }: FlowLine, line: string): Sympt
     isThroughProxy: false,
     isOfReverseProxy: false,
     isFlowEvent: true,
+    ...(isAudited && { isAudited }),
     text: server,
     line,
     count: 1,

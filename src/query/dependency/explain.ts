@@ -5,6 +5,7 @@ import { invariant } from '#base/invariant'
 import type { Focus } from '#diagnosis/checks/scope'
 import type { Context } from '#diagnosis/context/context'
 import { type Coverage, coverageOf } from '#diagnosis/context/coverage/coverage'
+import { contextWithEnforcedPolicies } from '#diagnosis/context/platform/enforcement'
 import { describeUnread } from '#diagnosis/context/platform/unread-kinds'
 import type { Report, Status } from '#diagnosis/context/report'
 import { requireNode } from '#diagnosis/context/targets/require-node'
@@ -160,7 +161,7 @@ export function queryExplain(
   const [first] = asked
   const service = first?.dependency.client.kind === 'any' ? (first.aliases?.[0] ?? first.service) : undefined
   if (service === undefined) {
-    const coverage = coverageOf(context, [], connectionAssumptions(context, asked))
+    const coverage = coverageOf(contextWithEnforcedPolicies(context), [], connectionAssumptions(context, asked))
     return { status, findings: ofInput, result: { findings, coverage, ...common } }
   }
   const problemsOnly = isBrief && !verdict.causes.some(({ stage }) => stage === 'nodes')
@@ -197,7 +198,7 @@ function urlFields(
     ...(httpStatus !== undefined && { httpStatus }),
     route: { ...(winner && { object: refOf(winner.route.meta), path: winner.rule.path }), backends },
     stages: withPolicyStage(stages.map(({ cause: _cause, ...stage }) => stage)),
-    coverage: coverageOf(context, gaps, [
+    coverage: coverageOf(contextWithEnforcedPolicies(context), gaps, [
       ...(entry ? [`DNS sends ${request.host} to ${entry.name}`] : []),
       ...assumptions,
     ]),

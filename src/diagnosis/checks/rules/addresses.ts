@@ -8,6 +8,7 @@ import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagno
 import { isCallToReplica, namesOwnService } from '#diagnosis/dependencies/own-service'
 import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
+import { missingDnsRuleOf } from '#diagnosis/dependencies/resolve-external'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { policyClosedTo } from '#diagnosis/dependencies/unseen-pods'
 import { servicesSelecting } from '#objects/model/cluster-index'
@@ -36,7 +37,7 @@ const codes = {
   'check.dependency-blocked': {
     severity: 'error',
     meaning:
-      'Network policy or the mesh denies the connection to a Service that a workload names in a variable or an argument.',
+      'Network policy or the mesh denies the connection to a Service that a workload names in a variable or an argument, or to a name whose toFQDNs rule lacks a DNS rule.',
     fix: 'Allow the connection in both directions’ policies, or remove the setting.',
   },
   'check.dependency-unresolved': {
@@ -61,7 +62,12 @@ export const addressesRule = defineRule({
       if (client.kind !== 'workload') continue
       const { workload } = client
       yield* proxyNotes(resolution)
-      for (const fault of [blockedQuery(scope, resolution), faultOfAddress(scope, resolution, workload)]) {
+      const faults = [
+        blockedQuery(scope, resolution),
+        missingDnsRule(scope, resolution),
+        faultOfAddress(scope, resolution, workload),
+      ]
+      for (const fault of faults) {
         if (fault === undefined) continue
         const proof = doubt === 'idle' ? 'possible' : withDoubt(fault.proof, doubt === 'in-text')
         const isFatal = proof !== 'possible' && doubt !== 'discovery' && isFailing(workload)
@@ -117,6 +123,18 @@ function blockedQuery(scope: Scope, resolution: Resolution): Fault | undefined {
     ...inSetting(resolution, describeBlockedQuery(resolution, denial)),
     proof: isGuess ? 'possible' : denialProof(scope.context).proof,
     breaks: [connectionsOf(resolution, 'name')],
+    seenIn: 'client',
+  }
+}
+
+/** Both the setting and the policy name the host, so the call is meant to work. */
+function missingDnsRule({ context }: Scope, resolution: Resolution): Fault | undefined {
+  const denial = missingDnsRuleOf(context, resolution)
+  if (denial === undefined) return undefined
+  return {
+    ...inSetting(resolution, describeOutcome(resolution, denial)),
+    ...denialProof(context),
+    breaks: [connectionsOf(resolution, 'policy')],
     seenIn: 'client',
   }
 }

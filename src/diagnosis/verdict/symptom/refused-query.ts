@@ -1,4 +1,4 @@
-/** What the response code in a lookup tool's error shows about its cause. */
+/** What the response code in a lookup tool's error, or a flow event of a dropped query, shows about its cause. */
 
 import { printRef } from '#base/finding'
 import type { Context } from '#diagnosis/context/context'
@@ -6,6 +6,7 @@ import { clusterDomainOf } from '#diagnosis/dependencies/look-up'
 import { podOfSet } from '#diagnosis/dependencies/pod-sets'
 import { lookupsOfPod } from '#diagnosis/dependencies/proxied-lookups'
 import { nameErrorAdvice } from '#network/dns/dns-proxy'
+import type { Lookups } from '#network/policy/evaluate/semantics'
 import type { PlacedSymptom } from '../question'
 import { newCause } from '../route-verdict'
 import type { Placed } from '../verdict'
@@ -24,12 +25,35 @@ export function excludesMissingService(context: Context, { text }: PlacedSymptom
   return failedQueryIn(text)?.query.endsWith(`.${clusterDomainOf(context).domain}`) === true
 }
 
-export function refusedQuery(context: Context, { text, error, located }: PlacedSymptom): Placed | undefined {
+/** `name` is what the client looks up, and `query` can add a search domain to it. */
+type Refusal = { readonly query: string; readonly name: string }
+
+function refusalInError({ text, error }: PlacedSymptom, { rejection }: Lookups): Refusal | undefined {
   const { query, isRefused } = failedQueryIn(text) ?? {}
-  if (query === undefined || !isRefused || located.client === undefined) return undefined
-  const proxy = lookupsOfPod(context, podOfSet(located.client))
-  if (proxy?.limitedBy === undefined || proxy.rejection !== 'REFUSED' || proxy.isSeen(query)) return undefined
-  const name = error.host?.replace(/\.$/, '') ?? query
+  if (query === undefined || !isRefused || rejection !== 'REFUSED') return undefined
+  return { query, name: error.host?.replace(/\.$/, '') ?? query }
+}
+
+/** The event has only the query. It is one of the search list if the proxy passes the name before a search domain. */
+function refusalInEvent(context: Context, { error, located }: PlacedSymptom, proxy: Lookups): Refusal | undefined {
+  const query = error.host?.replace(/\.$/, '')
+  if (query === undefined) return undefined
+  const { domain } = clusterDomainOf(context)
+  const name = [`.${located.client?.meta.namespace}.svc.${domain}`, `.svc.${domain}`, `.${domain}`]
+    .flatMap((suffix) => (query.endsWith(suffix) ? query.slice(0, -suffix.length) : []))
+    .find(proxy.isSeen)
+  if (name === undefined) return { query, name: query }
+  // After NXDOMAIN, the client goes on to the next query.
+  return proxy.rejection === 'REFUSED' ? { query, name } : undefined
+}
+
+export function refusedQuery(context: Context, symptom: PlacedSymptom): Placed | undefined {
+  const { client } = symptom.located
+  const proxy = client && lookupsOfPod(context, podOfSet(client))
+  if (proxy?.limitedBy === undefined) return undefined
+  const refusal = symptom.isFlowEvent ? refusalInEvent(context, symptom, proxy) : refusalInError(symptom, proxy)
+  if (refusal === undefined || proxy.isSeen(refusal.query)) return undefined
+  const { query, name } = refusal
   const isSearched = query.startsWith(`${name}.`)
   const origin = isSearched ? `, which is ${name} with a search domain` : ''
   return {

@@ -4,6 +4,7 @@ import { isGap } from '#diagnosis/checks/check-cluster'
 import type { Context } from '#diagnosis/context/context'
 import { parseTime, timeOfInput } from '#diagnosis/context/time-of-input'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { withPublicAddress } from '#diagnosis/dependencies/resolve-external'
 import { loggedFailureLike } from '#diagnosis/evidence/logs'
 import { existedThen } from '#diagnosis/evidence/moment'
 import { type Effect, effectOf, type Fit, fitOf, mayHaveProxy } from '#diagnosis/evidence/what-clients-see'
@@ -19,6 +20,7 @@ import { ageOf, changeFact } from '../facts/recent-facts'
 import type { SymptomQuestion } from '../question'
 import { httpStatusOf } from '../url-stages'
 import type { Placed } from '../verdict'
+import { auditedDenial } from './audited-denial'
 import { candidatesOf } from './candidates'
 import { blockedLookups } from './client-faults'
 import { excludesMissingService } from './refused-query'
@@ -52,7 +54,7 @@ export function weighFaults(assessment: Assessment, question: SymptomQuestion, e
   const hasCrashed = examined.asked.some(({ causes }) =>
     causes.some(({ isEffect, status }) => isEffect && status !== 'ok'),
   )
-  const ofAddress = faultOfAddress(context, symptom)
+  const ofText = auditedDenial(context, question) ?? faultOfAddress(context, symptom)
   const isPast = isOfPast(context, question, onPath) && !(logged?.continues && !symptom.isOwnerGone)
   const ofRecord = addressOfEndedPod(symptom)
   const weights = new Map<Placed, Weight>()
@@ -64,11 +66,13 @@ export function weighFaults(assessment: Assessment, question: SymptomQuestion, e
   }
   const withWeight = (weight: Weight): Placed[] => [...weights.keys()].filter((one) => weights.get(one) === weight)
   // The connection does not get to its destination, or the destination is a guess.
-  const atMost = ofAddress || isGuessed || goesToProxy(question) ? 'candidate' : 'proven'
+  const atMost = ofText || isGuessed || goesToProxy(question) ? 'candidate' : 'proven'
   const unlessExplained = (): Weight => (withWeight('proven').length > 0 ? 'candidate' : atMost)
-  weigh([ofAddress, ofRecord, ...blockedLookups(context, question)], () => 'proven')
+  weigh([ofText, ofRecord, ...blockedLookups(context, question)], () => 'proven')
   weigh(causesOfPod(assessment, question).filter(isFault), () => atMost)
-  weigh(onPath, (placed) => weightOnPath(context, question, examined, placed, atMost))
+  // The text has already proven that refusal.
+  const further = ofText?.cause.stage === 'name' ? onPath.filter((placed) => !isRefusedLookup(context, placed)) : onPath
+  weigh(further, (placed) => weightOnPath(context, question, examined, placed, atMost))
   // A later fault is one of the wrong pods, and its fix would send the traffic to another application.
   if (withWeight('proven').some(selectsWrongPods))
     for (const placed of onPath)
@@ -127,6 +131,15 @@ function isOfPast(context: Context, question: SymptomQuestion, faults: readonly 
   if (symptom.isOwnerGone || ageOf(context, symptom) > maxAgeMs) return true
   const hasNewPod = asked.some(({ backends = [] }) => backends.some((pod) => !existedThen(symptom, pod)))
   return hasNewPod || (changeFact(context, question, faults)?.time ?? 0) > symptom.time
+}
+
+/** Whether the fault is that the DNS proxy refuses the name, which `check` reports for the client's declared call. */
+function isRefusedLookup(context: Context, { cause, verdict }: Placed): boolean {
+  const { dependency } = verdict?.ends.resolution ?? {}
+  if (cause.stage !== 'policy' || dependency === undefined) return false
+  // A dropped query has no port, and the proxy refuses the name for any port.
+  const { outcome } = withPublicAddress(context, { ...dependency, port: dependency.port ?? 443 })
+  return outcome.kind === 'denied' && outcome.isOfLookup === true
 }
 
 const selectsWrongPods = ({ cause }: Placed): boolean => cause.root.code === 'check.wrong-workload'

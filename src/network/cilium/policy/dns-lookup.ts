@@ -66,6 +66,23 @@ function serverOf(endpoint: Endpoint): EndpointClass {
   return { ...facts, kind: pod.hostNetwork ? 'node' : 'pod', labels: pod.meta.labels, ports: namedPorts(pod) }
 }
 
+/** Only a pattern for every name matches this one. Such a pattern leaves the choice of names to the DNS rules. */
+const unrelatedName = 'unrelated.invalid'
+
+/** Whether a toFQDNs rule singles out the name. */
+export function allowsByName(policies: readonly CompiledPolicy[], name: string, { version }: CiliumSettings): boolean {
+  return policies
+    .flatMap(({ rules }) => rules)
+    .flatMap(({ action, peers }) => (action === 'allow' && peers !== 'any' ? peers : []))
+    .flatMap((match) => (match.kind === 'own' ? ciliumPeerOf(match) : []))
+    .some(
+      (peer) =>
+        peer.kind === 'name' &&
+        matchesFqdnSelector(peer.fqdn, name, version) &&
+        !matchesFqdnSelector(peer.fqdn, unrelatedName, version),
+    )
+}
+
 /** A connection to a name fails at its lookup, whichever rule allows the address. */
 export function refusedLookup(
   { direction, peer: { endpoint } }: DirectionRules,

@@ -43,7 +43,7 @@ import {
   outcomeOfEntry,
 } from './direction-verdict'
 import { matchesFqdnSelector } from './dns-cache'
-import { lookupsByPolicies, type ProxiedLookups, refusedLookup } from './dns-lookup'
+import { allowsByName, lookupsByPolicies, type ProxiedLookups, refusedLookup } from './dns-lookup'
 import { explainPeer, explainSubject } from './explain-match'
 import { ciliumConnectionNotes } from './notes'
 import { type CiliumOptions, type CiliumSettings, ciliumSettingsOf, unmodeledPolicyFeature } from './options'
@@ -96,6 +96,7 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
     lookupsOf: (policies, subject) => ({
       isSeen: (name) =>
         lookupsOf(policies, subject).names.some((one) => matchesFqdnSelector(one, name, settings.version)),
+      isNamed: (name) => allowsByName(policies, name, settings),
       limitedBy: lookupsOf(policies, subject).limitedBy?.source.object,
       rejection: settings.rejectsWithNameError ? 'NXDOMAIN' : 'REFUSED',
       isSentByNode: settings.proxiesDnsAsNode === true && lookupsOf(policies, subject).names.length > 0,

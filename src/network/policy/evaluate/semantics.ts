@@ -151,6 +151,8 @@ export type Semantics = {
 
 export type Lookups = {
   readonly isSeen: (name: string) => boolean
+  /** Whether a rule allows connections to this name in particular, and not to every name. */
+  readonly isNamed: (name: string) => boolean
   readonly limitedBy: ObjectRef | undefined
   /** The proxy's response to a name that it does not pass. */
   readonly rejection: 'REFUSED' | 'NXDOMAIN'
