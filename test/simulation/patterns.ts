@@ -18,7 +18,7 @@ export function matcherOf(pattern: string, platform: Platform): (connection: Con
   const [server, ports = '*'] = target.split(':')
   const [hasClient, hasServer] = [client, server].map((text) => endMatcherOf(text, platform))
   const hasPort = portMatcherOf(ports)
-  const namesDns = server === idOf(clusterDns) || /^53\b/.test(ports)
+  const namesDns = server === idOf(clusterDns) || /=[^*]/.test(server) || /^53\b/.test(ports)
   return (connection) =>
     hasPort(connection) &&
     hasClient(connection.client) &&

@@ -3,7 +3,7 @@
 import { badRequest } from '#diagnosis/context/query-error'
 import type { AccessEnd } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
-import { groupsOfLine } from '#policies/access/access-line'
+import { accessSides, groupsOfLine } from '#policies/access/access-line'
 import { containsEnd } from '#policies/access/beyond'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { idOfMemberRule, judgeNextMember } from '#policies/assessment/group-rules'
@@ -90,21 +90,32 @@ function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGr
     groupsOfLine(facts).some((pods) =>
       stated.map(endOfLabeledPods).some((group) => containsEnd(group, pods) && !containsEnd(pods, group)),
     )
+  const isOfOtherGroup = (facts: LineFacts): boolean =>
+    facts.scope === undefined && groupsOfLine(facts).length > 0 && !namesChosen(facts)
   return changeLines(assessment, heldNamespacesOf(assessment), (_, lines) => {
     const permits = rescope(lines.permits).flatMap((permit, at) => {
-      // A call that the wider group does not get stays that of the group which it replaces.
+      // A call that the new group does not get stays that of the group which it replaces, or of the one at its other end.
       const stored = lines.permits[at] ?? permit
-      if (permit.facts.scope === 'member' && isOfReplacedGroup(stored.facts)) return stored
+      if (permit.facts.scope === 'member' && (isOfReplacedGroup(stored.facts) || isOfOtherGroup(stored.facts)))
+        return stored
       if (permit.facts.scope === 'group')
         return namesChosen(permit.facts) && !isStillDecided(assessment.decisions, permit.facts) ? [] : permit
       const noted = withGroupsOfEnds(assessment, permit)
-      return namesChosen(permit.facts) || namesChosen(noted.facts) ? noted : permit
+      if (namesChosen(noted.facts)) return noted
+      return namesChosen(permit.facts) ? withoutNewGroups(noted, permit.facts) : permit
     })
     const notes = lines.notes.map((line) => (line.verb === 'deny' ? withGroupsOfDenial(assessment, line) : line))
     const isSame = <Value>(next: readonly Value[], old: readonly Value[]): boolean =>
       next.length === old.length && next.every((value, at) => value === old[at])
     return isSame(permits, lines.permits) && isSame(notes, lines.notes) ? undefined : { lines: { permits, notes } }
   })
+}
+
+/** The removal of the group at one end must not widen a line to the group at its other end. */
+function withoutNewGroups(permit: Permit, stored: LineFacts): Permit {
+  const { memberOf = {}, scope } = permit.facts
+  const isWidened = accessSides.some((side) => memberOf[side] !== undefined && stored.memberOf?.[side] === undefined)
+  return isWidened && scope === undefined ? { ...permit, facts: { ...permit.facts, scope: 'member' } } : permit
 }
 
 /**

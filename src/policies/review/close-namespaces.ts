@@ -4,13 +4,12 @@ import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Instant } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import { podsIn } from '#policies/access/access'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
 import type { TeamOptions } from '#policies/assessment/collect-evidence'
 import { statesOfReview } from '#policies/assessment/judge-guarantees'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
-import { rememberedDirections, type Workspace } from '#policies/assessment/workspace'
+import type { Workspace } from '#policies/assessment/workspace'
 import type { StatedGroup } from '#policies/decisions/decisions'
 import { patternOfNeed } from '#policies/decisions/pattern-of-need'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
@@ -23,13 +22,11 @@ import { patternItems, patternsInScope } from '#policies/items/pattern-items'
 import { isDeclared, type Need, ownersOf, subjectOf } from '#policies/needs/need'
 import { testedId } from '#policies/plans/allow-tested'
 import { applyDecisions, type Decided } from '#policies/plans/apply-decisions'
-import { changeLines } from '#policies/plans/change-lines'
 import { checkDenyPolicies } from '#policies/plans/check-deny-policies'
 import { type Choices, chooseItems, reasonsOf } from '#policies/plans/choose-items'
 import { decideAhead } from '#policies/plans/decide-ahead'
 import { updateGroupLines } from '#policies/plans/decide-groups'
 import { type DecidedPatterns, decidePatterns, writeStoredPatterns } from '#policies/plans/decide-patterns'
-import { factsOfDns, permitsForDns, rejectUnchosen } from '#policies/plans/draft-permits'
 import { type Edited, joinPaths } from '#policies/plans/edit-workspace'
 import { expandTested } from '#policies/plans/expand-tested'
 import { findDecidedItem, findOpenItem, type Listing, needOfId, only } from '#policies/plans/find-item'
@@ -40,6 +37,7 @@ import { withTriedChoices } from '#policies/plans/try-choices'
 import { askedItem, updateWaits } from '#policies/plans/update-waits'
 import { type BaselineOffer, withdrawBaselines, writeOffers } from '#policies/plans/write-baselines'
 import { directions, type NeedVerdict, type Obstacle } from '#policies/standing/judge-need'
+import { assumeDefaultDeny, type Closing } from './assume-default-deny'
 import { withDatedAcceptances } from './date-acceptances'
 import { refutedItems, rejectNewCounterexamples, withCounterexamples } from './final-items'
 
@@ -342,31 +340,6 @@ export function previewNamespaces(
   return new Map(
     previews.map(([name, one]) => [name, { ...one, items: one.items.map((item) => tried.get(item) ?? item) }]),
   )
-}
-
-type Closing = Edited & Pick<Outcome, 'closed' | 'assumed'>
-
-function assumeDefaultDeny(given: ClusterAssessment, names: readonly string[], wanted: Direction | undefined): Closing {
-  const closed = new Map<string, readonly Direction[]>([...given.namespaces].map((name) => [name, []]))
-  const assumed = new Map<string, readonly Direction[]>()
-  for (const view of names.map((name) => viewOf(given, name))) {
-    const remembered = rememberedDirections(view.namespace, view.input)
-    const named = [...remembered, ...(wanted === undefined ? [] : [wanted])]
-    const own = directions.filter((one) => named.length === 0 || named.includes(one) || hasDefaultDeny(view, one))
-    const missing = own.filter((one) => !hasDefaultDeny(view, one))
-    closed.set(view.namespace, own)
-    if (missing.length > 0) assumed.set(view.namespace, missing)
-  }
-  // A closed namespace is left out, because making the lines of an earlier release's files takes long.
-  const edited = changeLines(given, assumed.keys(), (view) => {
-    const missing = assumed.get(view.namespace) ?? []
-    const allowed = missing.includes('egress')
-      ? permitsForDns(view, podsIn(view.namespace), factsOfDns(view.namespace))
-      : []
-    rejectUnchosen(given, allowed, [])
-    return { closes: missing, allowed }
-  })
-  return { ...edited, closed, assumed }
 }
 
 /** The outcome without any decision, with the items of the final check. */
