@@ -33,6 +33,7 @@ describeLab('an upgrade from an earlier chart', () => {
     ['0.8.0', 'portolan-eighth', false],
     ['0.9.0', 'portolan-ninth', false],
     ['0.10.0', 'portolan-tenth', false],
+    ['0.11.0', 'portolan-eleventh', false],
   ])('--reuse-values keeps the settings, the tokens and the volume of %s', async (release, name, lacksNodeState) => {
     const claimUid = async () =>
       (await lab.api('GET', `/api/v1/namespaces/${name}/persistentvolumeclaims/${name}-broker`)).metadata.uid
@@ -57,7 +58,7 @@ describeLab('an upgrade from an earlier chart', () => {
     expect(volumeMounts).toContainEqual(expect.objectContaining({ name: 'cilium-bpf' }))
   })
 
-  test.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
+  test.each(['0.1.0', '0.2.0', '0.3.0', '0.4.0', '0.5.0', '0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0', '0.11.0'])(
     '--reuse-values from %s works with PostgreSQL, TLS, Kubernetes tokens and enforcement',
     async (release) => {
       const name = `portolan-full-${release.replaceAll('.', '')}`

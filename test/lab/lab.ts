@@ -100,7 +100,7 @@ export async function startLab(options: LabOptions = {}): Promise<Lab> {
           typeof items === 'string' ? items : JSON.stringify({ apiVersion: 'v1', kind: 'List', items }),
         ),
       async installCrds() {
-        await kubectl(['apply', '--server-side', '-f', join(checkout, 'crds')])
+        await kubectl(['apply', '--server-side', '--force-conflicts', '-f', join(checkout, 'crds')])
         await kubectl(['wait', '--for=condition=Established', 'crd', '--all'])
       },
       waitForProxies: async (...ips) => void (await Promise.all(nodes.map((one) => waitForRules(one, ips)))),

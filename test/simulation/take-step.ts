@@ -243,6 +243,8 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   const { opened, closed } = differenceOf(session, before, after)
   const matches = packetMatcherOf(pattern, session.world)
   const isStated = statedMatcherOf(session)
+  // Under Cilium, a pattern for a name has also allowed the lookups through the DNS proxy.
+  const hasOwnLookups = session.world.platform === 'cilium' && /-> [^/\s]*[a-z]\.[a-z]+(?::|$)/.test(pattern)
   refute(
     'removal-opens',
     pattern,
@@ -251,7 +253,7 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   refute(
     'removal-closes-more',
     pattern,
-    closed.find((probe) => !matches(probe)),
+    closed.find((probe) => !matches(probe) && !(hasOwnLookups && isLookup(probe))),
   )
   if (stored.includes(pattern.replace(/\/TCP$/, ''))) return
   refute('removed-connection-works', pattern, [recorded].find(after))
