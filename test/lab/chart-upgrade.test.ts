@@ -18,6 +18,11 @@ describeLab('an upgrade from an earlier chart', () => {
 
   const helm = (name: string, verb: string, ...args: string[]): Promise<string> =>
     lab.hub.run(['helm', `--namespace=${name}`, verb, name, ...args])
+  /** The tests share one cluster, and Helm refuses to replace the CRDs of a later release. */
+  const install = async (name: string, release: string, ...args: string[]): Promise<void> => {
+    await lab.hub.run(['kubectl', 'delete', '--ignore-not-found', '-f', join(checkout, 'crds')])
+    await helm(name, 'install', chartOf(release), '--create-namespace', ...args)
+  }
   const read = (name: string, resource: string, component: string) =>
     lab.api('GET', `/apis/apps/v1/namespaces/${name}/${resource}/${name}-${component}`)
   const agentOf = async (name: string) => (await read(name, 'daemonsets', 'agent')).spec.template.spec.containers[0]
@@ -38,7 +43,7 @@ describeLab('an upgrade from an earlier chart', () => {
     const claimUid = async () =>
       (await lab.api('GET', `/api/v1/namespaces/${name}/persistentvolumeclaims/${name}-broker`)).metadata.uid
     const kept = () => Promise.all([readSecret(lab, name, `${name}-tokens`, 'ingest'), claimUid()])
-    await helm(name, 'install', chartOf(release), '--create-namespace', '--set=broker.flowRetentionDays=3')
+    await install(name, release, '--set=broker.flowRetentionDays=3')
     const before = await kept()
 
     await lab.installCrds()
@@ -66,7 +71,7 @@ describeLab('an upgrade from an earlier chart', () => {
         'broker.database.existingSecret=db,broker.replicas=2,broker.tls.existingSecret=tls,broker.kubernetesAuth=true',
         'enforcement.enabled=true,enforcement.cni.enabled=true',
       ]
-      await helm(name, 'install', chartOf(release), '--create-namespace', `--set=${settings}`)
+      await install(name, release, `--set=${settings}`)
       await helm(name, 'upgrade', chartPath, '--reuse-values')
       const { replicas, template } = (await read(name, 'deployments', 'broker')).spec
       expect([replicas, template.spec.containers[0].readinessProbe.httpGet.scheme]).toEqual([2, 'HTTPS'])
@@ -74,7 +79,7 @@ describeLab('an upgrade from an earlier chart', () => {
   )
 
   test('--reset-then-reuse-values adds the new defaults', async () => {
-    await helm('portolan-reset', 'install', chartOf('0.1.0'), '--create-namespace', '--set=logLevel=warn')
+    await install('portolan-reset', '0.1.0', '--set=logLevel=warn')
     await helm('portolan-reset', 'upgrade', chartPath, '--reset-then-reuse-values')
     const { args, securityContext } = await agentOf('portolan-reset')
     expect(args).toContain('--log-level=warn')

@@ -1,6 +1,6 @@
 /** The files depend only on the decisions: every order of the same ones gives identical policies, and an undo needs no flows. */
 import type { Random } from '../random/random'
-import { isLookup } from './patterns'
+import { forbidsDefaultDeny, isLookup } from './patterns'
 import { type Choice, type Item, isNamedBy } from './review-output'
 import { type Session, Violation } from './session'
 import { printFlows } from './world-flows'
@@ -18,6 +18,7 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
   if (decisions.length === 0) return
   const all = decisions.flatMap(({ args }) => args)
   const expected = await policiesAfter(session, [all])
+  if (expected === undefined && forbidsDefaultDeny(session.log.at(-3))) return
   if (expected === undefined) throw new Violation('listed-choice-refused', all.join(' '))
   const compare = async (kind: string, commands: readonly (Words | (() => void))[]): Promise<void> => {
     const found = await policiesAfter(session, commands)

@@ -75,3 +75,8 @@ function podMatcherOf(text: string): (pod: End) => boolean {
   const required = text.split(',').map((label) => label.split('='))
   return ({ labels }) => required.every(([key, value]) => (value === '*' ? key in labels : labels[key] === value))
 }
+
+/** A typed guarantee against cluster DNS outranks the DNS rule of a default deny, so the first write must be refused. */
+export function forbidsDefaultDeny(refusal = ''): boolean {
+  return /against the guarantee '[^']+:53\b[^']*'\s+A default deny lets every pod reach cluster DNS/.test(refusal)
+}

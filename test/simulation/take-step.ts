@@ -10,7 +10,7 @@ import { checkOrders } from './check-orders'
 import { enforceGuarantee } from './enforce-guarantee'
 import { finishReview } from './finish-review'
 import { forEachMember, groupsOf, hasMember } from './groups'
-import { isLookup, matcherOf, packetMatcherOf } from './patterns'
+import { forbidsDefaultDeny, isLookup, matcherOf, packetMatcherOf } from './patterns'
 import { openPullRequest } from './pull-request'
 import { isNamedBy, proposalOf } from './review-output'
 import { runPrintedCommands } from './run-printed-commands'
@@ -111,11 +111,6 @@ async function decideListed(session: Session, decisions: readonly Decision[], ar
   if (decisions.length === 0) return
   const refusal = await makeDecisions(session, decisions, { args })
   if (refusal !== undefined && !forbidsDefaultDeny(refusal)) throw new Violation('listed-choice-refused', refusal)
-}
-
-/** A typed guarantee against cluster DNS outranks the DNS rule of a default deny, so the first write must be refused. */
-function forbidsDefaultDeny(refusal = ''): boolean {
-  return /against the guarantee '[^']+:53\b[^']*'\s+A default deny lets every pod reach cluster DNS/.test(refusal)
 }
 
 /** Passes an id after the record has grown. The review may refuse it, but must not write more than it had offered. */
