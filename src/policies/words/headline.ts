@@ -224,6 +224,7 @@ function wordProgress(reports: readonly NamespaceReport[]): string {
 }
 
 function wordEnforced(reports: readonly NamespaceReport[], count: number): string {
-  if (reports.some(isAssumedEnforced)) return `${count === 1 ? 'has' : 'have'} a default deny`
-  return `${count === 1 ? 'is' : 'are'} enforced`
+  const isSingular = count === 1 || reports.length === 1
+  if (reports.some(isAssumedEnforced)) return `${isSingular ? 'has' : 'have'} a default deny`
+  return `${isSingular ? 'is' : 'are'} enforced`
 }
