@@ -1,6 +1,6 @@
 /** A group rewrites the rules of its members. That does not answer for a connection that waits for its owner. */
 import { describe, expect, test } from 'vitest'
-import { call, db, reviewed, web } from '../simulation/small-shop'
+import { call, choiceOf, db, reviewed, web } from '../simulation/small-shop'
 
 const group = 'shop/tier=store'
 const isOfDb = ({ client }) => client.id === 'shop/db'
@@ -67,4 +67,22 @@ test('a denial that both namespaces store is listed once after its flows are gon
   expect(await shop.decide('--allow', `${group} -> data/*:8080`)).toBeUndefined()
   const admitted = shop.review.items.filter(({ code }) => code === 'connection-admitted')
   expect(admitted.map(({ title }) => title)).toEqual(['shop/db → data/web:8080'])
+})
+
+test('blocking a waiting port of one member keeps the range that another member was allowed', async () => {
+  const ports = [33977, 46001, 37841, 50051, 41234, 58111]
+  const member = (name, subnet) => ({ ...web, name, subnet, selector: { app: 'pool', pool: name }, controller: 'main' })
+  const shop = await reviewed({
+    days: 9,
+    workloads: [db, member('old', 20), { ...member('new', 22), firstDay: 7 }],
+    calls: ['shop/old', 'shop/new'].map((server) => ({ ...call('shop/db', server, 0), ports })),
+  })
+  const range = choiceOf(shop, 'shop/db → shop/old:32768-60999', 'allow')
+  const [, id] = choiceOf(shop, 'shop/db → shop/new:37841', 'allow').args
+  expect(await shop.decide('--group', 'shop/app=pool', ...range.args, '--ask', id, '--allow', 'usual')).toBeUndefined()
+
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+  const allows = shop.access()
+  const cut = shop.attempts.filter((attempt) => attempt.client.id === 'shop/db' && !allows(attempt))
+  expect([...new Set(cut.map(({ server, port }) => `${server.id}:${port}`))]).toEqual(['shop/new:37841'])
 })

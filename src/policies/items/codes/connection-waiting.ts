@@ -3,7 +3,9 @@
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
+import type { AccessEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
+import { isOneAddress } from '#policies/access/index-access'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
@@ -22,7 +24,7 @@ import {
 import { callsOfTwins, partsOfTeam, partsToBlock, storedPartsToBlock } from '#policies/items/waiting-parts'
 import { theInternet } from '#policies/needs/address-ranges'
 import { isGone } from '#policies/needs/lifetime'
-import { type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
+import { isRecorded, type Need, needTitle, ownersOf, type Widening } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { acceptance, blocking, choice, type Risk } from '../choices'
 import type { Fact } from '../facts'
@@ -73,8 +75,11 @@ export function waitingItems(assessment: ClusterAssessment): readonly ListedItem
       ...silent.flatMap(({ subject }) => (typeof subject === 'string' ? [] : needsOfDenial(view, { ...subject, id }))),
     ]
     const working = needs.filter((need) => verdictOf(need).kind !== 'denied' && !isDeniedByUser(assessment, need))
-    const isOver = needs.length > 0 ? working.length === 0 : hasEnded()
-    return isOver ? [] : waitingItem(view, lines, withWholeRanges(view, working))
+    // A declared name without its flows has no address, so its verdict says nothing about the rule for its network.
+    const isTelling = (need: Need): boolean =>
+      stored.length === 0 || isRecorded(need) || need.target.kind !== 'name' || isDeniedByUser(assessment, need)
+    const isOver = working.length === 0 && (needs.some(isTelling) || hasEnded())
+    return isOver ? [] : waitingItem(view, lines, withWholeRanges(view, working, stored))
   })
 }
 
@@ -84,13 +89,29 @@ export function isWaitingInTime({ situation, kind }: Item): boolean {
 }
 
 /** Adds the later addresses or ports that the range of a waiting connection has admitted, unless that range is allowed for good. */
-function withWholeRanges({ needs, decisions }: Assessed, waiting: readonly Need[]): readonly Need[] {
+function withWholeRanges(
+  { needs, decisions }: Assessed,
+  waiting: readonly Need[],
+  stored: readonly AccessLine[],
+): readonly Need[] {
+  if (isExact(stored)) return waiting
   const rangeOf = ({ bundle, source }: Need): string | undefined =>
     bundle?.widening && `${bundle.key} ${source.owner?.key}`
   const isRangeAllowed = (need: Need): boolean =>
     idsOfRange(need).some((id) => linesWithId(decisions, id).some(({ verb }) => verb === 'allow'))
   const ranges = new Set(waiting.flatMap((need) => (!isRangeAllowed(need) && rangeOf(need)) || []))
-  return [...new Set([...waiting, ...needs.filter((need) => ranges.has(rangeOf(need) ?? ''))])]
+  const admitted = needs.filter((need) => ranges.has(rangeOf(need) ?? '') && !isRangeAllowed(need))
+  return [...new Set([...waiting, ...admitted])]
+}
+
+/** True if the lines of a wait have single ports, pods and addresses. The record can suggest a range that nobody has asked about. */
+function isExact(stored: readonly AccessLine[]): boolean {
+  const isSingle = (end: AccessEnd): boolean => end.kind === 'pods' || (end.kind === 'range' && isOneAddress(end))
+  return (
+    stored.length > 0 &&
+    portRangeOf(stored) === undefined &&
+    stored.every(({ clients, servers }) => [...clients, ...servers].every(isSingle))
+  )
 }
 
 /** The owner sees what made the connection a question. */
@@ -166,6 +187,7 @@ function waitingItem(
 
 /** Returns what the rule of a wait admits beyond its connections. */
 function wideningOfWait(need: Need | undefined, stored: readonly AccessLine[]): Widening | undefined {
+  if (isExact(stored)) return undefined
   const ports = portRangeOf(stored)
   const ofPorts = ports && { text: `the ports ${printPortRange(ports, '-')}`, ports }
   const ofAddresses = need && storedWideningOf(need, stored)
