@@ -402,3 +402,41 @@ test('a wide rule that two workloads share goes only by a choice that names the 
   expect(await shop.decide(...removal.args)).toBeUndefined()
   expect(choiceOf(shop, wanted, 'allow')).toBeDefined()
 })
+
+test('a wait for the network of a declared name can be blocked after its flows have left the record', async () => {
+  const orders: Host = { id: 'orders', kind: 'outside', name: 'orders.db.example.com', addresses: ['10.20.1.15'] }
+  const shop = await reviewed({
+    hosts: [...hosts, orders],
+    calls: [
+      { ...call('shop/web', 'orders', 5432), days: [8, 9], setting: 'ORDERS_URL' },
+      call('shop/db', 'office', 443),
+    ],
+  })
+  const { choices } = shop.review.items.find(({ title }) => title === 'shop/web → orders.db.example.com:5432')
+  const [, id] = choices.find(({ effect }) => effect.kind === 'allow-range').args
+  expect(await shop.decide('--ask', id)).toBeUndefined()
+  const calls = shop.attempts.filter(({ server }) => server.id === 'orders')
+  shop.attempts = shop.attempts.filter((attempt) => !calls.includes(attempt))
+  shop.pass(0)
+  await shop.refresh()
+  expect(shop.review.waiting.map((wait) => wait.id)).toEqual([id])
+
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+  expect([calls.length, calls.filter(shop.access())]).toEqual([2, []])
+})
+
+test('blocking a name makes a question of a call to an address that its rule may have admitted', async () => {
+  const cdn: Host = { id: 'cdn', kind: 'outside', name: 'cdn.example.net', addresses: ['52.10.4.9'] }
+  const shop = await reviewed({
+    platform: 'eks-auto',
+    hosts: [...hosts, cdn],
+    calls: [{ ...call('shop/web', 'cdn', 443), days: [2] }, call('shop/web', 'office', 443)],
+  })
+  const [, id] = choiceOf(shop, 'shop/web → cdn.example.net:443', 'allow').args
+  expect(await shop.decide('--ask', id)).toBeUndefined()
+  shop.attempts = shop.attempts.filter(({ server }) => server.id !== 'cdn')
+  shop.pass(0)
+
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+  expect(shop.review.items.find(({ title }) => title === 'shop/web → 10.30.0.5:443').code).toBe('connection-denied')
+})

@@ -15,6 +15,7 @@ import type { Item, ListedItem, RulePart } from '#policies/items/item'
 import { selectedWith } from '#policies/items/rule-ends'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { sideEffectsOf } from '#policies/items/side-effects'
+import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { accessWithdrawnBy } from '#policies/items/withdrawn-access'
 import { statedCallOf } from '#policies/needs/group-calls'
@@ -168,8 +169,9 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   )
   // So does one that passed through the rule of an entrance.
   const losesEntrance = sharesEntranceWith(removed)
+  // And a call to a bare address that may have passed through the rule for a name.
   const becomesQuestion = (need: Need): boolean =>
-    ((blocksWaitOfGroup && need.groupCall !== undefined) || losesEntrance(need)) &&
+    ((blocksWaitOfGroup && need.groupCall !== undefined) || losesEntrance(need) || isUncertainAddress(before, need)) &&
     allowedLinesOfNeed(before, need).length === 0
   // A rule for the recorded addresses is not meant to admit the predicted ones.
   const isExact = ({ key }: Need): boolean => items.has(key) && items.get(key)?.widening === undefined
