@@ -22,7 +22,7 @@ test.each(regressions)('the claims hold in the plain scenario of seed %i', async
   expect(failure && printFailure(await shrink(failure))).toBeUndefined()
 })
 
-test.each([91009, 91012, 91015, 91025, 91035, 110009, 110097, 120009])(
+test.each([91009, 91012, 91015, 91025, 91035, 110009, 110097, 120009, 120193])(
   'every order of the same decisions gives the same policies (npm run fuzz:review -- --orders %i)',
   async (seed) => {
     const failure = await simulate(orderScenarioOf(seed))

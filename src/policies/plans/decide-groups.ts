@@ -45,6 +45,7 @@ import { followAcceptances } from './follow-acceptances'
 import { rejectBrokenGuarantees } from './keep-guarantees'
 import { itemOfNeed } from './keep-others'
 import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } from './line-groups'
+import { endedWideAcceptances } from './open-questions'
 import { storedLinesOf } from './stored-lines'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
@@ -60,8 +61,14 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const between = assess(noted.workspace, given.judged)
   const completed = allowPermits(between, permitsForNextMembers(between, stated))
   const written = followAcceptances(grouped, { ...completed, paths: joinPaths(noted.paths, completed.paths) }, assess)
-  rejectBrokenGuarantees(grouped, assess(written.workspace, given.judged))
-  return { workspace: written.workspace, paths: joinPaths(lines.paths, written.paths) }
+  const after = assess(written.workspace, given.judged)
+  rejectBrokenGuarantees(grouped, after)
+  const ofRemoved = new Set(removed.flatMap((set) => allNeedsOfGroup(given, set)).map(({ key }) => key))
+  const cleared = removeDecisions(
+    written.workspace,
+    endedWideAcceptances(after, ({ key }) => ofRemoved.has(key)),
+  )
+  return { workspace: cleared.workspace, paths: joinPaths(lines.paths, written.paths, cleared.paths) }
 }
 
 /** Only the line of a group tells its rules in the files of an earlier release apart, so they are adopted before it goes. */

@@ -11,7 +11,6 @@ import {
   removeQuestionLines,
 } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
-import { overlapsNeed, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { waitOf } from '#policies/decisions/waits'
 import { idOfWideAcceptance, undecidedItems } from '#policies/items/codes/connection-undecided'
 import type { ListedItem } from '#policies/items/item'
@@ -80,11 +79,17 @@ export function updateQuestions(
   return { workspace: added.workspace, paths: joinPaths(removed.paths, added.paths) }
 }
 
-/** Returns the acceptances of the connections behind a withdrawn pattern that are no item without them, because they have their own rule. */
-export function endedWideAcceptances(after: ClusterAssessment, { pattern }: StatedPattern): readonly DecisionId[] {
+/**
+ * Returns the acceptances that end with a withdrawn pattern or group. `wasCovered` tests for its connections.
+ * Those connections have their own rule, so they are no item without the acceptance.
+ */
+export function endedWideAcceptances(
+  after: ClusterAssessment,
+  wasCovered: (need: Need) => boolean,
+): readonly DecisionId[] {
   const { decisions, clusterNeeds, judged } = after
   const accepted = [...clusterNeeds.all.values()].filter(
-    (need) => decisions.acceptances.has(idOfWideAcceptance(need)) && overlapsNeed(after, pattern, need),
+    (need) => decisions.acceptances.has(idOfWideAcceptance(need)) && wasCovered(need),
   )
   if (accepted.length === 0) return []
   const unaccepted = { ...decisions, acceptances: noDecisions.acceptances }

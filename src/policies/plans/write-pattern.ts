@@ -15,7 +15,7 @@ import { noDecisions } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import type { Permit } from '#policies/decisions/permits'
 import { namespaceOfPermit } from '#policies/decisions/permits'
-import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { overlapsNeed, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { describeCut } from '#policies/items/codes/pattern-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import { wideItems } from '#policies/items/codes/rule-wide'
@@ -90,7 +90,7 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
   const { workspace, paths } = removeDecisions(narrowed.workspace, [
     ...lines,
     ...ended,
-    ...endedWideAcceptances(between, stated),
+    ...endedWideAcceptances(between, (need) => overlapsNeed(between, stated.pattern, need)),
   ])
   const left = assess(workspace, before.judged).decisions.patterns.find(({ id }) => id === stated.id)
   if (left !== undefined)
