@@ -81,6 +81,11 @@ export function assessChange(difference: Difference, ofBase: Evidence, ofHead: E
   return { ...difference, states, before, after, lingering, touched: touchedNamespaces(difference, names) }
 }
 
+/** The states in which a change must cut nothing. A trial ends, so it must not hide a cut. */
+export function statesToJudge({ before, after }: Change): readonly (keyof Stage)[] {
+  return [before, after].every(({ enforced, lasting }) => enforced === lasting) ? ['enforced'] : ['enforced', 'lasting']
+}
+
 /** The pods and workloads of one cluster under the policies and Namespaces of another. */
 export function withPolicies({ pods, workloads, services, namespaces }: Cluster, policies: Cluster): Cluster {
   return { ...policies, pods, workloads, services, namespaces: new Map([...namespaces, ...policies.namespaces]) }

@@ -21,12 +21,34 @@ import { printOwner } from '#policies/record/pod-owners'
 import { judgeEnrollment } from '#policies/standing/judge-enrollment'
 import { isWorseVerdict, losesChance, type NeedVerdict } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
-import type { Change, Stage } from './assess-change'
+import { createLedger, type Ledger } from '#policies/standing/ledger'
+import { type Change, type Stage, statesToJudge } from './assess-change'
 import { isolatedDirections } from './isolation'
 
 export function cutItems(change: Change): readonly ListedItem<Situation>[] {
-  const after = change.after.enforced
-  const cut = [...after.clusterNeeds.all.values()].filter((need) => isCut(change, need, 'enforced'))
+  return statesToJudge(change).flatMap((state) => cutItemsIn(change, state))
+}
+
+/** Returns the first state in which the change cuts the need. */
+function stateOfCut(change: Change, need: Need): keyof Stage | undefined {
+  return statesToJudge(change).find(
+    (state) => isCut(change, need, state) && !(state === 'lasting' && isAwaitedByTrial(change, need)),
+  )
+}
+
+/** The trial of a workload collects its new calls, so they need no rule yet. A call that had a rule is not new. */
+function isAwaitedByTrial(change: Change, need: Need): boolean {
+  return ownersOf(need).some((owner) => trialOf(change.after.enforced, owner)) && !hadRule(change, need)
+}
+
+function hadRule({ before: { lasting } }: Change, need: Need): boolean {
+  const known = lasting.clusterNeeds.all.get(need.key)
+  return known === undefined ? isRecorded(need) : lasting.verdictOf(known).kind !== 'denied'
+}
+
+function cutItemsIn(change: Change, state: keyof Stage): readonly ListedItem<Situation>[] {
+  const after = change.after[state]
+  const cut = [...after.clusterNeeds.all.values()].filter((need) => stateOfCut(change, need) === state)
   return [...groupBy(cut, (need) => namespaceOfCut(after, need))].flatMap(([namespace, needs]) => {
     if (namespace === undefined) return []
     const view = viewOf(after, namespace)
@@ -44,7 +66,7 @@ export function cutItems(change: Change): readonly ListedItem<Situation>[] {
       ...[...unknown].map(([why, group]) => {
         const offered = unknownItem(view, group, why)
         const item = group.some((need) => isCutByDeletedMeshSetting(change, need)) ? askingToOptOut(offered) : offered
-        const isLost = group.some((need) => losesChance(verdictBefore(change, need, 'enforced'), after.verdictOf(need)))
+        const isLost = group.some((need) => losesChance(verdictBefore(change, need, state), after.verdictOf(need)))
         // New labels or ports are the change's own doing.
         const { change: cause, possible } = after.verdictOf(group[0])
         const isRelabeled = cause !== undefined && possible === undefined
@@ -92,7 +114,7 @@ export function isCut(change: Change, need: Need, state: keyof Stage): boolean {
       .laterObstaclesOf(need)
       .some(({ use }) => change.after[state].revisions.ownerOf(use.pair.target) !== need.target.owner)
   if (isRetired(change, need) && !isRedirected) return false
-  return isNewlyDeclared(change, need) || (isWorse(change, need, state) && !isUndeclared(change, need))
+  return isNewlyDeclared(change, need, state) || (isWorse(change, need, state) && !isUndeclared(change, need))
 }
 
 function namespaceOfCut(
@@ -118,28 +140,38 @@ export function isWorse(change: Change, need: Need, state: keyof Stage): boolean
   return next.kind === 'denied' && isWorseVerdict(old, next)
 }
 
-function verdictBefore({ before, after }: Change, need: Need, state: keyof Stage): NeedVerdict {
-  const known = before[state].clusterNeeds.all.get(need.key)
-  return known === undefined ? after[state].today.verdictOf(need) : before[state].verdictOf(known)
+function verdictBefore(change: Change, need: Need, state: keyof Stage): NeedVerdict {
+  const known = change.before[state].clusterNeeds.all.get(need.key)
+  return known === undefined ? ledgerBefore(change, state).verdictOf(need) : change.before[state].verdictOf(known)
 }
+
+/** The needs after the change, under the policies before it. */
+export function ledgerBefore(change: Change, state: keyof Stage): Ledger {
+  return change.before[state] === change.before.enforced ? change.after[state].today : lastingLedgerBefore(change)
+}
+
+const lastingLedgerBefore = memoize(({ before, after: { lasting } }: Change) =>
+  createLedger(lasting, lasting.clusterNeeds, before.lasting.policyIndex),
+)
 
 /**
  * True if the change adds a declaration of the need.
  * A declaration that cannot be evaluated matters only where a policy could deny it.
  */
-function isNewlyDeclared({ before, after: { enforced } }: Change, need: Need): boolean {
+function isNewlyDeclared({ before, after }: Change, need: Need, state: keyof Stage): boolean {
+  const { enforced, [state]: judged } = after
   const known = before.enforced.clusterNeeds.all.get(need.key)
   // A setting that is only renamed adds no declaration.
   const isNew = isDeclared(need)
     ? need.reasons.size > (known?.reasons.size ?? 0) && countKept(enforced, need) > countKept(before.enforced, known)
     : known === undefined && !isRecorded(need)
-  if (!isNew || enforced.verdictOf(need).kind === 'denied') return isNew
+  if (!isNew || judged.verdictOf(need).kind === 'denied') return isNew
   return (['ingress', 'egress'] as const).some((direction) => {
     const { owner } = subjectOf(need, direction)
     return (
       owner !== undefined &&
       trialOf(enforced, owner) === undefined &&
-      isolatedDirections(enforced.policyIndex, enforced.endpointOf(owner).endpoint).includes(direction)
+      isolatedDirections(judged.policyIndex, judged.endpointOf(owner).endpoint).includes(direction)
     )
   })
 }

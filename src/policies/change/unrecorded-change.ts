@@ -17,7 +17,7 @@ import { selectorText } from '#policies/items/rule-titles'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { isDeclaredCall, isOwnPublicUrl, withoutRemoval } from '#policies/review/judge-unrecorded'
 import { allowedPartsOf, keyOfAllowed, selectsByLabels } from './allowed-parts'
-import type { Change } from './assess-change'
+import { type Change, statesToJudge } from './assess-change'
 import { changedRules } from './changed-rules'
 import type { AccessLostUnrecorded } from './codes/access-lost-unrecorded'
 import { type DnsLost, lostDnsItems } from './codes/dns-lost'
@@ -75,8 +75,10 @@ function countsWithoutRecord(change: Change, item: ListedItem): boolean {
       return connections.length === 0 || !connections.every(isOwnPublicUrl)
     case 'access-lost-unrecorded': {
       // Only a record can show that a new default deny is safe.
-      const closed = closedDirections(viewOf(before.enforced, namespace))
-      const closes = closedDirections(viewOf(after.enforced, namespace)).some((one) => !closed.includes(one))
+      const closes = statesToJudge(change).some((state) => {
+        const closed = closedDirections(viewOf(before[state], namespace))
+        return closedDirections(viewOf(after[state], namespace)).some((one) => !closed.includes(one))
+      })
       return closes || isWrittenFromRecord(base)
     }
     default:

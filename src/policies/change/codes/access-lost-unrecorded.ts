@@ -2,17 +2,17 @@
 
 import type { Finding } from '#base/finding'
 import { joinWithLimit } from '#base/text'
-import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import { viewOf } from '#policies/assessment/namespace-view'
 import { incompleteRecordItem, type RecordIncomplete } from '#policies/items/codes/record-incomplete'
 import type { Item } from '#policies/items/item'
-import { unseenIdOf, unseenOf } from '#policies/items/listing'
+import { trialOf, unseenIdOf, unseenOf } from '#policies/items/listing'
 import { type LackKind, lackKinds, lacksOf } from '#policies/items/record-lacks'
 import type { Silence } from '#policies/items/unseen-workloads'
 import { needTitle } from '#policies/needs/need'
 import { accessChanges } from '#policies/plans/access-difference'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { blindFindings } from '#policies/review/review-notes'
-import type { Change } from '../assess-change'
+import { type Change, type Stage, statesToJudge } from '../assess-change'
 import type { ChangedAccess } from '../changed-access'
 import { changedWorkloads } from '../changed-workloads'
 import { closedDirections } from '../isolation'
@@ -40,10 +40,24 @@ export function missingRecordItems(
   findings: readonly Finding[],
 ): readonly Item<AccessLostUnrecorded | RecordIncomplete>[] {
   if (!change.touched.includes(namespace)) return []
-  const view = viewOf(change.after.enforced, namespace)
-  const losing = losingAccess(change, view, access)
+  const items = statesToJudge(change).map((state) =>
+    missingRecordItemsIn(change, { namespace, state }, access, findings),
+  )
+  return items.find(({ length }) => length > 0) ?? []
+}
+
+type Scope = { readonly namespace: string; readonly state: keyof Stage }
+
+function missingRecordItemsIn(
+  change: Change,
+  { namespace, state }: Scope,
+  access: readonly ChangedAccess[],
+  findings: readonly Finding[],
+): readonly Item<AccessLostUnrecorded | RecordIncomplete>[] {
+  const view = viewOf(change.after[state], namespace)
+  const losing = losingAccess(change, { namespace, state }, access)
   if (losing.size === 0) return []
-  const isClosing = closedDirections(view).length > closedDirections(viewOf(change.before.enforced, namespace)).length
+  const isClosing = closedDirections(view).length > closedDirections(viewOf(change.before[state], namespace)).length
   const lacks = (isClosing ? lackKinds : generalLacks).flatMap((kind) => {
     const [first, ...others] = lacksOf(view, kind)
       .filter(({ owner }) => owner === undefined || losing.has(owner))
@@ -82,21 +96,26 @@ export function missingRecordItems(
 /** The running workloads whose own policies close something, or whose new labels lose a peer. */
 function losingAccess(
   change: Change,
-  view: Pick<Assessed, 'inventory' | 'namespace' | 'policyIndex'>,
+  { namespace, state }: Scope,
   access: readonly ChangedAccess[],
 ): ReadonlySet<PodOwner> {
-  const { before, states } = change
+  const { before, after, states } = change
+  const view = viewOf(after[state], namespace)
   const isRetired = (owner: PodOwner | undefined): boolean =>
     owner !== undefined && states.retired.has(printOwner(owner))
   const keys = new Set<string>()
-  for (const { isOpened, subject, peer } of accessChanges(viewOf(before.enforced, view.namespace), view))
+  for (const { isOpened, subject, peer } of accessChanges(viewOf(before[state], namespace), view))
     if (!isOpened && subject.owner !== undefined && !isRetired(peer.owner)) keys.add(subject.owner.key)
   for (const workload of changedWorkloads(change).relabeled) {
     const name = `${workload.namespace}/${workload.name}[${workload.kind}]`
     if (access.some((row) => row.change !== 'added' && [row.src, row.dst].includes(name)))
       keys.add(ownerOfPod(view.inventory, { ...workload, workload }).key)
   }
+  // The trial of a workload supplies the record that it lacks.
+  const isAwaited = (owner: PodOwner): boolean => state === 'lasting' && trialOf(view, owner) !== undefined
   return new Set(
-    view.inventory.byLabel.get(view.namespace)?.filter((owner) => keys.has(owner.key) && !isRetired(owner)),
+    view.inventory.byLabel
+      .get(namespace)
+      ?.filter((owner) => keys.has(owner.key) && !isRetired(owner) && !isAwaited(owner)),
   )
 }

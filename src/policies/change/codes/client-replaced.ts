@@ -12,7 +12,7 @@ import { successorsOf } from '#policies/needs/lifetime'
 import { hasOnlyFailed, isPrediction, isRecorded, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { ownerOfPod, type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { judgeNeed } from '#policies/standing/judge-need'
-import type { Change } from '../assess-change'
+import { type Change, type Stage, statesToJudge } from '../assess-change'
 import { changedWorkloads } from '../changed-workloads'
 import { riskItem } from '../risk-item'
 
@@ -28,13 +28,18 @@ export type ClientReplaced = {
 
 /** Lists the removed workloads of `namespace` whose likely successors lack their access. */
 export function replacedClientItems(change: Change, namespace: string): readonly Item<ClientReplaced>[] {
-  const { before, after } = change
+  const items = statesToJudge(change).map((state) => replacedClientItemsIn(change, namespace, state))
+  return items.find(({ length }) => length > 0) ?? []
+}
+
+function replacedClientItemsIn(change: Change, namespace: string, state: keyof Stage): readonly Item<ClientReplaced>[] {
+  const [before, after] = [change.before[state], change.after[state]]
   const { added, removed } = changedWorkloads(change)
   const removedNames = new Set(removed.map(printOwner))
   return removed
     .filter((client) => client.namespace === namespace)
     .flatMap((client) => {
-      const view = viewOf(after.enforced, namespace)
+      const view = viewOf(after, namespace)
       const ownerOf = (workload: KnownWorkload): PodOwner => ownerOfPod(view.inventory, { ...workload, workload })
       const candidates = added
         .filter((workload) => workload.namespace === namespace || workload.name === client.name)
@@ -45,21 +50,21 @@ export function replacedClientItems(change: Change, namespace: string): readonly
       const former = ownerOf(client)
       const isAdmitted = (need: Need, successor: PodOwner): boolean =>
         ownersOf(need).some((peer) => peer.key !== former.key && removedNames.has(printOwner(peer))) ||
-        judgeNeed(view, counterpartOf(after.enforced, { former, successor }, need)).kind !== 'denied'
-      const lost = needsOfOwner(before.enforced, former)
+        judgeNeed(view, counterpartOf(after, { former, successor }, need)).kind !== 'denied'
+      const lost = needsOfOwner(before, former)
         .filter((need) => isRecorded(need) || need.source.owner?.key === former.key)
         .filter(
           (need) =>
             !isPrediction(need) &&
             !hasOnlyFailed(need) &&
             need.obsolete === undefined &&
-            before.enforced.standingOf(need) === 'allowed' &&
+            before.standingOf(need) === 'allowed' &&
             !successors.some((successor) => isAdmitted(need, successor)),
         )
-      const titles = lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after.enforced, former, successors)
+      const titles = lost.length > 0 ? lost.map(needTitle) : storedAccessLacked(after, former, successors)
       if (successors.length === 0 || titles.length === 0) return []
       // Without objects, a review has only the workloads of the record.
-      const possible = view.context.hasObjects ? possibleReplacements(after.enforced).map(idOfReplacement) : []
+      const possible = view.context.hasObjects ? possibleReplacements(after).map(idOfReplacement) : []
       return riskItem<ClientReplaced>(view, {
         kind: 'unseen',
         meaning: `replaced ${printOwner(client)}`,
