@@ -143,6 +143,20 @@ test.each([
   expect(await reviewChange(shop, 'service-port-lost', ...accepting)).toEqual({ code: 0, cut: [] })
 })
 
+test('narrowed source ranges cut the recorded clients that they leave out, and the first line names the Service', async () => {
+  const shop = await closedShop({ client: 'visitors', policy: 'Local', verb: 'allow' })
+  const narrow = (...loadBalancerSourceRanges) =>
+    writeService(shop, { externalTrafficPolicy: 'Local', loadBalancerSourceRanges })
+  narrow('0.0.0.0/1', '128.0.0.0/1')
+  cpSync(shop.path('policies'), shop.path('base'), { recursive: true })
+  narrow('10.0.0.0/8')
+  const { code, out } = await shop.run('policy', 'review', './policies', '--base', './base', ...shop.inputs)
+  expect(code).toBe(1)
+  expect(out.replaceAll(/\s+/g, ' ')).toMatch(
+    /^NOT READY .*Service shop\/web \(loadBalancerSourceRanges\).*public clients/,
+  )
+})
+
 test('the acceptance of one lost entrance does not cover the next edit', async () => {
   const shop = await closedShop({ client: 'office', policy: 'Local', verb: 'allow' })
   writeService(shop, { type: 'NodePort', externalTrafficPolicy: 'Local' })

@@ -21,6 +21,11 @@ test.each([
 
 test.each([
   ['an address that moves to an annotation', fixed, balancer('', 'metallb.io/loadBalancerIPs: 192.0.2.1')],
+  [
+    'another host of an Ingress',
+    fixed + ingress('shop'),
+    fixed + ingress('shop').replace('shop.example', 'store.example'),
+  ],
   ['a renamed Ingress', fixed + ingress('shop'), fixed + ingress('store')],
   [
     'a new source range',

@@ -44,14 +44,17 @@ export function changedEntranceItems(change: Change, namespace: string): readonl
   })
 }
 
-/** Lists the exposed Services whose addresses or accepted clients the change edits, and the routes that it deletes. */
+/** Lists the exposed Services whose addresses or accepted clients the change edits, and the routes that it deletes or takes a host from. */
 export function entranceEditsOf({ base, head, withObjects }: Change): readonly EntranceEdit[] {
   if (withObjects.size === 0) return []
   const next = new Map(objectsOf(head).map((object) => [keyOfObject(object), object]))
   return objectsOf(base).flatMap((old) => {
     const object = keyOfObject(old)
     const successor = next.get(object)
-    if (isRoute(old)) return successor === undefined ? { object, fields: [] } : []
+    if (isRoute(old)) {
+      if (successor === undefined) return { object, fields: [] }
+      return hostsOf(old).every((host) => hostsOf(successor).includes(host)) ? [] : { object, fields: ['hosts'] }
+    }
     if (successor === undefined || ![old, successor].some(isLoadBalancer)) return []
     const [before, after] = [exposureOf(old), exposureOf(successor)]
     const fields = [...new Set([...before.keys(), ...after.keys()])].filter((key) => before.get(key) !== after.get(key))
