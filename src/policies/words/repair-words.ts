@@ -27,7 +27,7 @@ export function layOutDeclaredRepair(items: readonly ChangeItem[], command: stri
   const wide = repairs.filter(({ choice }) => choice.effect.kind !== 'allow-connections' || choice.risks.length > 0)
   const titles = wide.map(({ item }) => item.title)
   const sentences = [
-    `This allows the ${counted(repairs.length, 'call')} that the change declares.`,
+    `This allows the ${counted(repairs.length, 'declared call')}.`,
     ...(wide.length === 0 ? [] : [`A wider rule is needed for ${joinWithLimit(titles, 3)}.`]),
     ...(workloads.length === 0 ? [] : ['Any other call of a new workload will fail.']),
   ]
