@@ -8,10 +8,11 @@ import type { ChangeSide } from './side'
 
 /**
  * - `no-policies`: the objects list no policy, so they may be incomplete.
+ * - `deployers-unread`: a kind of Flux or Argo CD could not be listed, so the other deployers can be incomplete too.
  * - `no-revisions`: they have no Flux or Argo CD object with a deployed commit.
  * - `commits-absent`: the checkout has none of those commits.
  */
-export type WholeRenderCause = 'no-policies' | 'no-revisions' | 'commits-absent'
+export type WholeRenderCause = 'no-policies' | 'deployers-unread' | 'no-revisions' | 'commits-absent'
 
 export type RenderScope = { readonly rendered: number } & (
   | { readonly kind: 'whole'; readonly cause: WholeRenderCause }

@@ -6,6 +6,8 @@ import { counted, printCount } from './phrases'
 
 const causes: Readonly<Record<WholeRenderCause, string>> = {
   'no-policies': "the cluster's objects list no policy",
+  'deployers-unread':
+    "the objects of Flux or Argo CD could not be listed (see rbac/portolan-reader.yaml, or upgrade the broker's role)",
   'no-revisions': "the cluster's objects do not show which commits Flux or Argo CD has deployed",
   'commits-absent':
     'the checkout lacks the commits that the cluster has deployed (in GitHub Actions, set fetch-depth: 0)',

@@ -6,6 +6,7 @@
 import { readdirSync } from 'node:fs'
 import { undefinedOnError } from '#base/failure'
 import { printRef } from '#base/finding'
+import { deployerKinds } from '#objects/manifests/deployer-kinds'
 import type { Cluster } from '#objects/model/cluster'
 import { refOf } from '#objects/model/meta'
 import type { RenderScope, WholeRenderCause } from '#policies/change/render-scope'
@@ -96,6 +97,7 @@ function whyWhole(
   revisions: DeployedCommits,
 ): WholeRenderCause | undefined {
   if (policiesByName(applied).size === 0) return 'no-policies'
+  if ([...applied.gaps.values()].some(({ kind = '' }) => deployerKinds.has(kind))) return 'deployers-unread'
   if (all.every(({ commits }) => commits.length === 0)) return 'no-revisions'
   return revisions.size === 0 ? 'commits-absent' : undefined
 }
