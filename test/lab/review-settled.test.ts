@@ -1,5 +1,5 @@
 /** With the commits that a cluster has deployed, `policy review --base` renders only what a change feeds. */
-import { cpSync, readdirSync } from 'node:fs'
+import { cpSync, readdirSync, rmSync } from 'node:fs'
 import { expect, test, vi } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
 import { commitAll, fluxKustomization, labelsOfFlux, syncedKustomization } from '../support/synced-cluster'
@@ -118,6 +118,37 @@ describeLab('a review with the deployed commits', () => {
     edit('head/chart/templates/api.yaml', '{{ .Values.port }}', '9090')
     edit('head/chart/templates/api.yaml', '{{ .Values.port }}', '9090')
     expect((await judge(deployers)).titles).toContain('denied shop/web → shop/api:9090')
+  })
+
+  test.each([
+    ['is named like a test', 'test', 'prod', []],
+    ['no deployer of the repository has', 'policies/shop', 'apps/blog', [fluxKustomization('blog', 'apps/blog')]],
+  ])('judges a path of the cluster that %s', async (_, path, other, written) => {
+    const { commit, edit, judge } = syncedRepository('many-apps', (copy) => {
+      for (const one of [path, other])
+        cpSync(copy.path('base/apps/shop'), copy.path(`base/${one}`), { recursive: true })
+      rmSync(copy.path('base/apps/shop'), { recursive: true })
+      copy.write('base/cluster/all.yaml', print(...written))
+      if (written.length > 0)
+        copy.write(
+          `base/${other}/policy.yaml`,
+          copy.read(`base/${other}/policy.yaml`).replaceAll(': api', ': cache'),
+        )
+    })
+    edit(`head/${path}/policy.yaml`, '8080', '80')
+    expect((await judge([syncedKustomization('shop', path, commit)])).titles).toContain(cut)
+  })
+
+  test('does not take the path that a deployer sends to another cluster for that of this one', async () => {
+    const { commit, edit, judge } = syncedRepository('many-apps', (copy) => {
+      cpSync(copy.path('base/apps/shop'), copy.path('base/staging/shop'), { recursive: true })
+      copy.write('base/staging/shop/policy.yaml', copy.read(`base/${policy}`).replace('8080', '9090'))
+      rmSync(copy.path('base/cluster'), { recursive: true })
+    })
+    edit(`head/${policy}`, '8080', '80')
+    const staging = syncedKustomization('staging', 'staging/shop', commit)
+    const remote = { ...staging, spec: { ...staging.spec, kubeConfig: { secretRef: { name: 'staging' } } } }
+    expect((await judge([remote])).titles).toContain(cut)
   })
 
   test('follows the Applications of Argo CD too', async () => {

@@ -20,6 +20,9 @@ export const deployerKinds: ReadonlyMap<string, DeployerKindRow> = new Map([
 /** The names by which a command asks a cluster for these kinds. */
 export const deployerKindNames: readonly string[] = [...deployerKinds].map(([kind, { group }]) => `${kind}.${group}`)
 
+/** The name and the URL by which Argo CD knows the cluster that it runs in. */
+export const ownDestinations: readonly string[] = ['in-cluster', 'https://kubernetes.default.svc']
+
 /** True for a deployer that comes from a cluster. One in a repository has no UID, and at most an empty status. */
 export function isAppliedDeployer({ kind, apiVersion, value }: RawObject): boolean {
   if (deployerKinds.get(kind)?.group !== apiVersion.split('/')[0]) return false
@@ -46,6 +49,7 @@ function parseKustomization(value: RawRecord): DeployerStatus {
     // The revision of an OCI artifact is a digest, and its origin is the commit.
     commits: commitsIn([status.lastAppliedOriginRevision ?? applied]),
     isSynced: attempted === applied && isCurrent(value) && readinessOf(status) !== 'False',
+    isRemote: isRecord(spec.kubeConfig),
   }
 }
 
@@ -59,6 +63,7 @@ function parseHelmRelease(value: RawRecord): DeployerStatus {
     references: referencesOf([...recordsIn(spec.valuesFrom), ...recordsIn([spec.chartRef ?? chart.sourceRef])]),
     commits: [],
     isSynced: spec.suspend !== true && isCurrent(value) && readinessOf(recordOf(value.status)) === 'True',
+    isRemote: isRecord(spec.kubeConfig),
     release: String(
       spec.releaseName ?? (spec.targetNamespace === undefined ? name : `${spec.targetNamespace}-${name}`),
     ),
@@ -69,11 +74,13 @@ function parseApplication(value: RawRecord): DeployerStatus {
   const spec = recordOf(value.spec)
   const sync = recordOf(recordOf(value.status).sync)
   const several = recordsIn(spec.sources)
+  const { server, name } = recordOf(spec.destination)
   return {
     paths: textsOf((several.length > 0 ? several : [recordOf(spec.source)]).map(({ path }) => path)),
     references: [],
     commits: commitsIn([sync.revision, sync.revisions].flat()),
     isSynced: sync.status === 'Synced',
+    isRemote: textsOf([server, name]).some((one) => one !== '' && !ownDestinations.includes(one)),
   }
 }
 

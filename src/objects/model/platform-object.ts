@@ -42,6 +42,8 @@ export type DeployerStatus = {
   readonly commits: readonly string[]
   /** Whether its controller reports that the cluster has all of that. */
   readonly isSynced: boolean
+  /** Whether it deploys to another cluster than its own. */
+  readonly isRemote: boolean
   /** The name of a HelmRelease's Helm release. */
   readonly release?: string
 }

@@ -9,6 +9,7 @@ import {
   clusterWidePoliciesOf,
   compareWithCluster,
   equalsCluster,
+  isKnownDeployed,
   isNamedByCluster,
   isPathOfOwner,
   type Presence,
@@ -52,10 +53,12 @@ export function chooseDeployments(repository: GroupedRepository, scope: Namespac
   const areVersions = rivalryIn(repository, scope)
   const areRivals: AreRivals = (first, second) => first.cluster !== second.cluster || areVersions(first, second)
   const listed = preferring(
-    near.length > 0 ? near.filter((entry) => unrefuted.includes(entry)) : withClusterWidePolicies(unrefuted),
-    ({ isOmitted }) => !isOmitted,
+    near.length > 0
+      ? near.filter((entry) => unrefuted.includes(entry))
+      : withClusterWidePolicies(repository, unrefuted),
+    (entry) => !entry.isOmitted || isNamedByCluster(repository, entry),
   )
-  const declared = preferring(listed, ({ isDeclared }) => isDeclared)
+  const declared = preferringDeclared(repository, listed)
   const evidence: readonly SignOfDeployment[] = [
     (entry) => isNamedByCluster(repository, entry),
     (entry) => presenceOf(entry) === 'marked',
@@ -153,8 +156,8 @@ function nearDirectory(repository: GroupedRepository, holding: Entries, { namesp
  * Returns the directory's entry points that have cluster-wide policies.
  * A cluster-wide policy also applies to a namespace of which the directory has nothing.
  */
-function withClusterWidePolicies(entries: Entries): Entries {
-  return preferring(entries, ({ isDeclared }) => isDeclared).filter(
+function withClusterWidePolicies(repository: GroupedRepository, entries: Entries): Entries {
+  return preferringDeclared(repository, entries).filter(
     (entry) => entry.isRelated && !entry.isOmitted && clusterWidePoliciesOf(entry).length > 0,
   )
 }
@@ -172,6 +175,12 @@ function withoutRefuted(entries: Entries, near: Entries, presenceOf: DeploymentS
 
 function preferring(entries: Entries, hasEvidence: (entry: EntryPoint) => boolean): Entries {
   return entries.some(hasEvidence) ? entries.filter(hasEvidence) : entries
+}
+
+/** If the repository has deployers, only theirs remain, and what the cluster's own deployers name. */
+function preferringDeclared(repository: GroupedRepository, entries: Entries): Entries {
+  if (!entries.some(({ isDeclared }) => isDeclared)) return entries
+  return entries.filter((entry) => isKnownDeployed(repository, entry))
 }
 
 /** Removes each entry point that lacks the evidence which one of its rivals has. */

@@ -70,7 +70,8 @@ export function compareWithCluster(
   const foundMarksOf = (entry: EntryPoint): readonly string[] =>
     keysOf(entry).flatMap((key) => (applied.has(key) ? (applied.get(key) ?? '') : []))
   const hasWorkload = (entry: EntryPoint): boolean => !objectsOf(entry).every(isNetworkPolicy)
-  const isNamed = (entry: EntryPoint): boolean => entry.isDeclared || entry.pieces.some(({ installed }) => installed)
+  const isNamed = (entry: EntryPoint): boolean =>
+    isKnownDeployed(repository, entry) || entry.pieces.some(({ installed }) => installed)
 
   const presenceOf = memoize((entry: EntryPoint): Presence => {
     if (expectedMarksOf(entry).some((mark) => ofCluster.has(mark))) return 'marked'
@@ -109,6 +110,11 @@ export function compareWithCluster(
 
   const presences = new Map(entries.map((entry) => [entry, isLoose(entry) ? 'loose' : presenceOf(entry)]))
   return (entry) => presences.get(entry) ?? 'unknown'
+}
+
+/** Whether a Kustomization or an Application deploys it, be that one of the repository or of the cluster. */
+export function isKnownDeployed(repository: GroupedRepository, entry: EntryPoint): boolean {
+  return entry.isDeclared || isNamedByCluster(repository, entry)
 }
 
 /** Whether the cluster's own Kustomizations or Applications name its paths. The cluster does not have a change yet, so the base decides. */

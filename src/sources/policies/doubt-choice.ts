@@ -8,7 +8,7 @@ import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type DeploymentSelection, isRefuted } from './choose-deployments'
-import { clusterWidePoliciesOf, isPathOfOwner, objectsIn, policiesIn } from './compare-with-cluster'
+import { clusterWidePoliciesOf, isNamedByCluster, isPathOfOwner, objectsIn, policiesIn } from './compare-with-cluster'
 import { clustersOf } from './find-clusters'
 import { whyUnrendered } from './find-rivals'
 import {
@@ -109,7 +109,12 @@ function doubtUndeclared({ repository, considered, chosen, near, holding, possib
   const { root, directory, listedPaths } = repository
   const isListed = ({ location }: EntryPoint): boolean =>
     listedPaths.some((path) => relative(pathIn(root, path), location) === '')
-  const first = chosen.find((entry) => !isListed(entry) && !deploysItself(repository, entry))
+  const first = chosen.find(
+    (entry) =>
+      !isListed(entry) &&
+      !deploysItself(repository, entry) &&
+      (entry.isDeclared || !isNamedByCluster(repository, entry)),
+  )
   if (chosen.length > 0 && first === undefined) return []
   if (first?.isDeclared || isSideline(relative(root, directory)) || isWithin(ownDirectoryOf(root), directory)) return []
   const hasGitOps = considered.some(({ isDeclared }) => isDeclared)

@@ -12,6 +12,7 @@ import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { isSideline } from '../repository/find-units'
 import { type Marks, markOfPiece, supersededPieces } from './applied-marks'
+import { areDeployedAsWritten } from './settled/applied-deployers'
 import { settledObjectsOf } from './settled/settled-objects'
 import { type Piece, type Slot, type Traced, unplaced } from './trace-policies'
 
@@ -72,8 +73,9 @@ export function groupPieces(traced: Traced, surroundings: Surroundings): Grouped
   const regular = new Set(traced.pieces.filter((one) => !isAside(one)).map(releaseOf))
   const all = [...groupBy(traced.pieces, ({ entry }) => entry)].flatMap(([entry, pieces]) => {
     const start = startOf(pieces)
-    // A sample counts if nothing else explains its release.
+    // A sample counts if the cluster deploys its path, or if nothing else explains its release.
     const isSample =
+      !areDeployedAsWritten(surroundings, pieces) &&
       (!start?.installed || regular.has(releaseOf(start))) &&
       (start?.isSample === true || isAside(start ?? { entry, slots: [] }))
     return splitByCluster(pieces, isSample, surroundings)

@@ -2,6 +2,7 @@
 
 import type { Origin } from '#base/finding'
 import { isRecord } from '#base/json'
+import { ownDestinations } from '#objects/manifests/deployer-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { posix } from '#system/paths'
 import type { HelmReleaseOptions } from '../render-directory'
@@ -311,8 +312,6 @@ function packagedValues([file]: readonly string[]): Pick<GitOpsTarget, 'blocker'
     : { blocker: `its value file ${file} is inside its chart, which is not in the repository` }
 }
 
-const ownCluster = ['in-cluster', 'https://kubernetes.default.svc']
-
 function application({ owner, name, spec, origin }: TargetSource): readonly GitOpsTarget[] {
   const cluster = textAt(spec, 'destination', 'server') ?? textAt(spec, 'destination', 'name') ?? ''
   const automated = valueAtPath(spec, 'syncPolicy', 'automated')
@@ -337,7 +336,7 @@ function application({ owner, name, spec, origin }: TargetSource): readonly GitO
         chart: { name: chart, version: textAt(source, 'targetRevision'), repository, origin },
       }),
       ...(path === undefined && packagedValues(valueFiles.filter((file) => !file.startsWith('$')))),
-      cluster: ownCluster.includes(cluster) ? '' : cluster,
+      cluster: ownDestinations.includes(cluster) ? '' : cluster,
       namespace: textAt(helm, 'namespace') ?? textAt(spec, 'destination', 'namespace'),
       overlays: overlaysOf(valueAtPath(source, 'kustomize'), path ?? '.'),
       files: { include: textAt(source, 'directory', 'include'), exclude: textAt(source, 'directory', 'exclude') },

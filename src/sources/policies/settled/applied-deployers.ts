@@ -76,7 +76,7 @@ export function settledMarksOf(repository: PieceSurroundings, piece: Piece): rea
     .map(markOfDeployer)
 }
 
-/** True if the cluster deploys a path of these pieces, and has none of their deployers with another path. */
+/** True if the cluster deploys a path of these pieces to itself, and has none of their deployers with another path. */
 export function areDeployedAsWritten(repository: PieceSurroundings, pieces: readonly Piece[]): boolean {
   const { named } = deployersIn(repository.applied)
   const isContradicted = ({ by }: Piece): boolean => {
@@ -84,5 +84,6 @@ export function areDeployedAsWritten(repository: PieceSurroundings, pieces: read
     return by !== undefined && deployer !== undefined && !deploysTarget(deployer, by)
   }
   const withPaths = pieces.filter(({ slots }) => slots.length > 0)
-  return withPaths.some((piece) => deployersOfPiece(repository, piece).length > 0) && !pieces.some(isContradicted)
+  const isDeployed = (piece: Piece): boolean => deployersOfPiece(repository, piece).some(({ isRemote }) => !isRemote)
+  return withPaths.some(isDeployed) && !pieces.some(isContradicted)
 }
