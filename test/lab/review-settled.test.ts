@@ -130,10 +130,7 @@ describeLab('a review with the deployed commits', () => {
       rmSync(copy.path('base/apps/shop'), { recursive: true })
       copy.write('base/cluster/all.yaml', print(...written))
       if (written.length > 0)
-        copy.write(
-          `base/${other}/policy.yaml`,
-          copy.read(`base/${other}/policy.yaml`).replaceAll(': api', ': cache'),
-        )
+        copy.write(`base/${other}/policy.yaml`, copy.read(`base/${other}/policy.yaml`).replaceAll(': api', ': cache'))
     })
     edit(`head/${path}/policy.yaml`, '8080', '80')
     expect((await judge([syncedKustomization('shop', path, commit)])).titles).toContain(cut)
