@@ -36,14 +36,15 @@ const seventh: Release = { version: '0.7.0', now: '2026-12-30T12:03:00', spooled
 const eighth: Release = { version: '0.8.0', now: '2026-12-31T11:56:00', spooledFlows: 19 }
 const ninth: Release = { version: '0.9.0', now: '2027-01-01T06:08:00', spooledFlows: 25 }
 const tenth: Release = { version: '0.10.0', now: '2027-01-02T14:42:00', spooledFlows: 24 }
-const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth]
+const eleventh: Release = { version: '0.11.0', now: '2027-01-04T04:42:00', spooledFlows: 48 }
+const releases = [first, second, third, fourth, fifth, sixth, seventh, eighth, ninth, tenth, eleventh]
 
 const recorded = ({ version, subdirectory = '' }: Release, name: string): string =>
   join('test/recordings', version, subdirectory, name)
 const unzip = (release: Release, name: string): string => gunzipSync(readFileSync(recorded(release, name))).toString()
 const reportsOf = (release: Release): readonly AgentReport[] =>
   JSON.parse(`[${unzip(release, 'reports.jsonl.gz').trim().split('\n')}]`)
-const range = 'since=2026-12-26T00:00:00Z&until=2027-01-02T22:00:00Z'
+const range = 'since=2026-12-26T00:00:00Z&until=2027-01-04T22:00:00Z'
 
 const scratch = mkdtempSync(join(tmpdir(), 'portolan-previous-'))
 afterAll(() => rmSync(scratch, { recursive: true }))
@@ -100,7 +101,7 @@ async function expectReportsStored(release: Release, broker: TestBroker): Promis
 }
 
 // The embedded database of 0.5.0 has other traffic, and is tested with the long memory.
-test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth])(
+test.each([first, second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh])(
   'the embedded database of $version opens with all its data, and accepts the reports of its agent',
   async (release) => {
     const broker = await openEmbedded(release)
@@ -193,7 +194,7 @@ test('a backup of 0.1.0 restores into the embedded database, and top says which 
   await expectSameData(first, broker)
 })
 
-test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth])(
+test.each([second, third, fourth, sixth, seventh, eighth, ninth, tenth, eleventh])(
   'a backup of $version restores into the embedded database, with its failures',
   async (release) => {
     const broker = await restoreEmbedded(release)
@@ -212,6 +213,7 @@ test.each([
   { ...eighth, services: 2, pods: 5, api: '10.244.1.2' },
   { ...ninth, services: 3, pods: 5, api: '10.244.1.2' },
   { ...tenth, services: 3, pods: 5, api: '10.244.1.2' },
+  { ...eleventh, services: 3, pods: 5, api: '10.244.1.2' },
 ])('a collect archive of $version supplies its objects, node state and recorded failures', async (release) => {
   const from = ['--from', recorded(release, 'cluster.tar.gz')]
   const { code, out } = await runWords(['check', ...from])

@@ -190,6 +190,17 @@ test('resumes the answers of 0.10.0, which keep the date of their file', async (
   expect(code).toBe(0)
 })
 
+test('resumes the answers of 0.11.0, which keep their own date', async () => {
+  const directory = newDirectory()
+  await type([directory, ...record], 'b', hangUp)
+  cpSync('test/recordings/0.11.0/answers.json', answersFile())
+  utimesSync(answersFile(), new Date('2026-12-20'), new Date('2026-12-20'))
+  await type([directory, ...record], '', 'a', hangUp)
+  const { code, out } = await type([directory, ...record], '')
+  expect(out).toMatch(/^2027-01-04 +shop\/web → shop\/db:5432.*--deny febf6d34 --deny 548c4bc7 --allow usual$/ms)
+  expect(code).toBe(0)
+})
+
 test.each([
   ['--allow', 'allow it.', 'm', 1],
   ['--allow', 'allow it.', 'f', 0],

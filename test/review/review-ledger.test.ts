@@ -173,22 +173,30 @@ test('the audit denies a pod’s call to its own Service, and does not pass a ca
   expect((await countsOf('lab/hostnet')).unknowns).toContainEqual(expect.objectContaining({ reason: 'next-pod' }))
 })
 
-test.each(['0.6.0', '0.7.0', '0.8.0', '0.9.0', '0.10.0'])(
-  'the files and the decisions of %s stay READY, and its denials still hold',
-  async (version) => {
-    const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
-    onTestFinished(() => rmSync(root, { recursive: true }))
-    cpSync(`test/recordings/${version}/policies`, root, { recursive: true })
-    const input = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
-    const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
-    expect(await review()).toMatchObject({
-      code: 0,
-      out: expect.stringContaining('shop/web → shop/db:5432, blocked by you'),
-    })
-    rmSync(join(root, 'portolan-decisions.txt'))
-    expect(await review()).toMatchObject({ code: 1, out: expect.stringContaining('shop/web → shop/db:5432') })
-  },
-)
+const asksAgain = { code: 1, out: expect.stringContaining('shop/web → shop/db:5432') }
+// From 0.11.0, the stored access has the denials too, so the review notices that their file is gone.
+const refuses = { code: 2, err: expect.stringContaining('portolan-decisions.txt') }
+
+test.each([
+  ['0.6.0', asksAgain],
+  ['0.7.0', asksAgain],
+  ['0.8.0', asksAgain],
+  ['0.9.0', asksAgain],
+  ['0.10.0', asksAgain],
+  ['0.11.0', refuses],
+])('the files and the decisions of %s stay READY, and its denials still hold', async (version, withoutDecisions) => {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-ledger-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  cpSync(`test/recordings/${version}/policies`, root, { recursive: true })
+  const input = ['--flows', 'samples/review/flows.jsonl', '--from', 'samples/review/cluster.yaml']
+  const review = () => runWords(['policy', 'review', root, '-n', 'shop', ...input])
+  expect(await review()).toMatchObject({
+    code: 0,
+    out: expect.stringContaining('shop/web → shop/db:5432, blocked by you'),
+  })
+  rmSync(join(root, 'portolan-decisions.txt'))
+  expect(await review()).toMatchObject(withoutDecisions)
+})
 
 test('-o wide lists the id of each connection of an item', async () => {
   const { root, flows, from, review } = open('outages/addresses')

@@ -229,6 +229,32 @@ describe('a repository of 0.11.0', () => {
     expect(text()).not.toContain(ofGroup)
     expect([await evaluate('hot', 'db:5432'), await evaluate('cold', 'db:5432')]).toEqual(['allowed', 'denied'])
   })
+
+  test.each([
+    ['--allow', /^ALLOWED/],
+    ['--deny', /^DENIED/],
+  ])('lets %s answer its wait', async (flag, verdict) => {
+    const { review, read, run } = released('waits', 'unexplained')
+    expect(await review(flag, '7197ffa5')).toMatchObject({ err: '', status: 'ready' })
+    expect(read('policies/portolan-access.txt') + read('policies/portolan-decisions.txt')).not.toMatch(/^wait /m)
+    const { out } = await run('policy eval shop/deploy/web shop/deploy/db:5432 --from ./objects.json --from ./policies')
+    expect(out).toMatch(verdict)
+  })
+
+  test('keeps its deny policy at a write, and deletes it with --remove', async () => {
+    const { run, read, text } = released('enforced', 'search')
+    const input = './policies -A --flows ./flows.jsonl --from ./objects.yaml --from ./cilium.yaml'
+    const review = (...words: string[]) => run(`policy review ${input}`, ...words)
+    const before = text('never-')
+    expect(before).toContain('ingressDeny')
+    const { code, out } = await review('--allow', 'shop/web -> 10.50.0.0/24:443')
+    expect([code, text('never-')]).toEqual([0, before])
+    expect(out).toContain('never * -> shop/db has 1 cluster-wide policy')
+    expect(out).not.toContain('out of date')
+    expect(read('policies/shop/portolan-access.txt')).toMatch(/^format 2$/m)
+    expect(await review('--remove', '* -> shop/db')).toMatchObject({ code: 0 })
+    expect(text('never-')).toBe('')
+  })
 })
 
 test('a deleted file stays deleted when its group is removed', async () => {
