@@ -64,8 +64,7 @@ export type TrafficRow = Static<typeof TrafficRow>
 const posted = Compile(PostedTrafficRow)
 
 export type ParsedRow =
-  | { readonly kind: 'flow'; readonly flow: IncomingFlow }
-  | { readonly kind: 'bad'; readonly error: FieldError }
+  { readonly kind: 'flow'; readonly flow: IncomingFlow } | { readonly kind: 'bad'; readonly error: FieldError }
 
 export function parseTrafficRow(row: unknown): ParsedRow {
   if (!posted.Check(row)) {

@@ -10,26 +10,11 @@ import type { ConnectionError } from '#objects/reports/connection-error'
 
 /** A number is an HTTP status, from the server or from a proxy before it. */
 type Sight =
-  | 'no-name'
-  | 'no-dns'
-  | 'refused'
-  | 'dropped'
-  | 'unreachable'
-  | 'reset'
-  | 'slow'
-  | 'tls'
-  | 'rejected'
-  | number
+  'no-name' | 'no-dns' | 'refused' | 'dropped' | 'unreachable' | 'reset' | 'slow' | 'tls' | 'rejected' | number
 
 /** A stage, or an outcome that differs from the others of its stage. `any-policy` is enforced by an unknown agent. */
 export type Effect =
-  | StageName
-  | 'blocked-dns'
-  | 'no-records'
-  | 'rejecting-policy'
-  | 'any-policy'
-  | 'mesh-policy'
-  | 'downstream'
+  StageName | 'blocked-dns' | 'no-records' | 'rejecting-policy' | 'any-policy' | 'mesh-policy' | 'downstream'
 
 /**
  * `possible` depends on the datapath, the proxy or the library, so it supports only a fault that is already certain. `rare` supports

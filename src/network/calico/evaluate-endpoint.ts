@@ -23,13 +23,7 @@ export type CalicoTierResult = {
 
 /** Why traffic bypasses policy, or why the input does not show whether it does. */
 export type PolicyExemption =
-  | 'same-pod'
-  | 'same-node'
-  | 'perhaps-same-node'
-  | 'no-endpoint'
-  | 'failsafe'
-  | 'unknown-interface'
-  | 'untracked'
+  'same-pod' | 'same-node' | 'perhaps-same-node' | 'no-endpoint' | 'failsafe' | 'unknown-interface' | 'untracked'
 
 export type EndpointEvaluation = {
   readonly decision: Decision

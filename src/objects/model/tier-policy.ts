@@ -13,10 +13,7 @@ export const eksClusterPolicyKind = 'ClusterNetworkPolicy.networking.k8s.aws'
 export const eksClusterPolicyVersion = 'networking.k8s.aws/v1alpha1'
 
 export type TierPolicyKind =
-  | 'AdminNetworkPolicy'
-  | 'BaselineAdminNetworkPolicy'
-  | 'ClusterNetworkPolicy'
-  | typeof eksClusterPolicyKind
+  'AdminNetworkPolicy' | 'BaselineAdminNetworkPolicy' | 'ClusterNetworkPolicy' | typeof eksClusterPolicyKind
 
 export type PolicyTier = 'admin' | 'baseline'
 

@@ -7,8 +7,7 @@ import { type AddressSpan, type ChangedAccess, spanOfEnd } from './changed-acces
 
 /** `every` is nearly all addresses, and `internet` most public ones. */
 export type OutsideAddresses =
-  | { readonly kind: 'every' | 'internet' | 'private' }
-  | { readonly kind: 'ranges'; readonly ranges: readonly string[] }
+  { readonly kind: 'every' | 'internet' | 'private' } | { readonly kind: 'ranges'; readonly ranges: readonly string[] }
 
 export type FoldedAccess = Omit<ChangedAccess, 'src' | 'dst'> &
   Readonly<Record<'src' | 'dst', string | OutsideAddresses>>

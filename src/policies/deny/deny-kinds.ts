@@ -63,8 +63,7 @@ export function resourceOfKind(kind: Pick<DenyKind, 'apiVersion' | 'kind'>): str
 
 /** With `unknown`, the input does not show the plugin. */
 export type KindChoice =
-  | { readonly answer: 'yes'; readonly kind: DenyKind }
-  | { readonly answer: 'no' | 'unknown'; readonly reason: string }
+  { readonly answer: 'yes'; readonly kind: DenyKind } | { readonly answer: 'no' | 'unknown'; readonly reason: string }
 
 /** An isolation closes its pods anyway, and does not last. So it needs less of the plugin than a guarantee. */
 export function chooseDenyKind(cluster: Cluster, purpose: 'guarantee' | 'isolation'): KindChoice {

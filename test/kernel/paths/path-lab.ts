@@ -21,8 +21,7 @@ export type Label = (typeof labels)[number]
 
 export type Ends = { readonly local: string; readonly remote: string }
 export type Seen =
-  | { readonly client: Ends; readonly server: Ends; readonly error?: undefined }
-  | { readonly error: string }
+  { readonly client: Ends; readonly server: Ends; readonly error?: undefined } | { readonly error: string }
 
 export type JourneyLab = {
   readonly namespaceOf: (label: Label) => string

@@ -12,8 +12,7 @@ export type WorkerStartOptions = {
 }
 
 export type WorkerRequest =
-  | { readonly kind: 'query'; readonly id: number; readonly statement: Statement }
-  | { readonly kind: 'close' }
+  { readonly kind: 'query'; readonly id: number; readonly statement: Statement } | { readonly kind: 'close' }
 
 export type WorkerResponse =
   | { readonly kind: 'opened' }

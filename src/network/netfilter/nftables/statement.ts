@@ -55,14 +55,7 @@ export type Match = {
 }
 
 export type ObjectKind =
-  | 'counter'
-  | 'quota'
-  | 'limit'
-  | 'ct helper'
-  | 'ct timeout'
-  | 'ct expectation'
-  | 'synproxy'
-  | 'secmark'
+  'counter' | 'quota' | 'limit' | 'ct helper' | 'ct timeout' | 'ct expectation' | 'synproxy' | 'secmark'
 
 /**
  * A use of a named object, such as `counter name "x"` or `ct helper set "ftp"`. `name` is a value, or a map lookup that

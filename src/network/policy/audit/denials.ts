@@ -57,8 +57,7 @@ export type ClassPairDenial = Omit<AuditDenial, 'subject' | 'other' | 'port' | '
 
 /** A verdict that applies to every pair of endpoints from two groups that policies treat alike. */
 export type ClassPairVerdict =
-  | { readonly kind: 'denied'; readonly denials: readonly ClassPairDenial[] }
-  | Extract<AuditVerdict, { kind: 'unknown' }>
+  { readonly kind: 'denied'; readonly denials: readonly ClassPairDenial[] } | Extract<AuditVerdict, { kind: 'unknown' }>
 
 /** Cached denials, indexed by the source's endpoint class, then by the target's class and locality, then by protocol and port. */
 export type DenialCache = {

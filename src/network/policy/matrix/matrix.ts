@@ -33,11 +33,7 @@ export type HypotheticalEndpoint = { readonly kind: 'imagined'; readonly name: s
 export type RouteEndpoint = { readonly kind: 'route'; readonly name: string; readonly namespace: string }
 
 export type MatrixEndpoint =
-  | RouteEndpoint
-  | WorkloadEndpoint
-  | ExternalEndpoint
-  | ServiceEndpoint
-  | HypotheticalEndpoint
+  RouteEndpoint | WorkloadEndpoint | ExternalEndpoint | ServiceEndpoint | HypotheticalEndpoint
 
 /** The allowed connections from a source to a destination. A pair with no allowed connection has no row. */
 export type MatrixRow = { readonly src: MatrixEndpoint; readonly dst: MatrixEndpoint; readonly conn: string }

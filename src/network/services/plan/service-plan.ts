@@ -69,12 +69,7 @@ export type ServicePortPlan = {
 }
 
 export type SkipReason =
-  | 'other-proxy'
-  | 'headless-label'
-  | 'external-name'
-  | 'headless'
-  | 'no-cluster-ip'
-  | 'no-cluster-ip-in-family'
+  'other-proxy' | 'headless-label' | 'external-name' | 'headless' | 'no-cluster-ip' | 'no-cluster-ip-in-family'
 
 export type SkippedService = { readonly service: ObjectRef; readonly why: SkipReason }
 

@@ -42,8 +42,7 @@ export type PolicyCheckInput = {
 
 /** A `proxyPort` of 0 means no redirect. `ending` stops the packet. */
 export type PolicyOutcome =
-  | { readonly proxyPort: number; readonly parser?: string }
-  | { readonly ending: OneWayOutcome }
+  { readonly proxyPort: number; readonly parser?: string } | { readonly ending: OneWayOutcome }
 
 export function checkPolicy(
   draft: PathBuilder,

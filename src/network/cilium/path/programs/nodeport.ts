@@ -33,9 +33,7 @@ import { serviceText } from './socket-lb'
 
 /** `local` means that the backend is on this node. Undefined means that no Service matches. */
 export type NodePortResult =
-  | { readonly kind: 'local' }
-  | { readonly kind: 'next'; readonly next: NextProgram }
-  | undefined
+  { readonly kind: 'local' } | { readonly kind: 'next'; readonly next: NextProgram } | undefined
 
 export function balanceAtNodePort(draft: PathBuilder, node: NodeTables, at: PathLocation): NodePortResult {
   const { packet } = draft
