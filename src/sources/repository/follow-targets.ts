@@ -19,6 +19,7 @@ import {
 } from './find-units'
 import { matchesGlob } from './glob'
 import { withoutHarmlessFields } from './harmless-fields'
+import { locatingPushed } from './locate-pushed'
 import { networkValues } from './network-values'
 import type { RepositoryParts } from './repository-parts'
 import { resolveTarget } from './resolve-target'
@@ -34,11 +35,14 @@ type DeployedUnit = {
 
 export async function followGitOpsTargets(parts: RepositoryParts): Promise<Omit<TracedRepository, 'layout'>> {
   const all = [...parts.rendered, ...parts.files]
+  // A unit of several plain files has no path of its own.
+  const fileOf = new Map(parts.files.flatMap(({ name, text }) => text.value.map((object) => [object, name] as const)))
   const targetsIn = (part: UnitOrSkipped, lookUp = lookUpIn([part])): readonly GitOpsTarget[] =>
     ('text' in part ? part.text.value : []).flatMap((object) =>
       object.kind === 'ApplicationSet' && object.apiVersion.startsWith('argoproj.io/')
         ? expandApplicationSet(object, parts.directories)
-        : (parts.helmfileTargets.get(object) ?? gitOpsTargetsOf(object, lookUp)),
+        : (parts.helmfileTargets.get(object) ??
+          gitOpsTargetsOf(object, lookUp, locatingPushed(parts, fileOf.get(object) ?? part.name))),
     )
   const targeted = new Set<UnitOrSkipped>()
   const reached = new Set<UnitOrSkipped>()

@@ -1,7 +1,7 @@
 /** Reads what a Flux Kustomization, a HelmRelease or an Argo CD Application deploys. */
 
 import type { Origin } from '#base/finding'
-import { isRecord } from '#base/json'
+import { isRecord, recordOf } from '#base/json'
 import { ownDestinations } from '#objects/manifests/deployer-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import { posix } from '#system/paths'
@@ -15,6 +15,8 @@ export type GitOpsTarget = {
   readonly generator?: string
   /** The directory, relative to the repository. It is undefined for a chart from a registry. */
   readonly path: string | undefined
+  /** The path that the object names, if that is relative to an artifact. */
+  readonly pathInArtifact?: string
   /** The destination cluster. It is empty for the cluster that runs the controller. */
   readonly cluster: string
   readonly namespace: string | undefined
@@ -77,7 +79,14 @@ export function ownerName({ kind, value }: RawObject): string {
   return `${kind} ${namespace ? `${namespace}/` : ''}${textAt(value, 'metadata', 'name') ?? ''}`
 }
 
-export function gitOpsTargetsOf(object: RawObject, lookUp: ObjectsOfKind = () => []): readonly GitOpsTarget[] {
+/** Returns the directory of the repository for a path in an OCI artifact or a bucket. */
+export type LocatePath = (path: string) => string
+
+export function gitOpsTargetsOf(
+  object: RawObject,
+  lookUp: ObjectsOfKind = () => [],
+  locatePushed: LocatePath = (path) => path,
+): readonly GitOpsTarget[] {
   const { kind, apiVersion, value, origin } = object
   const name = textAt(value, 'metadata', 'name') ?? ''
   const namespace = textAt(value, 'metadata', 'namespace')
@@ -88,6 +97,7 @@ export function gitOpsTargetsOf(object: RawObject, lookUp: ObjectsOfKind = () =>
     spec: value.spec,
     origin,
     lookUp,
+    locatePushed,
   }
   const read = readers.get(`${apiVersion.split('/')[0]} ${kind}`)
   if (read === undefined) return []
@@ -124,6 +134,7 @@ type TargetSource = {
   readonly spec: unknown
   readonly origin: Origin
   readonly lookUp: ObjectsOfKind
+  readonly locatePushed: LocatePath
 }
 
 /**
@@ -203,10 +214,11 @@ function pathInGit(artifact: unknown, path: string, lookUp: ObjectsOfKind): stri
   return undefined
 }
 
-function kustomization({ owner, namespace, spec, lookUp }: TargetSource): GitOpsTarget {
+function kustomization({ owner, namespace, spec, lookUp, locatePushed }: TargetSource): GitOpsTarget {
   const written = normalize(textAt(spec, 'path') ?? '.')
-  const isArtifact = valueAtPath(spec, 'sourceRef', 'kind') === 'ExternalArtifact'
-  const inGit = isArtifact ? pathInGit(valueAtPath(spec, 'sourceRef', 'name'), written, lookUp) : written
+  const { kind, name } = recordOf(valueAtPath(spec, 'sourceRef'))
+  const located = kind === 'OCIRepository' || kind === 'Bucket' ? locatePushed(written) : written
+  const inGit = kind === 'ExternalArtifact' ? pathInGit(name, written, lookUp) : located
   const path = inGit ?? written
   const references = listAt(valueAtPath(spec, 'postBuild'), 'substituteFrom')
   const scope = { namespace, lookUp }
@@ -226,6 +238,7 @@ function kustomization({ owner, namespace, spec, lookUp }: TargetSource): GitOps
   return {
     owner,
     path,
+    ...(path !== written && { pathInArtifact: written }),
     overlays: overlaysOf(spec, path),
     labels: valueAtPath(spec, 'commonMetadata', 'labels'),
     hiddenVariables: substitutesNothing || unread.includes(undefined) ? 'any' : unread.flatMap(keysOf),

@@ -50,8 +50,8 @@ export function markOfDeployer({ meta, release }: AppliedDeployer): string {
   return release === undefined ? `${meta.kind} ${meta.name}` : `Release ${release}`
 }
 
-export function deploysTarget({ paths }: AppliedDeployer, { path }: GitOpsTarget): boolean {
-  return path === undefined || paths.includes(path)
+export function deploysTarget({ paths }: AppliedDeployer, { path, pathInArtifact }: GitOpsTarget): boolean {
+  return path === undefined || paths.includes(pathInArtifact ?? path)
 }
 
 export type PieceSurroundings = { readonly root: string; readonly applied: Cluster }
