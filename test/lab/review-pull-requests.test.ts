@@ -2,6 +2,7 @@
 import { cpSync, mkdirSync, readdirSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { copyOfCase } from '../support/review-copy'
+import { fluxKustomization } from '../support/synced-cluster'
 import { describeLab } from './describe-lab'
 import { useRenderTools } from './repository-fixtures'
 
@@ -101,6 +102,32 @@ describeLab('the review of a pull request', () => {
     mkdirSync(path('git/.git'))
     const { titles, namespaces } = await review('./git/api-server')
     expect([titles, namespaces.map(({ namespace }) => namespace)]).toEqual([[], ['shop']])
+  })
+
+  test('the review of one application counts neither the unread charts nor the workloads of the others', async () => {
+    const { path, print, write } = repositories()
+    const printShop = async (): Promise<string> => print('./many-apps/base/apps/shop')
+    mkdirSync(path('many-apps/base/.git'))
+    const before = await printShop()
+    const add = (file: string, object: object): void =>
+      write(`many-apps/base/apps/more/${file}`, JSON.stringify(object))
+    add('release.yaml', {
+      apiVersion: 'helm.toolkit.fluxcd.io/v2',
+      kind: 'HelmRelease',
+      metadata: { name: 'remote', namespace: 'more' },
+      spec: { chart: { spec: { chart: 'remote', sourceRef: { kind: 'HelmRepository', name: 'charts' } } } },
+    })
+    add('pod.yaml', {
+      apiVersion: 'v1',
+      kind: 'Pod',
+      metadata: { name: 'tool', namespace: 'more' },
+      spec: { containers: [{ name: 'tool', image: 'tool' }] },
+    })
+    write('many-apps/base/cluster/more.yaml', JSON.stringify(fluxKustomization('more', 'apps/more')))
+    const internetOf = (text: string) => /whole internet +(\d+)/.exec(text)?.[1]
+    const after = await printShop()
+    expect([after.includes('not read, so'), internetOf(after)]).toEqual([false, internetOf(before)])
+    expect(await print('./many-apps/base/cluster')).toContain('3 sources were not read')
   })
 })
 

@@ -24,7 +24,7 @@ import { resultOfReview } from '#query/review/review-result'
 import { planApply } from '#sources/apply/plan-apply'
 import type { ApplyFlags } from '#sources/apply/trial-commands'
 import { type ChangedFile, listChangedFiles } from '#sources/policies/changed-files'
-import { listAllUnread, unreadHostsOf } from '#sources/policies/list-unread'
+import { unreadHostsOf, unreadNamesOfDirectory } from '#sources/policies/list-unread'
 import { closedSiblingsOf } from '#sources/policies/open-other-cluster'
 import type { PolicyStore } from '#sources/policies/open-policies'
 import { readCommit } from '#sources/repository/read-commit'
@@ -97,7 +97,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       isWide,
       isBrief,
       unreadHosts: files === undefined || setting.flags.download ? [] : unreadHostsOf(files.store.repository),
-      unreadSources: files && [...new Set(listAllUnread(files.store.repository).map(({ name }) => name))],
+      unreadSources: files && unreadNamesOfDirectory(files.store.repository),
       hasDecided: changes.length > 0,
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),

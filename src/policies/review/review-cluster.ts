@@ -60,6 +60,8 @@ export type ClusterRequest = ReviewOptions & {
 
 /** `workspace` has the files after the decisions, and `paths` those that changed. */
 export type ClusterReview = Edited & {
+  /** Set if the reports are those of one directory, and the assessment is that of its whole repository. */
+  readonly isPartOfRepository?: boolean | undefined
   readonly reports: readonly NamespaceReport[]
   readonly outcome: Outcome
   readonly isCluster: boolean
@@ -266,6 +268,7 @@ function reviewUnrecorded(evidence: Evidence, given: ClusterAssessment, setting:
   return {
     ...edited,
     outcome,
+    isPartOfRepository: setting.isPartOfRepository,
     reports: names.map((name) =>
       reportNamespace(outcome, name, { ...setting, files: edited.workspace, isStarted: assessment.judged.has(name) }),
     ),

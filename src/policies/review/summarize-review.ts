@@ -63,10 +63,11 @@ export type Summary = {
   readonly unusedRemoval?: UnusedRemoval
 }
 
-export function summarizeReview({ reports, outcome, isCluster, unusedRemoval }: ClusterReview): Review {
+export function summarizeReview(review: ClusterReview): Review {
+  const { reports, outcome, isCluster, isPartOfRepository, unusedRemoval } = review
   const { assessment } = outcome
   const { today, clusterNeeds, standingOf } = assessment
-  const scope = isCluster ? undefined : new Set(reports.map(({ namespace }) => namespace))
+  const scope = isCluster && !isPartOfRepository ? undefined : new Set(reports.map(({ namespace }) => namespace))
   const closing = reports.filter(
     ({ namespace, isStarted }) => outcome.isUnrecorded || isStarted || assessment.judged.has(namespace),
   )

@@ -8,10 +8,11 @@ import type { UnreadSource } from '#policies/files/rendering'
 import { relative } from '#system/paths'
 import { digestOf } from '../render-cache'
 import { isTemplate } from '../repository/apply-gitops'
+import { isWithin } from '../repository/boundary'
 import { markOfPiece } from './applied-marks'
 import { clusterWidePoliciesOf } from './compare-with-cluster'
 import type { EntryPoint, GroupedRepository, NamespaceScope } from './group-pieces'
-import { keyOfPiece } from './lineage'
+import { keyOfPiece, lineageOf } from './lineage'
 import { isLocalFailure, mayHidePolicyFiles, type UnrenderedSources } from './list-unrendered'
 import type { Piece } from './trace-policies'
 
@@ -34,24 +35,37 @@ export function listUnread(
   return [...new Map(all.map((source) => [`${source.name} ${source.digest}`, source])).values()]
 }
 
-/** Lists the unread sources of the reviewed directory. A change to one must be named, even if no namespace is known to get it. */
+/** Lists the unread sources of every deployment that has the reviewed directory. A change to one must be named, even if no namespace is known to get it. */
 export const listAllUnread = memoize((repository: GroupedRepository): readonly StrayUnread[] =>
-  regularPiecesOf(repository).flatMap((piece) => {
-    const { by, installed, slots, failures, omitted } = piece
-    const hasNamespace = (slots[0]?.namespace ?? (by ?? installed)?.namespace) !== undefined
-    const failed = failures.flatMap((failure) => {
-      if (failure.file !== undefined) return []
-      const hasPolicyFile = mayHidePolicyFiles(repository, { piece, failure })
-      return { ...sourceOfFailure(repository, piece, failure), hasPolicyFile }
-    })
-    return [...failed, ...omitted].map((source) => ({
-      name: source.name,
-      digest: source.digest ?? '',
-      hasPolicyFile: 'hasPolicyFile' in source && source.hasPolicyFile,
-      hasNamespace,
-    }))
-  }),
+  regularPiecesOf(repository).flatMap((piece) => unreadOfPiece(repository, piece)),
 )
+
+/** Returns the names of the unread sources that the reviewed directory has or deploys. */
+export function unreadNamesOfDirectory(repository: GroupedRepository): readonly string[] {
+  const { directory, pieces } = repository
+  const isInDirectory = ({ slots, definedIn }: Piece): boolean =>
+    [definedIn ?? [], ...slots.flatMap((slot) => [slot.directory, ...slot.files])]
+      .flat()
+      .some((path) => isWithin(directory, path))
+  const own = regularPiecesOf(repository).filter((piece) => lineageOf(pieces, piece).some(isInDirectory))
+  return [...new Set(own.flatMap((piece) => unreadOfPiece(repository, piece)).map(({ name }) => name))]
+}
+
+function unreadOfPiece(repository: GroupedRepository, piece: Piece): readonly StrayUnread[] {
+  const { by, installed, slots, failures, omitted } = piece
+  const hasNamespace = (slots[0]?.namespace ?? (by ?? installed)?.namespace) !== undefined
+  const failed = failures.flatMap((failure) => {
+    if (failure.file !== undefined) return []
+    const hasPolicyFile = mayHidePolicyFiles(repository, { piece, failure })
+    return { ...sourceOfFailure(repository, piece, failure), hasPolicyFile }
+  })
+  return [...failed, ...omitted].map((source) => ({
+    name: source.name,
+    digest: source.digest ?? '',
+    hasPolicyFile: 'hasPolicyFile' in source && source.hasPolicyFile,
+    hasNamespace,
+  }))
+}
 
 function regularPiecesOf({ entryPoints }: GroupedRepository): readonly Piece[] {
   return entryPoints.filter(({ isRelated, isSample }) => isRelated && !isSample).flatMap(({ pieces }) => pieces)
