@@ -1,4 +1,5 @@
 /** `policy review --base` accounts for every file that differs, and passes only what it has understood. */
+import { cpSync, mkdirSync } from 'node:fs'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { gitOpsChange } from '../support/gitops-change'
 import { copyOfCase } from '../support/review-copy'
@@ -242,4 +243,102 @@ spec: {podSelector: {}, policyTypes: [Egress], egress: [{ports: [{port: 53, prot
   )
   const { code, titles } = await judge()
   expect([code, titles, (await review('./change')).code]).toEqual([0, [], 3])
+})
+
+describe('a Kustomization that takes an OCI artifact of one directory', () => {
+  test('has the policies of that directory evaluated', async () => {
+    const pushed = (text: string) => text.replaceAll('kind: GitRepository, name', 'kind: OCIRepository, name')
+    const { path, edit, run } = gitOpsChange('flux', pushed)
+    edit(ofDb, replace('port: 5432', 'port: 5433'))
+    for (const side of ['base', 'head']) {
+      mkdirSync(path(`${side}-root/.git`), { recursive: true })
+      cpSync(path(side), path(`${side}-root/k8s`), { recursive: true })
+    }
+    const sides = './head-root/k8s/clusters/prod --base ./base-root/k8s/clusters/prod'
+    const { code, out } = await run(`policy review ${sides} --flows ./flows.jsonl --from ./cluster.yaml`)
+    expect([code, out]).toEqual([1, expect.stringContaining('shop/api → shop/db:5432')])
+  })
+})
+
+describe('the inputs of deployers that a controller generates', () => {
+  const print = (object: object) => (): string => JSON.stringify(object)
+  const resourceSet = (spec: object) =>
+    print({
+      apiVersion: 'fluxcd.controlplane.io/v1',
+      kind: 'ResourceSet',
+      metadata: { name: 'apps', namespace: 'flux-system' },
+      spec,
+    })
+  const values = (text: string) =>
+    print({
+      apiVersion: 'v1',
+      kind: 'ConfigMap',
+      metadata: { name: 'values', namespace: 'flux-system' },
+      data: { 'api.yaml': text },
+    })
+  const applied = (apiVersion: string, kind: string, spec: object) =>
+    print({ apiVersion, kind, metadata: { name: 'generated', namespace: 'flux-system', uid: '1' }, spec })
+  const release = applied('helm.toolkit.fluxcd.io/v2', 'HelmRelease', {
+    valuesFrom: [{ kind: 'ConfigMap', name: 'values' }],
+  })
+  const file = 'clusters/prod/input.yaml'
+
+  test.each([
+    ['a new input of a ResourceSet', resourceSet({ inputs: [] }), resourceSet({ inputs: [{ name: 'mail' }] }), 3],
+    ['the timing of a ResourceSet', resourceSet({ wait: true }), resourceSet({ wait: false }), 0],
+    ['a port in the values of a generated release', values('port: 80'), values('port: 81'), 3],
+    ['an image tag in those values', values('image: {tag: a}'), values('image: {tag: b}'), 0],
+  ])('%s', async (_, before, after, status) => {
+    const { path, edit, review } = gitOpsChange('flux')
+    edit(file, before, 'base')
+    edit(file, after)
+    edit('deployers.yaml', release, '.')
+    const { code, account } = await review('--from', path('deployers.yaml'))
+    expect([code, causesOf({ account })]).toEqual([status, [status === 3 ? 'deployer-fields' : 'harmless-fields']])
+  })
+
+  test('a directory that only a generated Kustomization deploys is reviewed with its cluster', async () => {
+    const { path, edit, run } = gitOpsChange('flux')
+    for (const side of ['base', 'head']) {
+      mkdirSync(path(`${side}/.git`))
+      edit(file, resourceSet({ inputs: [{ name: 'limits' }] }), side)
+      edit('limits/note.yaml', values('a: b'), side)
+    }
+    const spec = { podSelector: {}, policyTypes: ['Ingress'], ingress: [{}] }
+    const metadata = { name: 'everyone', namespace: 'shop' }
+    edit('limits/policy.yaml', print({ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }))
+    edit('deployers.yaml', applied('kustomize.toolkit.fluxcd.io/v1', 'Kustomization', { path: './limits' }), '.')
+    const inputs = '--flows ./flows.jsonl --from ./cluster.yaml --from ./deployers.yaml'
+    const { code, out } = await run(`policy review ./head/clusters/prod --base ./base/clusters/prod ${inputs}`)
+    expect([code, out]).toEqual([1, expect.stringContaining('limits/policy.yaml')])
+  })
+})
+
+describe('the requests that a rule of Cilium admits', () => {
+  const withLimits = (limits: object) => (): string =>
+    JSON.stringify({
+      apiVersion: 'cilium.io/v2',
+      kind: 'CiliumNetworkPolicy',
+      metadata: { name: 'registry', namespace: 'shop' },
+      spec: {
+        endpointSelector: { matchLabels: { app: 'api' } },
+        egress: [{ toCIDR: ['192.0.2.0/24'], toPorts: [{ ports: [{ port: '443', protocol: 'TCP' }], ...limits }] }],
+      },
+    })
+  const paths = (...names: string[]) => ({ rules: { http: names.map((path) => ({ path })) } })
+
+  test.each([
+    ['get their first server names', {}, { serverNames: ['a.example.com'] }, ['serverNames']],
+    ['lose a path', paths('/a', '/b'), paths('/a'), ['rules.http']],
+    ['gain a path', paths('/a'), paths('/a', '/b'), []],
+    ['lose their limit', paths('/a'), {}, []],
+    ['get a rule that admits all of them', {}, { rules: { http: [{}] } }, []],
+  ])('%s', async (_, before, after, fields) => {
+    const { edit, review } = gitOpsChange('flux')
+    edit('policies/shop/registry.yaml', withLimits(before), 'base')
+    edit('policies/shop/registry.yaml', withLimits(after))
+    const { items, account } = await review()
+    expect(account.flatMap(({ details }) => details)).toEqual(fields)
+    expect(items.filter(({ code }) => code === 'change-not-understood')).toHaveLength(fields.length)
+  })
 })

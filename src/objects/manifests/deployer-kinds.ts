@@ -23,6 +23,11 @@ export const deployerKindNames: readonly string[] = [...deployerKinds].map(([kin
 /** The name and the URL by which Argo CD knows the cluster that it runs in. */
 export const ownDestinations: readonly string[] = ['in-cluster', 'https://kubernetes.default.svc']
 
+/** True for an object from which a controller makes deployers, with a template that Portolan does not evaluate. */
+export function generatesDeployers({ kind, apiVersion }: RawObject): boolean {
+  return kind === 'ResourceSet' && apiVersion.startsWith('fluxcd.controlplane.io/')
+}
+
 /** True for a deployer that comes from a cluster. One in a repository has no UID, and at most an empty status. */
 export function isAppliedDeployer({ kind, apiVersion, value }: RawObject): boolean {
   if (deployerKinds.get(kind)?.group !== apiVersion.split('/')[0]) return false

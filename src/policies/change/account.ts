@@ -22,6 +22,7 @@ export const outcomesOfCauses = {
   'foreign-source': 'not-understood',
   'deployed-apart': 'not-understood',
   'forbidden-kind': 'not-understood',
+  'fewer-requests': 'not-understood',
   'may-create-pods': 'not-understood',
   'unevaluated-object': 'not-understood',
   'no-pods-or-ports': 'not-understood',

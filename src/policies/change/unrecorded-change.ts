@@ -62,7 +62,6 @@ function countsWithoutRecord(change: Change, item: ListedItem): boolean {
   const { situation, namespace, connections } = item
   switch (situation.kind) {
     case 'workload-unseen':
-    case 'release-unread':
     case 'record-incomplete':
     case 'rule-wide':
     case 'namespace-open':

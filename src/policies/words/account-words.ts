@@ -27,6 +27,7 @@ const reasons: Readonly<Record<AccountCause, string>> = {
   'foreign-source': 'it deploys files that are not in this repository',
   'deployed-apart': 'a merge does not deploy it together with the rest of the change',
   'forbidden-kind': 'the project of its Application forbids this kind, so Argo CD stops syncing that Application',
+  'fewer-requests': 'a rule now admits fewer requests or TLS server names, and the review evaluates only connections',
   'may-create-pods': 'an operator may create pods for it, and no policy is known to select them',
   'unevaluated-object': 'the review does not evaluate this kind, which can lead to new connections',
 }
@@ -40,6 +41,7 @@ const fixes: Partial<Record<AccountCause, string>> = {
   'foreign-source': 'render what it deploys, and review the result',
   'deployed-apart': 'merge the new rules first, and the rest once the cluster has them',
   'forbidden-kind': 'permit the kind in that field first, or move the file to an Application of another project',
+  'fewer-requests': 'check that the clients of that port send only what the rule still admits',
   'may-create-pods':
     'add the rules of those pods, or start a trial of the namespace. If they have rules, accept this item',
 }

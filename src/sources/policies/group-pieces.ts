@@ -4,6 +4,7 @@ import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { namespaceOfDirectory } from '#base/portable-name'
+import { generatesDeployers } from '#objects/manifests/deployer-kinds'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { Cluster } from '#objects/model/cluster'
 import { inNamespace, isClusterWide, isNetworkPolicy, keyOfObject, namespaceOf } from '#policies/files/policy-manifest'
@@ -80,11 +81,21 @@ export function groupPieces(traced: Traced, surroundings: Surroundings): Grouped
       (start?.isSample === true || isAside(start ?? { entry, slots: [] }))
     return splitByCluster(pieces, isSample, surroundings)
   })
+  // The files do not show which directories the generated deployers take, and the cluster does.
+  const hasGenerator = all.some((entry) => entry.isRelated && generatesAnyDeployer(entry))
   return {
     ...traced,
     ...surroundings,
-    entryPoints: all.map((entry) => ({ ...entry, isOmitted: isOmitted(entry, all) })),
+    entryPoints: all.map((entry) => ({
+      ...entry,
+      isOmitted: isOmitted(entry, all),
+      isRelated: entry.isRelated || (hasGenerator && areDeployedAsWritten(surroundings, entry.pieces)),
+    })),
   }
+}
+
+function generatesAnyDeployer({ pieces }: EntryPoint): boolean {
+  return pieces.some(({ objects, outline = [] }) => [...objects, ...outline].some(generatesDeployers))
 }
 
 const startOf = (pieces: readonly Piece[]): Piece | undefined => pieces.find(({ by }) => by === undefined)

@@ -82,7 +82,8 @@ function digestWithoutImages(side: TracedSide, piece: Piece): string {
   )
 }
 
-function valuesIn(text: string): unknown {
+/** Returns the Helm values of a text without the image tags and resources. */
+export function valuesIn(text: string): unknown {
   return isValidYaml(text) ? parseDocuments(text).flatMap((values) => withoutImages(values, []) ?? []) : text
 }
 

@@ -31,8 +31,10 @@ export function notUnderstoodItems(
   const subjects = groupBy(account.filter(isLeftOver), ({ file, object, cause }) => `${cause} ${object ?? file}`)
   return [...subjects].flatMap(([meaning, entries]) => {
     const [{ file, object, cause, details }] = entries
-    const namespace = entries.flatMap((entry) => entry.namespaces.filter((name) => matters(entry, name))).sort()[0]
+    const restricted = entries.flatMap((entry) => entry.namespaces.filter((name) => matters(entry, name)))
+    const [namespace, ...others] = [...new Set(restricted)].sort()
     if (namespace === undefined) return []
+    const place = others.length === 0 ? ` in ${namespace}` : ''
     return riskItem<ChangeNotUnderstood>(viewOf(lasting, namespace), {
       kind: 'unseen',
       meaning: `not understood ${meaning}`,
@@ -41,7 +43,7 @@ export function notUnderstoodItems(
       title:
         cause === 'forbidden-kind'
           ? `Argo CD would refuse ${object ?? file}`
-          : `Portolan cannot tell what the change to ${object ?? file} does in ${namespace}`,
+          : `Portolan cannot tell what the change to ${object ?? file} does${place}`,
       situation: { kind: 'change-not-understood', file, cause, details },
     }).map((item) => ({ ...item, namespace }))
   })

@@ -19,9 +19,18 @@ import { type GroupedRepository, isUnplaced } from '../group-pieces'
 import { changedPodAnnotations } from './changed-pod-annotations'
 import { differingFiles, relatedPiecesOf } from './differing-files'
 import { differingObjects, type ObjectDifference } from './differing-objects'
-import { findHeldBack, isOfDeployer, judgeDeployer, judgeProject, type Sides } from './judge-deployers'
+import {
+  everyNamespaceOf,
+  findHeldBack,
+  isOfDeployer,
+  judgeDeployer,
+  judgeProject,
+  type Sides,
+} from './judge-deployers'
 import { judgeFile } from './judge-files'
+import { judgeInputOfGenerated } from './judge-generated'
 import { judgeOtherKind } from './judge-other-kinds'
+import { narrowedRequestFields } from './narrowed-requests'
 import { operatorResourcesOf } from './operator-resources'
 
 /** `names` are the files that differ, and `templates` those with policies or workloads that no renderer reads. */
@@ -85,6 +94,8 @@ function createObjectJudge(
   return (difference) => {
     const { object } = difference.latest
     if (isOfDeployer(object)) return judgeDeployer(sides, difference)
+    const ofGenerated = judgeInputOfGenerated(sides, difference)
+    if (ofGenerated !== undefined) return ofGenerated
     const home = isUnplaced(object) ? undefined : namespaceOf(object)
     if (namespace !== undefined && (home ?? namespace) !== namespace) return { cause: 'other-namespace' }
     if (templateGaps(object).length > 0) return { cause: 'template' }
@@ -96,6 +107,13 @@ function createObjectJudge(
     const hold = held.get(difference)
     if (hold !== undefined)
       return { cause: 'deployed-apart', details: [hold], namespaces: home === undefined ? [] : [home] }
+    const narrowed = isNetworkPolicy(object) ? narrowedRequestFields(difference) : []
+    if (narrowed.length > 0)
+      return {
+        cause: 'fewer-requests',
+        details: narrowed,
+        namespaces: home === undefined ? everyNamespaceOf(sides) : [home],
+      }
     const details = changedPodAnnotations(difference)
     return { cause: details.length === 0 ? 'object' : 'pod-annotations', details }
   }

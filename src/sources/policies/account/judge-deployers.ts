@@ -144,6 +144,11 @@ export function namespacesBelow(sides: Sides, tops: readonly Piece[]): readonly 
   return [...new Set(names.filter((name) => name !== undefined))].sort()
 }
 
+export function everyNamespaceOf(sides: Sides): readonly string[] {
+  const ofFiles = namespacesBelow(sides, sides.flatMap(relatedPiecesOf))
+  return [...new Set([...sides[1].applied.namespaces.keys(), ...ofFiles])].sort()
+}
+
 /**
  * Returns those of the changed objects that a merge does not deploy, if it deploys others of their namespace.
  * The value says what holds each back.
