@@ -26,7 +26,7 @@ export async function waitForCapture({ recorder, reports }: Recording, setting: 
   const { signal, timeoutMs, remedy, say } = setting
   const startedAt = performance.now()
   const reasonOf = (node: string): string =>
-    recorder.problemOf(node)?.text ?? reports.nodes.get(node)?.problems[0] ?? 'it has not reported yet'
+    recorder.problemOf(node)?.text ?? reports.nodes.get(node)?.problems[0] ?? 'no report has arrived yet'
   for (let nextProgress = progressIntervalMs; !signal.aborted; await sleep(pollMs)) {
     const nodes = recorder.nodes()
     const waiting = nodes.filter((node) => !reports.nodes.get(node)?.hasCaptured)
