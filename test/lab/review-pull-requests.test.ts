@@ -92,6 +92,22 @@ describeLab('the review of a pull request', () => {
     expect((await repositories().review('./api-server')).titles).toEqual([])
   })
 
+  test.each([
+    ['a server whose client stays', ['api'], ['port 8080 of Service shop/api is removed']],
+    ['a server with its client', ['api', 'web'], []],
+  ])('the deletion of an unread release takes its Service away: %s', async (_, deleted, expected) => {
+    const { path, read, write, review } = repositories()
+    for (const side of ['before', 'after']) cpSync(path('many-apps/base'), path(side), { recursive: true })
+    const kept = read('after/cluster/all.yaml')
+      .split(/^---\n/m)
+      .filter((text) => !deleted.some((name) => text.includes(`chart: ${name}\n`)))
+    write('after/cluster/all.yaml', kept.join('---\n'))
+    const { code, titles } = await review(
+      './after --base ./before --from ./recorded/cluster.yaml --flows ./recorded/flows.jsonl',
+    )
+    expect([code === 0, titles]).toEqual([expected.length === 0, expected])
+  })
+
   test('the first line says how much was not read', async () => {
     expect(await repositories().print('./first-screen')).toMatch(/^UNKNOWN 2 sources were not read/)
   })

@@ -15,8 +15,7 @@ import {
 } from '#policies/files/deployed-state'
 import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
 import type { UnreadSource } from '#policies/files/rendering'
-import { workloadsOf } from '#policies/needs/deployed-objects'
-import { printOwner } from '#policies/record/pod-owners'
+import { retiredWorkloads, type Uninstalled, uninstalledBy } from './retired-objects'
 import { type ChangeSide, haveSameEffect, type NamespaceDoubt, objectTextsOf } from './side'
 
 export type Difference = {
@@ -121,6 +120,7 @@ export type States = Readonly<Record<'applied' | 'before' | 'after', Cluster>> &
   readonly drifted: readonly string[]
   /** The workloads that the change removes, as `printOwner` names them. */
   readonly retired: ReadonlySet<string>
+  readonly uninstalled: Uninstalled
 }
 
 export function statesOf(applied: Cluster, difference: Difference): States {
@@ -146,6 +146,7 @@ export function statesOf(applied: Cluster, difference: Difference): States {
   const comparable = [...policies].flatMap(([name, { meta }]) =>
     inBase.has(name) || !(base.arriving?.has(name) || isBroken(base, meta.namespace, inCluster.get(name))) ? name : [],
   )
+  const uninstalled = uninstalledBy(applied, difference)
   return {
     applied,
     before,
@@ -159,7 +160,8 @@ export function statesOf(applied: Cluster, difference: Difference): States {
       filterPolicies(head.policies, ({ meta }) => hookPhaseOf(meta.annotations) === 'before'),
     ),
     drifted: comparable.filter((name) => !haveSameMeaning(inCluster.get(name), inBase.get(name))),
-    retired: retiredWorkloads(applied, difference),
+    retired: retiredWorkloads(difference, uninstalled),
+    uninstalled,
   }
 }
 
@@ -187,30 +189,4 @@ export function filterPolicies(cluster: Cluster, keeps: (policy: Policy) => bool
     new Map([...policiesOf(cluster, kind)].filter(([, one]) => keeps(one))),
   ])
   return { ...cluster, ...Object.fromEntries(entries) }
-}
-
-/**
- * Returns the workloads that the change removes.
- * What the head merely fails to render is not retired, and neither is a workload that changes its kind.
- */
-function retiredWorkloads(
-  applied: Cluster,
-  { base, head, changedSources, removedSources, newDoubts }: Difference,
-): ReadonlySet<string> {
-  const ofReleases = [...applied.workloads.values()]
-    .map(({ meta }) => meta)
-    .filter((meta) =>
-      removedSources.some(
-        ({ mark, namespace }) => mark !== undefined && namespace === meta.namespace && mark === ownerMarkOf(meta),
-      ),
-    )
-  const kept = new Set(workloadsOf(head.deployed).map(({ namespace, name }) => `${namespace}/${name}`))
-  const failed = changedSources.filter(({ failure }) => failure !== undefined)
-  // Only the former version of a chart may be at hand.
-  const unread = changedSources.filter(({ name }) => !base.unread.some((source) => source.name === name))
-  const doubted = new Set([...newDoubts, ...failed, ...unread].map(({ namespace }) => namespace))
-  const removed = [...workloadsOf(base.deployed), ...ofReleases].filter(
-    ({ namespace, name }) => !kept.has(`${namespace}/${name}`) && !doubted.has(namespace),
-  )
-  return new Set(removed.map(printOwner))
 }

@@ -18,6 +18,7 @@ import { viewOf } from '#policies/assessment/namespace-view'
 import type { Item } from '#policies/items/item'
 import type { Change } from '../assess-change'
 import { rolledOut } from '../changed-access'
+import { onlyIn } from '../compare-sides'
 import { isolatingPolicies, portsOfOutside } from '../isolation'
 import { riskItem } from '../risk-item'
 import type { ChangeSide } from '../side'
@@ -38,7 +39,10 @@ type Backend = { readonly pod: Pod; readonly targetPort: number; readonly audien
 
 export function closedPortItems(change: Change, namespace: string): readonly Item<ServicePortClosed>[] {
   const [before, after] = [rolledOut(change.before.lasting), rolledOut(change.after.lasting)]
-  const services = [...after.cluster.services.values()].filter(({ meta }) => meta.namespace === namespace)
+  const uninstalled = onlyIn(change.states.uninstalled.services, change.head.deployed?.services ?? [], keyOf).map(keyOf)
+  const services = [...after.cluster.services.values()].filter(
+    ({ meta }) => meta.namespace === namespace && !uninstalled.includes(keyOf(meta)),
+  )
   const closed = services.flatMap((service) =>
     service.ports.flatMap((port) => {
       const next = widestBackend(after, service, port)

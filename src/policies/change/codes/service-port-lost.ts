@@ -35,11 +35,13 @@ import {
 export type ServicePortLost = Callers & { readonly kind: 'service-port-lost'; readonly isRemoved: boolean }
 
 export function lostServiceItems(change: Change, namespace: string): readonly Item<ServicePortLost>[] {
-  const { base, withObjects } = change
+  const { base, withObjects, states } = change
+  const isOwn = (service: KnownService): boolean => service.namespace === namespace
+  const uninstalled = states.uninstalled.services.filter(isOwn)
   // What was not read can have the Service or its pods, and has an item of its own.
-  if (!withObjects.has(namespace) || hasUnreadChange(change, namespace)) return []
+  if ((!withObjects.has(namespace) && uninstalled.length === 0) || hasUnreadChange(change, namespace)) return []
   const view = viewOf(change.before.enforced, namespace)
-  const services = base.deployed?.services.filter((service) => service.namespace === namespace) ?? []
+  const services = [...(base.deployed?.services.filter(isOwn) ?? []), ...uninstalled]
   return services.flatMap((service) => service.ports.flatMap((port) => lostPortItems(change, view, { service, port })))
 }
 
@@ -105,7 +107,8 @@ export function needsBehind(
   view: Pick<Assessed, 'needs' | 'since' | 'standingOf'>,
   served: ServicePort,
 ): readonly Need[] {
-  const ports = new Map(workloadsOf(change.base.deployed).map((one) => [printOwner(one), targetPortsAt(one, served)]))
+  const workloads = [...change.states.uninstalled.workloads, ...workloadsOf(change.base.deployed)]
+  const ports = new Map(workloads.map((one) => [printOwner(one), targetPortsAt(one, served)]))
   return view.needs.filter((need) => {
     const { source, target, port, protocol } = need
     const isBehind =
