@@ -93,7 +93,7 @@ describeLab('the review of a pull request', () => {
   })
 
   test.each([
-    ['a server whose client stays', ['api'], ['port 8080 of Service shop/api is removed']],
+    ['a server whose client stays', ['api'], ['unseen port 8080 of Service shop/api is removed']],
     ['a server with its client', ['api', 'web'], []],
   ])('the deletion of an unread release takes its Service away: %s', async (_, deleted, expected) => {
     const { path, read, write, review } = repositories()

@@ -22,12 +22,18 @@ export function uninstalledBy(applied: Cluster, sources: Sources): Uninstalled {
   const removed = sources.removedSources.filter(({ mark, namespace }) => mark !== undefined && !doubted.has(namespace))
   if (removed.length === 0) return { workloads: [], services: [] }
   const isRemoved = (object: { readonly meta: Meta } | undefined): boolean =>
-    removed.some(({ mark, namespace }) => namespace === object?.meta.namespace && mark === ownerMarkOf(object.meta))
+    object !== undefined && removed.some((source) => isInstalledBy(source, object.meta))
   const { workloads, services } = directoryOfCluster(applied)
   return {
     workloads: workloads.filter((one) => isRemoved(applied.workloads.get(printOwner(one)))),
     services: services.filter((one) => isRemoved(applied.services.get(keyOf(one)))),
   }
+}
+
+/** Helm marks an object with its release, and Flux also with its HelmRelease. */
+function isInstalledBy({ name, mark, namespace }: ChangeSide['unread'][number], meta: Meta): boolean {
+  const { 'helm.toolkit.fluxcd.io/namespace': home, 'helm.toolkit.fluxcd.io/name': release } = meta.labels
+  return namespace === meta.namespace && (mark === ownerMarkOf(meta) || name === `HelmRelease ${home}/${release}`)
 }
 
 /**
