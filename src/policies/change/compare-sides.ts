@@ -15,6 +15,7 @@ import {
 } from '#policies/files/deployed-state'
 import { isPruned, ownerMarkOf, type Policy } from '#policies/files/policy-fate'
 import type { UnreadSource } from '#policies/files/rendering'
+import { linesWithKeptRules } from './deleted-lines'
 import { retiredWorkloads, type Uninstalled, uninstalledBy } from './retired-objects'
 import { type ChangeSide, haveSameEffect, type NamespaceDoubt, objectTextsOf } from './side'
 
@@ -31,6 +32,8 @@ export type Difference = {
   readonly removedPatterns: readonly StatedPattern[]
   /** The waits that only one side has, or that have another date. */
   readonly changedWaits: ChangeSide['decisions']['waits']
+  /** The connections whose stored access it deletes, if it edits no policy. */
+  readonly keptRules: readonly string[]
   readonly changedSources: ChangeSide['unread']
   readonly removedSources: ChangeSide['unread']
   /** The changed sources that were not read, and that no namespace is known to get. */
@@ -44,10 +47,12 @@ export function compareSides(base: ChangeSide, head: ChangeSide): Difference {
   const oldObjects = objectTextsOf(base)
   const nextObjects = objectTextsOf(head)
   const objects = [...oldObjects, ...nextObjects].filter(([text]) => oldObjects.has(text) !== nextObjects.has(text))
+  const policies = new Map([...old, ...next].filter(([name]) => !haveSameEffect(old.get(name), next.get(name))))
   return {
     base,
     head,
-    policies: new Map([...old, ...next].filter(([name]) => !haveSameEffect(old.get(name), next.get(name)))),
+    policies,
+    keptRules: policies.size > 0 ? [] : linesWithKeptRules(base, head),
     withObjects: new Set(objects.map(([, namespace]) => namespace)),
     addedDecisions: onlyIn(head.decisions.all, base.decisions.all, printDecision),
     removedDecisions: onlyIn(base.decisions.all, head.decisions.all, printDecision),

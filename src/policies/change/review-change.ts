@@ -358,6 +358,7 @@ function notesOf(change: Change): readonly Finding[] {
     ...note('review.workload-removed', 'the change removes these workloads, so their connections count as ended', [
       ...states.retired,
     ]),
+    ...note('review.rule-stays', 'these lose their stored access, and keep their rules', change.keptRules),
     ...skippedPolicyFindings(context).filter(({ object }) => object && policies.has(printRef(object))),
     ...note('review.needs-trial', 'these connections will work only until a trial ends', onTrial.map(needTitle)),
     ...note(

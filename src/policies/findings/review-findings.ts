@@ -62,6 +62,11 @@ export const reviewFindings = {
     meaning: 'After a change, only a trial allows a connection.',
     fix: 'Add its rule before the trial ends.',
   },
+  'review.rule-stays': {
+    severity: 'warning',
+    meaning: 'A change deletes a line of the stored access, and a rule still admits that connection.',
+    fix: 'To withdraw the access, restore the line, and run the review with --remove and its id.',
+  },
   'review.workload-removed': {
     severity: 'warning',
     meaning: 'A change no longer deploys a workload, so the review does not protect its connections.',
