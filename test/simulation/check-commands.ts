@@ -80,8 +80,8 @@ export async function compareVerdicts(session: Session, random: Random): Promise
   const target = server.workload ? random.pick([server.id, server.address]) : server.address
   await expectStatus('reach', false, 'policy', 'reach', `${client.id} -> ${target}:${port}`)
   if (server.workload?.port !== port) return
-  // A call to a Service starts with a lookup, which fails while the client's own name server has no rule.
-  const ownLookups = lookupsOf(world, day).filter((one) => one.client.id === client.id && one.server.kind === 'outside')
+  // A call to a Service starts with a lookup, which fails while the client's name server has no rule.
+  const ownLookups = lookupsOf(world, day).filter((one) => one.client.id === client.id)
   const { namespace, name, servicePort = port } = server.workload
   const words = ['explain', nameOf(client), `${namespace}/svc/${name}:${servicePort}`, '-o', 'json']
   const out = ownLookups.every(onWire)
