@@ -2,13 +2,14 @@
 
 import { parseIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
-import { addressBitsOf, containsIp } from '#base/prefix'
+import { addressBitsOf, containsIp, prefixesOverlap, printPrefix } from '#base/prefix'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit } from '#base/text'
 import { platformOf } from '#diagnosis/context/platform/detect-platform'
 import { dnsPort } from '#flows/identify-peer'
 import { membershipOf } from '#network/istio/membership'
 import { isWaypoint } from '#network/istio/waypoints'
+import { usedPodCidrsOf } from '#network/policy/evaluate/pod-address-space'
 import { buildPorts, resolvePorts } from '#network/services/endpointslices/resolve-ports'
 import type { Cluster } from '#objects/model/cluster'
 import { selectedPods } from '#objects/model/cluster-index'
@@ -41,6 +42,7 @@ export function findPlatformRisk(enforcing: Enforcing): string | undefined {
     findNodeResolver(enforcing) ??
     findClusterIp(enforcing) ??
     findPublicPod(enforcing) ??
+    findPodNetwork(enforcing) ??
     findBackend(enforcing) ??
     findHostPods(enforcing) ??
     findTunnel(enforcing)
@@ -112,6 +114,18 @@ function findPublicPod({ cluster, kind, pattern, rules }: Enforcing): string | u
       one.podIPs.some((address) => rules.some(({ peer }) => hasAddress(peer, address))),
   )
   return pod && `the pod ${keyOf(pod.meta)} has a public address, which the rule would deny too; except the pod network`
+}
+
+/** No range of Cilium matches a pod, so the rule would not hold for the next pod that gets an address in it. */
+function findPodNetwork({ cluster, kind, pattern, rules }: Enforcing): string | undefined {
+  const range = [pattern.client, pattern.server].find((end) => end.kind === 'range')
+  if (range === undefined || kind.form !== 'cilium') return undefined
+  const denied = rules.flatMap(({ peer }) => (peer.kind === 'addresses' ? peer.prefixes : []))
+  const network = usedPodCidrsOf(cluster)?.find((cidr) => denied.some((prefix) => prefixesOverlap(cidr, prefix)))
+  return (
+    network &&
+    `${printEnd(range)} overlaps the pod network ${printPrefix(network)}, and Cilium's ranges match no pod; name the pods, or except that network`
+  )
 }
 
 /** A plugin that sees the address of a Service does not match its backends with a range. */

@@ -28,16 +28,20 @@ export function mayContainPods(cluster: Cluster, range: Prefix): boolean {
 /** A new node takes its pod CIDR from the same range as the others. This many bits leave room for 1,024 nodes. */
 const nodeBits = 10
 
-/** The ranges around the pod CIDRs of the nodes. It is undefined if a pod is outside those, as under a plugin with its own IPAM. */
-const podRangesOfNodes = memoize(({ nodes, pods }: Cluster): readonly Prefix[] | undefined => {
+/** Returns the pod CIDRs of the nodes, or undefined if a pod is outside those, as under a plugin with its own IPAM. */
+export function usedPodCidrsOf({ nodes, pods }: Cluster): readonly Prefix[] | undefined {
   const cidrs = prefixesOf([...nodes.values()].flatMap(({ podCIDRs }) => podCIDRs))
   const { ips } = podAddressesOf(pods)
-  if (ips.length === 0 || !ips.every((ip) => cidrs.some((cidr) => containsIp(cidr, ip)))) return undefined
-  return cidrs.map(({ ip, length }) => {
+  return ips.length > 0 && ips.every((ip) => cidrs.some((cidr) => containsIp(cidr, ip))) ? cidrs : undefined
+}
+
+/** The ranges around those CIDRs. */
+const podRangesOfNodes = memoize((cluster: Cluster): readonly Prefix[] | undefined =>
+  usedPodCidrsOf(cluster)?.map(({ ip, length }) => {
     const block = usualPodRanges.find((usual) => containsIp(usual, ip))
     return prefixOf(ip, Math.max(Math.min(block?.length ?? 0, length), length - nodeBits))
-  })
-})
+  }),
+)
 
 /** Returns the addresses that the present pods have in the pod network. */
 export function podAddressesIn({ pods }: Cluster): readonly Ip[] {
