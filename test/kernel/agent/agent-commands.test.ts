@@ -170,7 +170,10 @@ describeKernel('agent commands on a node', () => {
   test('two concurrent agent attach commands get separate interface slots', () => {
     const pairs = [createPair(), createPair()]
     const fresh = join(directory.path, 'at-once')
-    const started = pairs.map(({ host }) => `${attachAlone(fresh, `/run/netns/${host}`).map(quote).join(' ')} &`)
+    // On a busy machine, the first command verifies its programs for longer than the second waits for the lock.
+    const started = pairs
+      .map(({ host }) => attachAlone(fresh, `/run/netns/${host}`).map(quote).join(' '))
+      .map((command) => `while out=$(${command} 2>&1); [ "\${out%; retry}" != "$out" ]; do :; done && echo "$out" &`)
     const done = runCommand(['sh', '-c', `${started.join('\n')}\nwait`])
     expect(done.ok, done.output).toBe(true)
     expect(done.output.trim().split('\n').sort()).toEqual(['slot 1 is new', 'slot 2 is new'])

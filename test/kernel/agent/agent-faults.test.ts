@@ -146,7 +146,8 @@ describeKernel('faults in the agent’s environment', () => {
     renameSync(join(directory, 'away'), files.from)
     files.write(objects('m1', 4, [rest]))
     await until('it counts', () => generation() === 4 && !passes(), 20_000, agent.output)
-    rmSync(files.from, { recursive: true })
+    // A recursive removal empties the directory first, which the agent can take for the deletion of its files.
+    renameSync(files.from, join(directory, 'away'))
     writeFileSync(files.from, 'no folder any more')
     await until(
       'it is logged',
