@@ -5,7 +5,7 @@ import { recordOf, recordsIn, sortedJson } from '#base/json'
 import type { RawObject } from '#objects/manifests/text/raw-object'
 import type { AccountVerdict } from '#policies/change/account'
 import { onlyIn } from '#policies/change/compare-sides'
-import { isNetworkPolicy, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
+import { isNetworkPolicy, keyOfObject, namespaceOf, refOfManifest } from '#policies/files/policy-manifest'
 import { withoutHarmlessFields } from '../../repository/harmless-fields'
 import { ownerName, valueAtPath } from '../../repository/targets'
 import { findProjectLimit } from '../argo-projects'
@@ -156,7 +156,11 @@ export function everyNamespaceOf(sides: Sides): readonly string[] {
 export function findHeldBack(differences: readonly ObjectDifference[]): ReadonlyMap<ObjectDifference, string> {
   const held = [...groupBy(differences, ({ latest }) => namespaceOf(latest.object)).values()].flatMap((same) => {
     const holds = same.map((difference) => ({ difference, hold: holdOf(difference) }))
-    if (new Set(holds.map(({ hold }) => hold?.key)).size === 1) return []
+    // An overlay and its suspended deployer both have the whole change, so no part of it arrives alone.
+    const parts = [...groupBy(holds, ({ hold }) => hold?.key).values()].map((part) =>
+      [...new Set(part.map(({ difference }) => keyOfObject(difference.latest.object)))].sort().join(),
+    )
+    if (new Set(parts).size === 1) return []
     const ofOthers = holds.filter(({ difference }) => !isNetworkPolicy(difference.latest.object))
     return holds.flatMap(({ difference, hold }) => {
       const isRuleBehind =
