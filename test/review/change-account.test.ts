@@ -101,6 +101,35 @@ describe('a port that moves with its rules', () => {
   })
 })
 
+test('a change that two deployers both have is not held back by the suspension of one', async () => {
+  const paused = {
+    apiVersion: 'kustomize.toolkit.fluxcd.io/v1',
+    kind: 'Kustomization',
+    metadata: { name: 'paused', namespace: 'flux-system' },
+    spec: { suspend: true, path: './apps/shop', sourceRef: { kind: 'GitRepository', name: 'deploy' } },
+  }
+  const { edit, review } = gitOpsChange('flux', append(JSON.stringify(paused)))
+  edit(app, replace('image: x', 'image: y'))
+  const result = await review()
+  expect([result.code, causesOf(result)], result.err).toEqual([0, ['object']])
+})
+
+test('a release whose values are in a Secret gets that reason, and no advice to supply its chart', async () => {
+  const release = (version: string) => (): string =>
+    JSON.stringify({
+      apiVersion: 'helm.toolkit.fluxcd.io/v2',
+      kind: 'HelmRelease',
+      metadata: { name: 'mail', namespace: 'shop' },
+      spec: { chart: { spec: { chart: 'mail', version } }, valuesFrom: [{ kind: 'Secret', name: 'mail' }] },
+    })
+  const { edit, print } = gitOpsChange('flux')
+  edit('apps/shop/mail.yaml', release('1.0.0'), 'base')
+  edit('apps/shop/mail.yaml', release('2.0.0'))
+  const { code, out } = await print()
+  expect([code, out]).toEqual([3, expect.stringContaining('its values come from Secret mail')])
+  expect(out).not.toContain('--charts')
+})
+
 describe('a harmless change', () => {
   const role =
     'apiVersion: rbac.authorization.k8s.io/v1\nkind: Role\nmetadata: {name: r, namespace: shop}\nrules: [{resources: [pods]}]'

@@ -43,6 +43,8 @@ export type UnreadSource = {
   readonly digest: string
   /** Set if files of the repository fail to render. Its policies would have `key` among their `sourceKeys`. */
   readonly failure?: { readonly key: string; readonly reason: string }
+  /** Why a release could not be rendered even with its chart. */
+  readonly blocker?: string | undefined
   /** Set if a file of a source that was not rendered can have a policy. */
   readonly hasPolicyFile?: boolean
   /** The mark of its applied objects. */

@@ -24,8 +24,10 @@ export function wordUnreadSource({ cause, reason }: SourceUnread): {
   readonly facts: readonly FactLine[]
   readonly accepting: string
 } {
+  // A download does not help a chart whose values are missing.
+  const advice = unreadCauses[cause === 'chart' && reason !== null ? 'render-failed' : cause]
   return {
-    facts: [...(reason === null ? [] : [{ label: 'Why', text: reason }]), ...unreadCauses[cause]],
+    facts: [...(reason === null ? [] : [{ label: 'Why', text: reason }]), ...advice],
     accepting: 'Go on without checking it. If it cuts a connection, this review does not notice.',
   }
 }

@@ -103,6 +103,7 @@ function unrendered(
     return {
       ...source,
       ...(isLocalFailure(piece, failure) && { failure: { key: keyOfPiece(root, piece), reason } }),
+      blocker: by?.blocker,
       mark,
       isNew,
     }

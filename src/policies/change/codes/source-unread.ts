@@ -75,9 +75,13 @@ function isRendered({ sourceKeys }: ChangeSide, file: string): boolean {
   return [...sourceKeys.values()].some((keys) => keys?.includes(file))
 }
 
-function situationOf({ failure, policyNames }: UnreadSource): SourceUnread {
+function situationOf({ failure, policyNames, blocker }: UnreadSource): SourceUnread {
   if (policyNames !== undefined) return { kind: 'source-unread', cause: 'template', reason: null }
-  return { kind: 'source-unread', cause: failure ? 'render-failed' : 'chart', reason: failure?.reason ?? null }
+  return {
+    kind: 'source-unread',
+    cause: failure ? 'render-failed' : 'chart',
+    reason: failure?.reason ?? blocker ?? null,
+  }
 }
 
 export function isRestricted({
