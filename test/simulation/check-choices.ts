@@ -68,7 +68,7 @@ export async function makeDecisions(
   refute(
     'choice-closes-more',
     claim,
-    difference.closed.find((probe) => !decisions.some((decision) => mayClose(decision, probe))),
+    difference.closed.find((probe) => !decisions.some((decision) => mayClose(session, decision, probe))),
   )
   if (seenUntil === session.day)
     refute(
@@ -143,7 +143,7 @@ function checkPromise(session: Session, { item, choice }: Decision, all: readonl
     refute(
       'allowed-choice-fails',
       claim,
-      subjects.find((one) => !allows(one) && !others.some((other) => mayClose(other, one))),
+      subjects.find((one) => !allows(one) && !others.some((other) => mayClose(session, other, one))),
     )
   // A range leaves out what the user has blocked.
   if (allowing.includes(choice.effect.kind) && session.givenUp.length === 0)
@@ -235,9 +235,16 @@ function isDescribedBy({ kind, names, namespaces, labels }, end: End): boolean {
   return namespaces.some((namespace) => namesEnd(`${namespace}/${selector}`, end))
 }
 
-function mayClose({ item, choice }: Decision, probe: Connection): boolean {
+function mayClose({ attempts }: Session, { item, choice }: Decision, probe: Connection): boolean {
   if (removing.includes(choice.effect.kind)) return !isLookup(probe)
-  return choice.verb === 'deny' && hasConnection(item, probe)
+  if (choice.verb !== 'deny') return false
+  const { client, server, port } = probe
+  // A handwritten range loses the address for every pod that it selects, and so also for one that does not exist yet.
+  const isOfFuturePod = client.kind === 'pod' && client.workload === undefined && server.kind === 'outside'
+  const alike = isOfFuturePod
+    ? attempts.filter((one) => one.server.address === server.address && one.port === port)
+    : []
+  return [probe, ...alike].some((connection) => hasConnection(item, connection))
 }
 
 /** Notes what the user now expects to fail, and what READY no longer promises. */
