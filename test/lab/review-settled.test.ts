@@ -46,6 +46,25 @@ describeLab('a review with the deployed commits', () => {
     expect(renderScope).toMatchObject({ kind: 'changed', fromCluster: 3, behind: [] })
   })
 
+  test('takes two roots with a common policy for one cluster, if that has the deployers of both', async () => {
+    const { commit, edit, judge } = syncedRepository('many-apps', (copy) => {
+      rmSync(copy.path('base/cluster'), { recursive: true })
+      const common = {
+        apiVersion: 'networking.k8s.io/v1',
+        kind: 'NetworkPolicy',
+        metadata: { name: 'common', namespace: 'tools' },
+        spec: { podSelector: {} },
+      }
+      for (const name of ['shop', 'blog']) {
+        copy.write(`base/roots/${name}/kustomization.yaml`, 'resources: [all.yaml]')
+        copy.write(`base/roots/${name}/all.yaml`, print(fluxKustomization(name, `apps/${name}`), common))
+      }
+    })
+    edit(`head/${policy}`, '8080', '80')
+    const { code, titles, clusters } = await judge(synced(commit).slice(0, 2))
+    expect([code, titles[0], clusters]).toEqual([1, cut, undefined])
+  })
+
   test('also renders what has changed since the deployed commit, is not synced, or is not in the cluster', async () => {
     const { commit, edit, judge } = syncedRepository('many-apps')
     for (const side of ['base', 'head']) edit(`${side}/apps/blog/app.yaml`, '3000', '3001')

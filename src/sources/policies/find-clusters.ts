@@ -10,7 +10,7 @@ import { dirname, join, relative, resolve } from '#system/paths'
 import { pathIn } from '../path-spelling'
 import { isWithin } from '../repository/boundary'
 import { directoriesOf } from './find-decisions'
-import { exclusiveObjectsOf, keysOf } from './find-rivals'
+import { areDeployedTogether, exclusiveObjectsOf, keysOf } from './find-rivals'
 import { parentsOf } from './find-root'
 import { type EntryPoint, type GroupedRepository, slotsIn } from './group-pieces'
 import { lineageOf } from './lineage'
@@ -73,8 +73,8 @@ export const directoriesAbove = memoize((entry: EntryPoint): ReadonlySet<string>
 const isRegular = ({ isSample, isOmitted, isPlain }: EntryPoint): boolean => !isSample && !isOmitted && !isPlain
 
 /** An overlay can change every name and namespace, or fail to render, so a common source file counts like a common object. */
-const siblingsIn = memoize(({ entryPoints }: GroupedRepository) => {
-  const regular = entryPoints.filter(isRegular)
+const siblingsIn = memoize((repository: GroupedRepository) => {
+  const regular = repository.entryPoints.filter(isRegular)
   const sources = new Set(regular.flatMap(exclusiveObjectsOf).map(({ origin }) => origin.file))
   const traitsOf = (entry: EntryPoint): readonly string[] => [
     ...keysOf(entry),
@@ -88,7 +88,9 @@ const siblingsIn = memoize(({ entryPoints }: GroupedRepository) => {
     const sharing = traitsOf(entry).flatMap((trait) => users.get(trait) ?? [])
     // The renders of one chart with several value files have no directories of their own.
     const isApart = (other: EntryPoint): boolean => other.location !== entry.location || other.cluster !== entry.cluster
-    return [...new Set(sharing.map((use) => use.entry))].filter(isApart)
+    return [...new Set(sharing.map((use) => use.entry))].filter(
+      (other) => isApart(other) && !areDeployedTogether(repository, entry, other),
+    )
   })
 })
 

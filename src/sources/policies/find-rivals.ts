@@ -5,6 +5,7 @@ import type { RawObject } from '#objects/manifests/text/raw-object'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import { markOfPiece } from './applied-marks'
 import { type EntryPoint, type GroupedRepository, isUnplaced, type NamespaceScope } from './group-pieces'
+import { type AppliedDeployer, areDeployedAsWritten, deployersOfPiece } from './settled/applied-deployers'
 
 export type AreRivals = (first: EntryPoint, second: EntryPoint) => boolean
 
@@ -24,11 +25,27 @@ export function rivalryIn(repository: GroupedRepository, { namespace }: Namespac
     [...marksOf(entry)].some((mark) => applied.has(mark) && !marksOf(other).has(mark))
   return (first, second) => {
     const common = commonKeys(first, second)
-    if (common.length === 0) return false
+    if (common.length === 0 || areDeployedTogether(repository, first, second)) return false
     if (hasOwnMark(first, second) && hasOwnMark(second, first)) return false
     return common.some(isDecisive) || !isAppliedBeside(first, second) || !isAppliedBeside(second, first)
   }
 }
+
+/** True if the cluster has deployers of both entry points, and none that both could stand for. A common object is then only a duplicate. */
+export function areDeployedTogether(repository: GroupedRepository, first: EntryPoint, second: EntryPoint): boolean {
+  const [own, other] = [appliedDeployersOf(repository)(first), appliedDeployersOf(repository)(second)]
+  return (
+    first.cluster === second.cluster && own.length > 0 && other.length > 0 && !own.some((one) => other.includes(one))
+  )
+}
+
+/** Only a deployer with its name and its path counts. One that the cluster has with another path shows another cluster. */
+const appliedDeployersOf = memoize((repository: GroupedRepository) =>
+  memoize(({ pieces }: EntryPoint): readonly AppliedDeployer[] => {
+    const declared = areDeployedAsWritten(repository, pieces) ? pieces.filter(({ by }) => by?.path !== undefined) : []
+    return declared.flatMap((piece) => deployersOfPiece(repository, piece)).filter(({ isRemote }) => !isRemote)
+  }),
+)
 
 /** The workloads and policies of an entry point that the cluster has. */
 export const appliedKeysOf = memoize(({ marks }: GroupedRepository) => {
