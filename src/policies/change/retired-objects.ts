@@ -9,7 +9,7 @@ import { workloadsOf } from '#policies/needs/deployed-objects'
 import { printOwner } from '#policies/record/pod-owners'
 import type { ChangeSide, NamespaceDoubt } from './side'
 
-type Sources = Readonly<Record<'base' | 'head', ChangeSide>> &
+type ComparedSources = Readonly<Record<'base' | 'head', ChangeSide>> &
   Readonly<Record<'changedSources' | 'removedSources', ChangeSide['unread']>> & {
     readonly newDoubts: readonly NamespaceDoubt[]
   }
@@ -17,7 +17,7 @@ type Sources = Readonly<Record<'base' | 'head', ChangeSide>> &
 /** The applied objects of the unread releases that the change deletes. No render of the base has them. */
 export type Uninstalled = { readonly workloads: readonly KnownWorkload[]; readonly services: readonly KnownService[] }
 
-export function uninstalledBy(applied: Cluster, sources: Sources): Uninstalled {
+export function uninstalledBy(applied: Cluster, sources: ComparedSources): Uninstalled {
   const doubted = doubtedNamespaces(sources)
   const removed = sources.removedSources.filter(({ mark, namespace }) => mark !== undefined && !doubted.has(namespace))
   if (removed.length === 0) return { workloads: [], services: [] }
@@ -40,7 +40,7 @@ function isInstalledBy({ name, mark, namespace }: ChangeSide['unread'][number], 
  * Returns the workloads that the change removes, as `printOwner` names them.
  * What the head merely fails to render is not retired, and neither is a workload that changes its kind.
  */
-export function retiredWorkloads(sources: Sources, uninstalled: Uninstalled): ReadonlySet<string> {
+export function retiredWorkloads(sources: ComparedSources, uninstalled: Uninstalled): ReadonlySet<string> {
   const kept = new Set(workloadsOf(sources.head.deployed).map(keyOf))
   const doubted = doubtedNamespaces(sources)
   const removed = [...workloadsOf(sources.base.deployed), ...uninstalled.workloads].filter(
@@ -49,7 +49,7 @@ export function retiredWorkloads(sources: Sources, uninstalled: Uninstalled): Re
   return new Set(removed.map(printOwner))
 }
 
-function doubtedNamespaces({ base, changedSources, newDoubts }: Sources): ReadonlySet<string> {
+function doubtedNamespaces({ base, changedSources, newDoubts }: ComparedSources): ReadonlySet<string> {
   const failed = changedSources.filter(({ failure }) => failure !== undefined)
   // Only the former version of a chart may be at hand.
   const unread = changedSources.filter(({ name }) => !base.unread.some((source) => source.name === name))
