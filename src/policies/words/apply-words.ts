@@ -148,7 +148,7 @@ function layOutCommands(plan: ApplyPlan): readonly Block[] {
     intro:
       enforce.length === 0
         ? 'To watch for a week before anything is dropped, start this trial before you deploy:'
-        : 'Watch for a week. Nothing is dropped, and each review lists what would be:',
+        : 'Watch for a week while you record. Nothing is dropped, and a review lists what would be:',
     commands: watch,
   }
   const enforcing: readonly Block[] =

@@ -217,7 +217,10 @@ function wordBlocked({
   return [
     { label: 'Blocked', text: `${start}, ${counted(attempts, 'attempt')}${last}` },
     ...(policies.length === 0 ? [] : [{ label: 'Blocked', text: `by ${joinWithLimit(policies, 3)}` }]),
-    { label: 'Before', text: workedDays === 0 ? 'it has never worked' : `it worked on ${counted(workedDays, 'day')}` },
+    {
+      label: 'Before',
+      text: workedDays === 0 ? 'the record shows no success' : `it worked on ${counted(workedDays, 'day')}`,
+    },
   ]
 }
 
