@@ -24,6 +24,24 @@ test.each([
   expect(choiceOf(shop, 'public clients → shop/web:8080', 'allow')).toMatchObject({ warnings })
 })
 
+test.each([
+  ['one member', ['shop/web']],
+  ['two members', ['shop/web', 'shop/api']],
+])('a denial of the public clients of %s holds with and without the group', async (_, servers) => {
+  const shop = await reviewed({
+    workloads: [web, { ...web, name: 'api', subnet: 3, selector: { app: 'api' } }],
+    calls: servers.map((server) => call('visitors', server, 8080)),
+  })
+  const asked = () => shop.review.items.map(({ title }) => title).filter((title) => title.startsWith('public clients'))
+  expect(await shop.decide('--group', 'shop/*')).toBeUndefined()
+  expect(asked()).toEqual(['public clients → shop/*:8080'])
+
+  expect(await shop.decide(...choiceOf(shop, 'public clients → shop/*:8080', 'deny').args)).toBeUndefined()
+  expect(asked()).toEqual([])
+  expect(await shop.decide('--remove', 'shop/*')).toBeUndefined()
+  expect(asked()).toEqual([])
+})
+
 test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {
   const shop = await reviewed({
     workloads: [{ ...web, entrance: 'load-balancer' }],

@@ -69,6 +69,8 @@ type DecisionScope = {
   readonly isStoredAtOneEnd?: boolean
   /** Set if a denial is stored once, for all clients of this kind. */
   readonly crowd?: string
+  /** Set if `title` names a group in place of its one member. A stored decision names that member, and so outlasts the group. */
+  readonly titleOfMember?: string
   /** Set if an acceptance is stored for each of these, so that the item returns for any other. */
   readonly accepts?: readonly Acceptance[]
   /** Set if a decision about it is one about each of these. One without a namespace has that of the item. */

@@ -79,8 +79,8 @@ function atBothEnds(item: ListedItem, need: Need): Pick<PlacedDecision, 'namespa
   return { namespaces: [item.namespace, ...namespacesOf(need)], subject: connectionOf(need) }
 }
 
-function ofItem(verb: Decision['verb'], { id, title, namespace }: ListedItem): PlacedDecision {
-  return { verb, id, subject: title, namespaces: [namespace] }
+function ofItem(verb: Decision['verb'], { id, title, titleOfMember, namespace }: ListedItem): PlacedDecision {
+  return { verb, id, subject: titleOfMember ?? title, namespaces: [namespace] }
 }
 
 function retirementOf(item: ListedItem, need: Need): PlacedDecision {

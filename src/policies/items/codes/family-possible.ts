@@ -103,7 +103,7 @@ function joinedItem(assessment: ClusterAssessment, members: JoinedItems): Listed
       joinedDenial(members, members.length, fields.section === 'blocked'),
     ],
   }
-  if (second === undefined) return item
+  if (second === undefined) return { ...item, titleOfMember: first.title }
   const internet = members.flatMap(({ alternative, namespace }) =>
     alternative?.widening === theInternet ? { ...alternative, namespace } : [],
   )
