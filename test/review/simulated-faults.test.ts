@@ -42,6 +42,59 @@ test.each([
   expect(asked()).toEqual([])
 })
 
+const handwritten = (name: string, spec: object) => ({
+  ...defaultDenyOf('shop'),
+  metadata: { namespace: 'shop', name },
+  spec,
+})
+
+test('the choice for an undecided connection says that its rule is for the whole group', async () => {
+  const shop = await reviewed({
+    workloads: [web, { ...db, labels: { tier: 'data' } }],
+    calls: [call('office', 'shop/web', 8080), { ...call('shop/web', 'shop/db', 5432), days: [12] }],
+  })
+  await shop.decide('--group', 'shop/tier=data', '--allow', 'shop/* -> shop/*:*')
+  await finishReview(shop)
+  shop.pass(3)
+  await shop.refresh()
+  expect(choiceOf(shop, 'shop/web → shop/db:5432', 'allow').risks).toContainEqual({
+    kind: 'admits-group',
+    groups: ['shop/tier=data'],
+  })
+})
+
+test('a group gets a rule where a handwritten one leaves out some of its later members', async () => {
+  const notPublic = { matchExpressions: [{ key: 'zone', operator: 'NotIn', values: ['public'] }] }
+  const ingress = [{ from: [{ podSelector: notPublic }], ports: [{ port: 5432 }] }]
+  const shop = await reviewed({
+    workloads: [{ ...web, labels: { tier: 'front' } }, db],
+    calls: [call('shop/web', 'shop/db', 5432)],
+    policies: [handwritten('db', { podSelector: { matchLabels: db.selector }, ingress })],
+  })
+  await shop.decide('--group', 'shop/tier=front')
+  await finishReview(shop)
+  const [attempt] = shop.attempts.filter(({ port }) => port === 5432)
+  const later = { ...attempt.client, workload: undefined, labels: { tier: 'front', zone: 'public' } }
+  expect(shop.access()({ ...attempt, client: later })).toBe(true)
+})
+
+test('the removal of a handwritten rule that two workloads share names the connection that it cuts', async () => {
+  const egress = [{ to: [{ ipBlock: { cidr: '10.30.0.5/32' } }], ports: [{ port: 443 }] }]
+  const shop = await reviewed({
+    calls: [call('shop/web', 'office', 443), call('shop/db', 'office', 443)],
+    policies: [handwritten('office', { podSelector: {}, policyTypes: ['Egress'], egress })],
+  })
+  shop.write('policies/shop/portolan-decisions.txt', 'deny 0000000a shop/db → 10.30.0.5:443\n')
+  await shop.refresh()
+  const removal = choiceOf(shop, 'shop/db → 10.30.0.5:443', 'remove')
+  expect(removal).toMatchObject({
+    isSuggested: false,
+    risks: [{ kind: 'cuts-others', connections: ['shop/web → 10.30.0.5:443'] }],
+  })
+  expect(await shop.decide(...removal.args)).toBeUndefined()
+  expect(choiceOf(shop, 'shop/web → 10.30.0.5:443', 'allow')).toBeDefined()
+})
+
 test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {
   const shop = await reviewed({
     workloads: [{ ...web, entrance: 'load-balancer' }],

@@ -20,12 +20,14 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
   const expected = await policiesAfter(session, [all])
   if (expected === undefined && forbidsDefaultDeny(session.log.at(-3))) return
   if (expected === undefined) throw new Violation('listed-choice-refused', all.join(' '))
+  // A denial takes a rule out of a handwritten policy only if the connection passes at that time.
+  const isCompared = (text: string | undefined): boolean =>
+    text === undefined || text.includes('managed-by: portolan') || !all.includes('--deny')
   const compare = async (kind: string, commands: readonly (Words | (() => void))[]): Promise<void> => {
     const found = await policiesAfter(session, commands)
     if (found === undefined) throw new Violation(`${kind}-refused`, session.log.at(-3) ?? '')
-    const compared = kind === 'undo-needs-flows' ? withoutAcceptedRules : (text?: string) => text
     const name = [...expected.keys(), ...found.keys()].find(
-      (one) => compared(expected.get(one)) !== compared(found.get(one)),
+      (one) => isCompared(expected.get(one)) && expected.get(one) !== found.get(one),
     )
     if (name !== undefined)
       throw new Violation(kind, `${name}\n${printDifference(expected.get(name), found.get(name))}`)
@@ -55,6 +57,8 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
 function pickDecisions({ review, world }: Session, random: Random): (Choice & { item: Item; isSingle: boolean })[] {
   const items = review.items
     .filter(({ code, section }) => code === 'connection-denied' && section !== 'blocked')
+    // The item for cluster DNS keeps its id, and has only the workloads that lack a rule at that time.
+    .filter(({ title }) => !/^\d+ workloads → cluster DNS/.test(title))
     // Cilium has one rule for ambient mode's probes and for the nodes, so their decisions can contradict each other.
     .filter(({ title }) => world.platform !== 'cilium' || !title.startsWith('169.254.7.127'))
   return random.some(items, maxDecisions).flatMap((item) => {
@@ -111,8 +115,11 @@ async function policiesAfter(
       const refusal = typeof command === 'function' ? command() : await session.decide(...command)
       if (refusal) return void session.log.push(`# ${refusal.trim()}`, '')
     }
+    // After a line was deleted by hand, the copy in an untouched namespace is an item.
+    const stale = session.review.items.find(({ code }) => code === 'decisions-uncopied')
+    if (stale !== undefined) await session.decide('--allow', stale.id)
     policies = new Map(
-      session.files().flatMap(({ name, text }) => (name.endsWith('.yaml') ? [[name, withoutStartAll(text)]] : [])),
+      session.files().flatMap(({ name, text }) => (name.endsWith('.yaml') ? [[name, withoutAcceptances(text)]] : [])),
     )
   })
   session.write('flows.jsonl', flows)
@@ -126,12 +133,12 @@ function printDifference(expected = '', found = ''): string {
   return [...only('-', old, next), ...only('+', next, old)].join('\n') || `${expected}--- became\n${found}`
 }
 
-/** `--start all` is stored in the decisions files that exist at the first write, and copied from there. */
-function withoutStartAll(text: string): string {
-  return text.replace(/^ +accept \w+ --start all.*\n/m, '').replace(/^ +portolan\.dev\/decisions: \|\n(?! {6})/m, '')
-}
-
-/** A wide rule is accepted only while it selects a known pod, and the flows can be all that shows a pod. */
-function withoutAcceptedRules(text?: string): string | undefined {
-  return text?.replace(/^ +accept .* \| digest=\w+\n/gm, '').replace(/^ +portolan\.dev\/decisions: \|\n(?! {6})/m, '')
+/**
+ * Leaves only the denials, waits and guarantees in the copy of the decisions. An acceptance stores a warning that the user has seen,
+ * which depends on the rules of that time. Patterns and groups are copied only beside other lines.
+ */
+function withoutAcceptances(text: string): string {
+  return text
+    .replace(/^ {6}(?:accept|allow|group) .*\n/gm, '')
+    .replace(/^ +portolan\.dev\/decisions: \|\n(?! {6})/m, '')
 }

@@ -16,6 +16,7 @@ import { isNamedBy, proposalOf } from './review-output'
 import { runPrintedCommands } from './run-printed-commands'
 import type { Step } from './scenario'
 import { refute, type Session, Violation } from './session'
+import type { Connection } from './world'
 
 export async function takeStep(session: Session, step: Step): Promise<void> {
   const random = randomOf(step.pick)
@@ -240,6 +241,10 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   const isStated = statedMatcherOf(session)
   // Under Cilium, a pattern for a name has also allowed the lookups through the DNS proxy.
   const hasOwnLookups = session.world.platform === 'cilium' && /-> [^/\s]*[a-z]\.[a-z]+(?::|$)/.test(pattern)
+  // A group has a connection only as long as one of its members has it.
+  const isOfLaterMember = (probe: Connection): boolean =>
+    [probe.client, probe.server].some(({ kind, workload }) => kind === 'pod' && workload === undefined) &&
+    forEachMember(session, groupsOf(session.review), probe).some(matches)
   refute(
     'removal-opens',
     pattern,
@@ -248,7 +253,7 @@ async function removePattern(session: Session, random: Random): Promise<void> {
   refute(
     'removal-closes-more',
     pattern,
-    closed.find((probe) => !matches(probe) && !(hasOwnLookups && isLookup(probe))),
+    closed.find((probe) => !matches(probe) && !(hasOwnLookups && isLookup(probe)) && !isOfLaterMember(probe)),
   )
   if (stored.includes(pattern.replace(/\/TCP$/, ''))) return
   refute('removed-connection-works', pattern, [recorded].find(after))

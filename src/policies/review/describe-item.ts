@@ -194,8 +194,10 @@ function choicesOf(view: Assessed, offer: Item): readonly ReviewChoice[] {
   const writesRules =
     offer.offer === undefined &&
     (kind === 'denied' || (patterns ?? offer.groups) !== undefined || offer.adds === 'lasting')
-  const addsRules =
-    (patterns ?? offer.groups) === undefined && (offer.members ?? [offer]).some(({ adds }) => adds !== undefined)
+  // A connection that a wider rule admits gets a rule of its own too.
+  const getsRule = ({ adds, situation }: Item): boolean =>
+    adds !== undefined || situation.kind === 'connection-undecided'
+  const addsRules = (patterns ?? offer.groups) === undefined && (offer.members ?? [offer]).some(getsRule)
   const ofGroups = addsRules ? groupRisks(view, offer.connections) : []
   return choices.map(({ verb, effect, risks, isSuggested = false }) => ({
     verb,
