@@ -57,17 +57,20 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
 function pickDecisions({ review, world }: Session, random: Random): (Choice & { item: Item; isSingle: boolean })[] {
   const items = review.items
     .filter(({ code, section }) => code === 'connection-denied' && section !== 'blocked')
-    // The item for cluster DNS keeps its id, and has only the workloads that lack a rule at that time.
-    .filter(({ title }) => !/^\d+ workloads → cluster DNS/.test(title))
     // Cilium has one rule for ambient mode's probes and for the nodes, so their decisions can contradict each other.
     .filter(({ title }) => world.platform !== 'cilium' || !title.startsWith('169.254.7.127'))
   return random.some(items, maxDecisions).flatMap((item) => {
-    const choices = item.choices.filter(({ effect }) => ownEffects.test(effect.kind))
+    const choices = item.choices.filter((one) => ownEffects.test(one.effect.kind) && !canChangeClients(item, one))
     const choice = random.pickFrom([...choices, ...choices.filter(({ verb }) => verb === 'allow')])
     return choice
       ? { ...choice, item, isSingle: item.connections.length === 1 && item.connections[0].id === choice.args[1] }
       : []
   })
+}
+
+/** True for a choice that keeps its id while workloads join or leave its item. In another order, it is another decision. */
+function canChangeClients({ title }: Item, { effect }: Choice): boolean {
+  return /^\d+ workloads → /.test(title) && (title.includes('→ cluster DNS') || effect.kind === 'allow-internet')
 }
 
 /** Returns a group, a pattern and a baseline that the review takes both before and after the decisions. */
