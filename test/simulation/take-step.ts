@@ -111,7 +111,14 @@ async function tryChoices(session: Session): Promise<void> {
 async function decideListed(session: Session, decisions: readonly Decision[], args?: readonly string[]): Promise<void> {
   if (decisions.length === 0) return
   const refusal = await makeDecisions(session, decisions, { args })
-  if (refusal !== undefined && !forbidsDefaultDeny(refusal)) throw new Violation('listed-choice-refused', refusal)
+  if (refusal === undefined || forbidsDefaultDeny(refusal)) return
+  if (!decisions.some(({ choice }) => mustBeNarrowedByHand(choice, refusal)))
+    throw new Violation('listed-choice-refused', refusal)
+}
+
+/** A handwritten rule that admits a denied connection stays while others need it. The refusal says so. */
+function mustBeNarrowedByHand({ effect }: Decision['choice'], refusal: string): boolean {
+  return effect.kind === 'enforce-denial' && refusal.includes('narrow the rule by hand')
 }
 
 /** Passes an id after the record has grown. The review may refuse it, but must not write more than it had offered. */

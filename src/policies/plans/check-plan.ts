@@ -9,7 +9,6 @@ import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDecided } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { linesOfWait } from '#policies/decisions/stored-ends'
-import { needsBehindOwnRule } from '#policies/items/codes/connection-admitted'
 import { describeSelected } from '#policies/items/describe-selector'
 import { outrankedNeedsOf } from '#policies/items/inside-wider'
 import type { Item, ListedItem, RulePart } from '#policies/items/item'
@@ -158,18 +157,9 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
   const announced = new Set(
     undone.flatMap(({ situation, parts }) => (situation.kind === 'connection-admitted' ? parts.map(keyOfPart) : [])),
   )
-  // It also names the connections behind a handwritten rule that several workloads share.
-  const sharers = new Set(
-    removed.flatMap(({ situation, namespace, connections: [denied], parts }) =>
-      situation.kind === 'connection-admitted' && denied !== undefined
-        ? needsBehindOwnRule(viewOf(before.assessment, namespace), denied, parts)
-        : [],
-    ),
-  )
   const losesAnnouncedRule = (need: Need): boolean =>
-    sharers.has(need) ||
-    (announced.size > 0 &&
-      wideRulesAdmitting(before, need).some(({ parts }) => parts.some((part) => announced.has(keyOfPart(part)))))
+    announced.size > 0 &&
+    wideRulesAdmitting(before, need).some(({ parts }) => parts.some((part) => announced.has(keyOfPart(part))))
   const gainsGroupRule = sharesRuleWith(allowing, (call) => call)
   // A removed rule can have a range with other ports.
   const losesGroupRule = sharesRuleWith(removed, ({ endsKey }) => endsKey)

@@ -32,9 +32,8 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
-import type { Item, RulePart } from '../item'
+import type { Item } from '../item'
 import { isListedHere } from '../listing'
-import { accessOfParts } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
 
@@ -65,9 +64,7 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
     const connections = same.map((one) => one.need)
     const wide = rulesThatGoWhole(assessed, need)
     const isWide = wide.length > 0
-    const members = statedCallOf(need)?.needs.filter((one) => isCurrent(one) && !isDeniedByUser(assessed, one)) ?? []
-    const others = needsBehindOwnRule(assessed, need, parts).filter((one) => !members.includes(one))
-    const sharers = [...members, ...others]
+    const sharers = statedCallOf(need)?.needs.filter((one) => isCurrent(one) && !isDeniedByUser(assessed, one)) ?? []
     const item: Item<ConnectionAdmitted> = {
       id: idOfNeed(need, 'open'),
       kind: 'open',
@@ -84,8 +81,8 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
             isUsed: isWide || sharers.length > 0,
           }),
           risks: isWide ? risksOfDeleting(assessed, need, wide) : cutting(sharers),
-          // Deleting a wide or a shared rule also cuts the wanted connections behind it.
-          isSuggested: !isWide && others.length === 0,
+          // Deleting a wide rule also cuts the wanted servers behind it.
+          isSuggested: !isWide,
         },
       ],
       connections,
@@ -124,23 +121,6 @@ function risksOfDeleting(view: Assessed, denied: Need, wide: readonly WideRule[]
   }
   const connections = view.needs.filter((need) => isCurrent(need) && !isDeniedByUser(view, need) && dependsOnThem(need))
   return cutting(connections)
-}
-
-/** Returns the other connections that depend on these parts of a handwritten rule. Such a rule can select several workloads. */
-export function needsBehindOwnRule(view: Assessed, denied: Need, parts: readonly RulePart[]): readonly Need[] {
-  if (wideRulesAdmitting(view, denied, view.laterUsesOf(denied)).length > 0) return []
-  const keys = new Set(
-    parts
-      .filter((part) => accessOfParts(view.workspace, [part]).some(({ isHandwritten }) => isHandwritten))
-      .map(keyOfPart),
-  )
-  if (keys.size === 0) return []
-  const dependsOnThem = (need: Need): boolean =>
-    rulesToClose(view, need, editableDirections(view, need)).some((rules) => {
-      const own = partsOf([rules])
-      return own.length > 0 && own.every((part) => keys.has(keyOfPart(part)))
-    })
-  return view.needs.filter((need) => isCurrent(need) && !isDeniedByUser(view, need) && dependsOnThem(need))
 }
 
 /** True if no end of the need has a default deny, and this is its first reviewed namespace. Only a review without a record lists that. */
