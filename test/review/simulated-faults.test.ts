@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
 import { finishReview } from '../simulation/finish-review'
+import { proxyConnectionsOf, withMesh } from '../simulation/mesh'
 import type { Scenario } from '../simulation/scenario'
 import { defaultDenyOf } from '../simulation/session'
 import { call, choiceOf, db, everyDay, hosts, reviewed, web } from '../simulation/small-shop'
@@ -78,7 +79,7 @@ test('a group gets a rule where a handwritten one leaves out some of its later m
   expect(shop.access()({ ...attempt, client: later })).toBe(true)
 })
 
-test('the removal of a handwritten rule that two workloads share names the connection that it cuts', async () => {
+test('the removal of a handwritten rule that another workload needs is refused, with the remedy', async () => {
   const egress = [{ to: [{ ipBlock: { cidr: '10.30.0.5/32' } }], ports: [{ port: 443 }] }]
   const shop = await reviewed({
     calls: [call('shop/web', 'office', 443), call('shop/db', 'office', 443)],
@@ -87,12 +88,22 @@ test('the removal of a handwritten rule that two workloads share names the conne
   shop.write('policies/shop/portolan-decisions.txt', 'deny 0000000a shop/db → 10.30.0.5:443\n')
   await shop.refresh()
   const removal = choiceOf(shop, 'shop/db → 10.30.0.5:443', 'remove')
-  expect(removal).toMatchObject({
-    isSuggested: false,
-    risks: [{ kind: 'cuts-others', connections: ['shop/web → 10.30.0.5:443'] }],
+  expect(await shop.decide(...removal.args)).toMatch(/also deny shop\/web → 10.30.0.5:443\s.*narrow the rule by hand/)
+})
+
+test('a denial of the nodes leaves the health probes of ambient mode on that port', async () => {
+  const mesh = { kind: 'ambient', namespaces: ['shop'] } as const
+  const workloads = [db, ...withMesh({ namespaces: {}, workloads: [] }, mesh).workloads]
+  const shop = await reviewed({
+    platform: 'eks-auto',
+    mesh,
+    namespaces: { 'kube-system': {}, 'istio-system': {}, shop: {} },
+    workloads,
+    calls: [call('nodes', 'shop/db', 5432)],
   })
-  expect(await shop.decide(...removal.args)).toBeUndefined()
-  expect(choiceOf(shop, 'shop/web → 10.30.0.5:443', 'allow')).toBeDefined()
+  expect(await shop.decide(...choiceOf(shop, 'the nodes → shop/db:5432', 'deny').args)).toBeUndefined()
+  await shop.decide('--allow', 'usual')
+  expect(proxyConnectionsOf(shop.world, shop.day).map(shop.closedAccess())).toEqual([true])
 })
 
 test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {

@@ -3,6 +3,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
+import { ambientProbeAddresses } from '#flows/identify-peer'
 import { outranksWiderDenial } from '#policies/access/access-line'
 import { isGone } from '#policies/needs/lifetime'
 import {
@@ -16,6 +17,7 @@ import {
   type Need,
   publicClients,
   type Side,
+  theNodes,
 } from '#policies/needs/need'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
 import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
@@ -77,7 +79,11 @@ function isInDeniedRange({ decisions }: Deciding, need: Need): boolean {
 }
 
 export function decisionsOf({ decisions }: Deciding, need: Need, kind: ItemKind = 'denied'): readonly StoredDecision[] {
-  return decisions.byId.size === 0 ? [] : idsOfNeed(need, kind).flatMap((id) => decisions.byId.get(id) ?? [])
+  if (decisions.byId.size === 0) return []
+  const found = idsOfNeed(need, kind).flatMap((id) => decisions.byId.get(id) ?? [])
+  if (!ambientProbeAddresses.includes(need.source.key)) return found
+  // The probes of ambient mode once had the id of the nodes, so only the title tells their decisions apart.
+  return found.filter(({ subject }) => typeof subject === 'string' || subject.source !== theNodes)
 }
 
 export function isDeniedByUser(deciding: Deciding, need: Need): boolean {
