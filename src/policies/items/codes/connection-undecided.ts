@@ -1,14 +1,17 @@
 /** `connection-undecided`: an unexplained connection works through a wider rule or one that was taken in bulk, and the user has not decided it. */
 
-import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
 import { hasPort } from '#base/port-range'
 import { printDay } from '#flows/instant'
+import { type AccessEnd, type AccessPort, rangeEnds } from '#policies/access/access'
+import type { AccessLine } from '#policies/access/access-line'
+import { containsEnd } from '#policies/access/beyond'
+import { selectsPod } from '#policies/assessment/assessed-access'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { idOfAccess, idOfNeed, idsOfAccess } from '#policies/decisions/ids'
+import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { waitIdOfRange, waitOf } from '#policies/decisions/waits'
@@ -18,6 +21,7 @@ import { countUse } from '#policies/needs/count-use'
 import { statedCallOf, statedGroupsOf, trafficOfGroup, trafficOfMember } from '#policies/needs/group-calls'
 import { largeTransferBytes } from '#policies/needs/large-transfers'
 import {
+  type End,
   hasWorked,
   homeOf,
   isDeclared,
@@ -105,7 +109,7 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
   if (need.lastSeen < view.since || (statedCallOf(need) === undefined && !isInOpenNamespace)) return false
   if (!hasWorked(need) || !isUnexplained(view, need, trafficOfMember(need))) return false
   // A person can have allowed it before its rule was shared.
-  const lines = [idOfNeed(need), ...idsOfPortRanges(view, need)].flatMap((id) => linesWithId(view.decisions, id))
+  const lines = [...linesWithId(view.decisions, idOfNeed(need)), ...linesOfPortRanges(view, need)]
   if (lines.some(({ verb, by }) => verb === 'allow' && by === 'id')) return false
   if (isInOpenNamespace) return true
   // A new member only does what the user has allowed its group.
@@ -115,15 +119,19 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
   )
 }
 
-/** Returns the ids of the port ranges between the ends of a need that have its port, also if that port now looks fixed. */
-function idsOfPortRanges({ needs }: Assessed, { source, target, protocol, port }: Need): readonly string[] {
-  const ranges = needs.filter((other) => {
-    const { ports, peer } = other.bundle?.widening ?? {}
-    if (ports === undefined || peer !== undefined || !hasPort(ports, port)) return false
-    return other.source.key === source.key && other.target.key === target.key && other.protocol === protocol
-  })
-  return [...groupBy(ranges, ({ bundle }) => bundle).values()].map(([first]) =>
-    idOfAccess(first, first.bundle?.widening),
+/** Returns the stored port ranges between the ends of a need that have its port. The record need not look like a range any more. */
+function linesOfPortRanges(view: Assessed, { source, target, protocol, port }: Need): readonly AccessLine[] {
+  const isRangeWithPort = (ports: AccessPort): boolean =>
+    ports.kind === 'numbers' && ports.protocol === protocol && ports.from < ports.to && hasPort(ports, port)
+  const hasEnd = (ends: readonly AccessEnd[], { owner, key }: End): boolean =>
+    ends.some((end) =>
+      owner === undefined
+        ? rangeEnds([key]).some((own) => containsEnd(end, own))
+        : selectsPod(end, view.endpointOf(owner).of),
+    )
+  return view.decisions.access.lines.filter(
+    ({ scope, ports, clients, servers }) =>
+      scope !== 'group' && ports.some(isRangeWithPort) && hasEnd(clients, source) && hasEnd(servers, target),
   )
 }
 
