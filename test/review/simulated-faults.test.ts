@@ -1,3 +1,4 @@
+import { renameSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { finishReview } from '../simulation/finish-review'
 import { proxyConnectionsOf, withMesh } from '../simulation/mesh'
@@ -104,6 +105,37 @@ test('a denial of the nodes leaves the health probes of ambient mode on that por
   expect(await shop.decide(...choiceOf(shop, 'the nodes → shop/db:5432', 'deny').args)).toBeUndefined()
   await shop.decide('--allow', 'usual')
   expect(proxyConnectionsOf(shop.world, shop.day).map(shop.closedAccess())).toEqual([true])
+})
+
+test('the ports of an allowed range are no new traffic of a group once they recur', async () => {
+  const ports = [33_977, 46_001, 37_841, 50_051, 41_234, 58_111]
+  const pools = ['a', 'b'].map((pool, at) => ({
+    ...web,
+    name: `pool-${pool}`,
+    subnet: 20 + at,
+    selector: { app: 'pool', pool },
+  }))
+  const shop = await reviewed({
+    platform: 'cilium',
+    days: 9,
+    workloads: [db, ...pools],
+    calls: pools.map(({ name }) => ({ ...call('shop/db', `shop/${name}`, 0), ports, days: daysBetween(0, 70) })),
+  })
+  await shop.decide('--group', 'shop/app=pool')
+  await finishReview(shop)
+  expect(shop.read('policies/shop/portolan-access.txt')).toContain('on 32768-60999')
+  shop.pass(3)
+  await shop.refresh()
+  expect(shop.review.items.filter(({ code }) => code === 'connection-undecided')).toEqual([])
+})
+
+test('a wait can be answered if its decision is at the top, and its stored access in a directory', async () => {
+  const shop = await reviewed({ calls: [{ ...call('shop/web', 'shop/db', 5432), days: [8] }] })
+  const [, id] = choiceOf(shop, 'shop/web → shop/db:5432', 'allow').args
+  await shop.decide('--ask', id)
+  renameSync(shop.path('policies/shop/portolan-decisions.txt'), shop.path('policies/portolan-decisions.txt'))
+  expect(await shop.decide('--allow', id)).toBeUndefined()
+  expect(shop.read('policies/shop/portolan-access.txt')).toContain(`allow ${id}`)
 })
 
 test('the rule of a load balancer that admits a denied client can be removed, which is not suggested', async () => {

@@ -1,8 +1,10 @@
 /** The files depend only on the decisions: every order of the same ones gives identical policies, and an undo needs no flows. */
+import { appendFileSync, readdirSync } from 'node:fs'
 import type { Random } from '../random/random'
 import { forbidsDefaultDeny, isLookup } from './patterns'
 import { type Choice, type Item, isNamedBy } from './review-output'
 import { type Session, Violation } from './session'
+import { existsOn } from './world'
 import { printFlows } from './world-flows'
 
 type Words = readonly string[]
@@ -25,6 +27,7 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
     text === undefined || text.includes('managed-by: portolan') || !all.includes('--deny')
   const compare = async (kind: string, commands: readonly (Words | (() => void))[]): Promise<void> => {
     const found = await policiesAfter(session, commands)
+    if (found === undefined && isAboutEmptyNamespace(session, session.log.at(-3))) return
     if (found === undefined) throw new Violation(`${kind}-refused`, session.log.at(-3) ?? '')
     const name = [...expected.keys(), ...found.keys()].find(
       (one) => isCompared(expected.get(one)) && expected.get(one) !== found.get(one),
@@ -48,9 +51,24 @@ export async function checkOrders(session: Session, random: Random): Promise<voi
     ['--ask', id, ...others],
     ['--allow', id],
   ])
-  const deleteDenial = (): void =>
+  const deleteDenial = (): void => {
     session.editDecisions((text) => text.replace(new RegExp(`^deny ${id} .*\n`, 'm'), ''))
+    confirmDroppedDecisions(session)
+  }
   if (isSingle) await compare('denial-changes-files', [['--deny', id], deleteDenial, all])
+}
+
+/** A stored denial without its line and without a decisions file beside it looks lost. The review asks for an empty file then. */
+function confirmDroppedDecisions(session: Session): void {
+  const paths = readdirSync(session.path('policies'), { recursive: true, encoding: 'utf8' })
+  for (const path of paths.filter((one) => one.endsWith('portolan-access.txt')))
+    appendFileSync(session.path(`policies/${path.replace('-access.txt', '-decisions.txt')}`), '')
+}
+
+/** As the manual says, a review does not edit the directory of a namespace that has neither a workload nor flows. */
+function isAboutEmptyNamespace({ world, day }: Session, refusal = ''): boolean {
+  const namespace = /does not edit \S+\/policies\/([^/]+)\//.exec(refusal)?.[1]
+  return namespace !== undefined && !world.workloads.some((one) => one.namespace === namespace && existsOn(one, day))
 }
 
 /** Picks a choice for each of some connections that have no rule yet. A repair is left out, because it writes no default deny. */

@@ -20,6 +20,12 @@ export async function finishReview(session: Session, by: 'questions' | 'items'):
     if (liftGuarantees(session) || asksForReview) await session.refresh()
     else if (args.length > 0) {
       const refusal = await makeDecisions(session, decisionsOf(session.review, args), { args })
+      // A handwritten rule that admits a denied connection stays while others need it. The way forward is then an edit by hand.
+      if (
+        args.includes('--remove') &&
+        /would also deny .*\s+To keep that connection, narrow .*\/old-/.test(refusal ?? '')
+      )
+        return
       if (refusal !== undefined) throw new Violation('suggestions-refused', refusal)
     } else if (followSinceHint(session)) await session.refresh()
     else throw new Violation('no-way-forward', `${session.review.status}\n${left}`)

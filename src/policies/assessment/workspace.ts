@@ -152,7 +152,7 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
     ...own.flatMap((file) => linesOutside(parseAccessOf(file), new Set(stagedIn.get(file.path)))),
     ...inputs.flatMap((input) => (input.staged === undefined ? [] : linesOfStaged(input.staged))),
   ].filter(({ lookups }) => lookups === undefined)
-  for (const file of own) rejectLostDecisions(file, decisions)
+  for (const file of own) rejectLostDecisions(file, decisions, staged)
   const waits = unansweredWaits(decisions.waits, lines)
   const namespaces = [...new Set([...own.flatMap((file) => parseAccessOf(file).namespaces), ...staged])]
   return {
@@ -166,10 +166,18 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   }
 }
 
-/** Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out. */
-function rejectLostDecisions(file: NamespaceInput['decisions'], { waits, byId }: Decisions): void {
+/**
+ * Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out.
+ * The running command has replaced the lines of the `staged` namespaces.
+ */
+function rejectLostDecisions(
+  file: NamespaceInput['decisions'],
+  { waits, byId }: Decisions,
+  staged: readonly string[],
+): void {
   if (file.text !== undefined) return
-  const { namespaces, lines } = parseAccessOf(file)
+  const { namespaces: stored, lines } = parseAccessOf(file)
+  const namespaces = stored.filter((namespace) => !staged.includes(namespace))
   // The decisions of the client's namespace have the line.
   const isLost = (line: AccessLine): boolean =>
     line.verb !== 'allow' &&

@@ -54,7 +54,9 @@ export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, ass
   const grouped = assess(lines.workspace, given.judged)
   const left = grouped.decisions.groups.find(({ id }) => removed.some((one) => one.id === id))
   if (left !== undefined)
-    throw badRequest(`no file was changed, because this review does not edit ${left.place}; review with -A`)
+    throw badRequest(
+      `no file was changed, because this review does not edit ${left.place}; review with -A, or delete that line`,
+    )
   rejectUnknownMembers(given, removed)
   const ofStated = stated.flatMap((set) => allNeedsOfGroup(grouped, set))
   const noted = noteGroups(grouped, chosen, ofStated)
