@@ -159,7 +159,10 @@ describeLabWith(['wine', 'micromamba'], 'Windows', () => {
   test('a decisions file in another letter case does not apply', async () => {
     const { 'portolan-decisions.txt': decisions = '', ...policies } = await closedShop()
     const files = { ...policies, 'Portolan-Decisions.txt': decisions }
-    expect((await expectSameAsLinux(wine.run, files, [...review, ...shopInput])).code).toBe(1)
+    expect(await expectSameAsLinux(wine.run, files, [...review, ...shopInput])).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('portolan-decisions.txt is missing'),
+    })
   })
 
   test.each([
