@@ -69,8 +69,8 @@ const manual = readdirSync('docs', { recursive: true, encoding: 'utf8' })
 
 describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
   test.each(shells)('%s runs the commands of the README as they are', async (shell) => {
-    const inTables = [...readFileSync('README.md', 'utf8').matchAll(/^\| `(portolan [^`]+)`/gm)]
-    const commands = [...commandsIn('README.md'), ...inTables.map(([, command = '']) => command)]
+    const found = readFileSync('README.md', 'utf8').matchAll(/^\$ (.+)|\| `(portolan [^`]+)` \|/gm)
+    const commands = [...found].map(([, atPrompt, inTable = '']) => atPrompt ?? inTable)
     const expected = commands.map((command) => command.replaceAll(/ (?:'([^']*)'|(\S+))/g, ' [$1$2]'))
     expect(commands.length).toBeGreaterThan(5)
     expect(await paste(shell, commands)).toEqual(expected)
@@ -104,13 +104,17 @@ describeLabWith(['zsh', 'fish', 'micromamba'], 'shells', () => {
       ...shopInput,
       ...shopDecisions,
     ])
-    const line = printedCommands(out, 'watch')
-    const steps = await paste(shell, [line])
-    expect(steps.at(-1)).toBe('kubectl [apply] [-n] [shop] [-f] [policies]')
-    const earlier = ['--dry-run', 'policy trial', 'apply -f -', '!portolan.dev/default-deny']
-    expect(steps).toHaveLength(earlier.length + 1)
-    for (const [at, failing] of earlier.entries())
-      expect(await paste(shell, [line], failing)).toEqual(steps.slice(0, at + 1))
+    for (const [way, earlier] of [
+      ['watch', ['--dry-run', 'policy trial', 'apply -f -']],
+      ['enforce', ['--dry-run', '!portolan.dev/default-deny']],
+    ] as const) {
+      const line = printedCommands(out, way)
+      const steps = await paste(shell, [line])
+      expect(steps.at(-1)).toBe('kubectl [apply] [-n] [shop] [-f] [policies]')
+      expect(steps).toHaveLength(earlier.length + 1)
+      for (const [at, failing] of earlier.entries())
+        expect(await paste(shell, [line], failing)).toEqual(steps.slice(0, at + 1))
+    }
   })
 
   test.each(shells)('%s passes a quoted value unchanged', async (shell) => {
