@@ -65,7 +65,7 @@ test('the choice for an undecided connection says that its rule is for the whole
   })
 })
 
-test('a group gets a rule where a handwritten one leaves out some of its later members', async () => {
+test('a group leaves a pod out if a handwritten rule excludes its label', async () => {
   const notPublic = { matchExpressions: [{ key: 'zone', operator: 'NotIn', values: ['public'] }] }
   const ingress = [{ from: [{ podSelector: notPublic }], ports: [{ port: 5432 }] }]
   const shop = await reviewed({
@@ -76,8 +76,9 @@ test('a group gets a rule where a handwritten one leaves out some of its later m
   await shop.decide('--group', 'shop/tier=front')
   await finishReview(shop)
   const [attempt] = shop.attempts.filter(({ port }) => port === 5432)
-  const later = { ...attempt.client, workload: undefined, labels: { tier: 'front', zone: 'public' } }
-  expect(shop.access()({ ...attempt, client: later })).toBe(true)
+  const admits = (labels) => shop.access()({ ...attempt, client: { ...attempt.client, workload: undefined, labels } })
+  expect(admits({ tier: 'front' })).toBe(true)
+  expect(admits({ tier: 'front', zone: 'public' })).toBe(false)
 })
 
 test('the removal of a handwritten rule that another workload needs is refused, with the remedy', async () => {

@@ -1,7 +1,6 @@
 /** Decides which rules name a group in place of its members, and evaluates a need for the next member. */
 
 import { memoize } from '#base/memoize'
-import type { Labels } from '#flows/ip-owner'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { containsEnd } from '#policies/access/beyond'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
@@ -112,13 +111,13 @@ function isUnexplainedCall({ clusterNeeds, namespaces, recordOf }: GroupRuleSour
   return lacksExplanation(findIrregularity(routine, { ...need, facts: trafficOfMember(need) }, false))
 }
 
-/** Returns the verdict for members that have only the labels of these groups, those that a mesh adds, and `further` ones. */
-export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds, further: Labels = {}): NeedVerdict {
+/** Returns the verdict for members that have only the labels of these groups, and those that a mesh adds. */
+export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds): NeedVerdict {
   const nextMember = (present: AuditEndpoint, group: PodGroup | undefined): AuditEndpoint => {
     if (group === undefined) return present
     const { workload: _, ...pod } = present
     const injected = Object.entries(present.of.labels).filter(([key]) => injectedLabel.test(key))
-    return podAuditEndpoint(judging.policyIndex, pod, { ...further, ...Object.fromEntries(injected), ...group.labels })
+    return podAuditEndpoint(judging.policyIndex, pod, { ...Object.fromEntries(injected), ...group.labels })
   }
   const uses = judging.usesOf(need).map(({ pair, ...use }) => ({
     ...use,

@@ -2,8 +2,6 @@
 
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
-import type { Labels } from '#flows/ip-owner'
-import { accessOf, editablePoliciesIn } from '#policies/access/access-of'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import {
@@ -35,7 +33,6 @@ import {
 import { isMember, membersOfSet, type PodGroup, printGroup } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { judgeNeed, type Obstacle } from '#policies/standing/judge-need'
-import { distinctValues } from './facts'
 import { isOfLastingRule, lastingRuleOf } from './lasting-offer'
 import { allowingRules } from './rule-parts'
 import { unrecordedPairsOf } from './unrecorded-pairs'
@@ -93,26 +90,11 @@ export function cutsNextMember(assessment: ClusterAssessment, need: Need, group:
 /** Returns what denies the next member. A group gets no rule before its default deny, because that would isolate open members. */
 export function obstaclesOfNextMember(view: Assessed, need: Need, groups: GroupEnds): readonly Obstacle[] {
   if (Object.keys(groups).length === 0) return []
-  const obstacles = [{}, ...excludedLabelsOf(view, need)].flatMap((further) =>
-    removableObstacles(view, need, judgeNextMember(view, need, groups, further)),
-  )
-  return obstacles.filter(({ direction }) => {
+  return removableObstacles(view, need, judgeNextMember(view, need, groups)).filter(({ direction }) => {
     const { namespace = '' } = subjectOf(need, direction).owner ?? {}
     const isAtMember = groups[direction === 'ingress' ? 'target' : 'source'] !== undefined
     return !isAtMember || hasDefaultDeny(viewOf(view.assessment, namespace), direction)
   })
-}
-
-/** Returns each label that a handwritten rule at either end leaves out. Such a rule admits only some of the later members. */
-function excludedLabelsOf({ policyIndex }: Assessed, need: Need): readonly Labels[] {
-  const labels = namespacesOf(need)
-    .flatMap((namespace) => accessOf(editablePoliciesIn(policyIndex.cluster, namespace)))
-    .flatMap(({ isHandwritten, client, server }) => (isHandwritten ? [client, server] : []))
-    .flatMap((end) => (end.kind === 'pods' ? end.pods.matchExpressions : []))
-    .flatMap(({ key, operator, values: [value = ''] }): readonly Labels[] =>
-      operator === 'NotIn' || operator === 'DoesNotExist' ? [{ [key]: value }] : [],
-    )
-  return distinctValues(labels)
 }
 
 export type OpenedPairs = { readonly count: number; readonly examples: readonly string[] }
