@@ -25,6 +25,7 @@ export async function benchMonths(seeds: readonly number[], days: number, say: S
 async function benchSeed(seed: number, days: number, say: Say): Promise<readonly Row[]> {
   process.env.PORTOLAN_JS ??= resolve('bin/portolan.js')
   const [denied, asked, listed] = [new Set<string>(), new Set<string>(), new Set<string>()]
+  const newTraffic = new Set<string>()
   const policies = []
   const atSix = async (cluster, day: number): Promise<void> => {
     if (day < closingDay) return
@@ -36,6 +37,7 @@ async function benchSeed(seed: number, days: number, say: Say): Promise<readonly
       const isQuestion = item.kind !== 'unused' && item.section !== 'wide'
       if (!asked.has(item.title) && !listed.has(item.title)) say(`day ${day}:${describeItem(item)}`)
       ;(isQuestion ? asked : listed).add(item.title)
+      if (item.newTraffic !== undefined) newTraffic.add(item.title)
     }
     const decisions = itemsOf(review).flatMap(decisionsFor)
     if (decisions.length > 0) await cluster.review(['policies -A', ...decisions].join(' '))
@@ -55,6 +57,7 @@ async function benchSeed(seed: number, days: number, say: Say): Promise<readonly
     row('items for the job with new labels', count(relabeledJob, asked), '1'),
     row('items for the call of the debug container', count(debugServer, asked), '1'),
     row('further decisions', otherQuestions, '0'),
+    row('calls of a new release that count as new traffic', count('shop/pricing', newTraffic), '0'),
     row('items for the upload to a usual name', count('flags.example.com'), '1'),
     row('items for the nightly and the weekly backup', count('archive.example.com'), '0'),
     row('items for the upload to a new name', count('drop.example.net'), '1'),

@@ -108,6 +108,25 @@ test('a denial of the nodes leaves the health probes of ambient mode on that por
   expect(proxyConnectionsOf(shop.world, shop.day).map(shop.closedAccess())).toEqual([true])
 })
 
+test('a new backend of a Service makes no new traffic with the call of its group', async () => {
+  const stable = { ...web, selector: { app: 'web' }, labels: { track: 'stable' } }
+  const canary = { ...web, name: 'canary', subnet: 3, selector: { app: 'web', track: 'canary' }, firstDay: 11 }
+  const daily = (client, server, port, from = 0) => ({ ...call(client, server, port), days: daysBetween(from, 20) })
+  const shop = await reviewed({
+    workloads: [stable, canary, db, { ...web, name: 'front', subnet: 4, selector: { app: 'front' } }],
+    calls: [
+      daily('shop/front', 'shop/web', 8080),
+      daily('shop/web', 'shop/db', 5432),
+      daily('shop/canary', 'shop/db', 5432, 11),
+    ],
+  })
+  await shop.decide('--group', 'shop/app=web')
+  await finishReview(shop)
+  shop.pass(2)
+  await shop.refresh()
+  expect(shop.review.items.filter(({ code }) => code === 'connection-undecided')).toEqual([])
+})
+
 test('the ports of an allowed range are no new traffic of a group once they recur', async () => {
   const ports = [33_977, 46_001, 37_841, 50_051, 41_234, 58_111]
   const pools = ['a', 'b'].map((pool, at) => ({

@@ -17,7 +17,7 @@ import {
   type Side,
   sides,
 } from './need'
-import { activityOf } from './owner-activity'
+import { activityOf, ownActivityOf } from './owner-activity'
 
 /** Sets `groupCall` on each need that has a member at either end. */
 export function markGroupCalls(clusterNeeds: ClusterNeeds, inventory: PodInventory): void {
@@ -99,7 +99,7 @@ export function trafficOfGroup(clusterNeeds: ClusterNeeds, need: NeedDraft): Nee
   const { all, byPair } = trafficOfCall(groupCall)
   const firstDay = Math.floor((countUse(byPair.get(keyOfOwners(need)) ?? [])?.firstSeen ?? 0) / dayMicros)
   const isNew = (member: PodOwner): boolean =>
-    [...(activityOf(clusterNeeds, member)?.days ?? [])].filter((day) => day < firstDay).length < minDaysWithout
+    [...(ownActivityOf(clusterNeeds, member)?.days ?? [])].filter((day) => day < firstDay).length < minDaysWithout
   return sides.some((side) => groupCall.groups[side] && need[side].owner && isNew(need[side].owner)) ? all : undefined
 }
 
