@@ -1,4 +1,4 @@
-/** A port range that the user has allowed by its id, and whose rule names a group. */
+/** A port range that the user has allowed by its id, beside groups and denials. */
 import { expect, test } from 'vitest'
 import { decisionsOf, makeDecisions } from '../simulation/check-choices'
 import { finishReview } from '../simulation/finish-review'
@@ -73,4 +73,56 @@ test('removing a group does not write a range that the user has blocked beside i
   expect(await shop.decide('--remove', 'shop/*')).toBeUndefined()
   const recorded = shop.attempts.find(({ port }) => port === 50051)
   expect([recorded, { ...recorded, port: 50050 }].map(shop.closedAccess())).toEqual([true, false])
+})
+
+const kernelCall = (client: string, days = daysBetween(0, 20)) => ({
+  ...call(client, 'shop/db', 0),
+  ports: [33977, 46001, 37841, 50051, 41234, 58111, 35012, 39870, 44410, 52208],
+  days,
+})
+
+function rangeChoice({ review }, title: string, kind: string) {
+  return review.items.find((item) => item.title === title).choices.find(({ effect }) => effect.kind === kind).args
+}
+
+test.each(['--ask', '--allow'])('denying a grown range after %s keeps the range that was allowed', async (flag) => {
+  const shop = await reviewed({
+    calls: [kernelCall('shop/web'), { ...call('shop/web', 'shop/db', 62000), days: [11] }],
+  })
+  await shop.decide(...rangeChoice(shop, 'shop/web → shop/db:32768-60999', 'allow-range'))
+  await finishReview(shop)
+  shop.pass(2)
+  await shop.refresh()
+  const [, id] = rangeChoice(shop, 'shop/web → shop/db:1024-65535', 'allow-range')
+  expect(await shop.decide(flag, id)).toBeUndefined()
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+
+  const recorded = shop.attempts.find(({ port }) => port === 33977)
+  const passes = (port) => shop.closedAccess()({ ...recorded, port })
+  expect([33977, 40000, 62000, 62001].map(passes)).toEqual([true, true, false, false])
+})
+
+test.each([
+  ['deny', 'allow', 'group'],
+  ['deny', 'group', 'allow'],
+  ['allow', 'deny', 'group'],
+])('a group gives a member no port of its denied range: %s, %s, %s', async (...steps) => {
+  const member = (name, subnet) => ({ ...web, name, subnet, selector: { app: name }, labels: { tier: 'front' } })
+  const shop = await reviewed({
+    workloads: [member('first', 3), member('second', 4), db],
+    calls: [kernelCall('shop/first'), kernelCall('shop/second')],
+  })
+  const choose = (client, kind) =>
+    makeDecisions(shop, decisionsOf(shop.review, rangeChoice(shop, `${client} → shop/db:32768-60999`, kind)))
+  const take = {
+    deny: () => choose('shop/first', 'block-connections'),
+    allow: () => choose('shop/second', 'allow-range'),
+    group: () => shop.decide('--group', 'shop/tier=front'),
+  }
+  for (const step of steps) expect(await take[step]()).toBeUndefined()
+  await finishReview(shop, 'items')
+
+  const passes = (client) =>
+    shop.closedAccess()({ ...shop.attempts.find((one) => one.client.id === client && one.port === 33977), port: 40000 })
+  expect(['shop/first', 'shop/second'].map(passes)).toEqual([false, true])
 })

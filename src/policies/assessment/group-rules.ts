@@ -1,6 +1,8 @@
 /** Decides which rules name a group in place of its members, and evaluates a need for the next member. */
 
+import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import type { PortRange } from '#base/port-range'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { containsEnd } from '#policies/access/beyond'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
@@ -128,13 +130,29 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
 
 /** True if the group's rule would admit one of these denials, whether or not the record still has its flows. */
 export function admitsDenial(
-  sources: Deciding,
-  { needs: [need], groups }: GroupCall,
+  sources: Deciding & Pick<GroupRuleSources, 'clusterNeeds'>,
+  { needs: [need], groups, endsKey }: GroupCall,
   denials: readonly StoredConnection[],
 ): boolean {
-  if (need === undefined || isInRange(need)) return false
-  return denials.some((denial) => denial.port === need.port && isBetweenEnds(sources, denial, need, groups))
+  if (need === undefined || denials.length === 0) return false
+  const isDenied = (port: number): boolean =>
+    denials.some((denial) => denial.port === port && isBetweenEnds(sources, denial, need, groups))
+  const own = need.bundle?.widening?.ports
+  if (own === undefined) return isDenied(need.port)
+  // A range can leave out single ports. The denial of a whole range has only its recorded ports and its two ends.
+  return (portRangesByEnds(sources.clusterNeeds).get(endsKey) ?? []).some(
+    ({ from, to }) => from <= own.to && own.from <= to && isDenied(from) && isDenied(to),
+  )
 }
+
+const portRangesByEnds = memoize(({ all }: ClusterNeeds): ReadonlyMap<string, readonly PortRange[]> => {
+  const ranges = new Map<string, PortRange[]>()
+  for (const call of new Set([...all.values()].map(({ groupCall }) => groupCall))) {
+    const ports = call?.needs[0]?.bundle?.widening?.ports
+    if (call !== undefined && ports !== undefined) addToGroup(ranges, call.endsKey, ports)
+  }
+  return ranges
+})
 
 /** True if the group's range must leave out the port of this need, because another member is denied it. */
 export function isLeftOutOfRange(sources: Deciding, need: Need, denials: readonly StoredConnection[]): boolean {

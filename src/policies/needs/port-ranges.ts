@@ -27,6 +27,7 @@ import {
   namedEnd,
   type PortSource,
   publicClients,
+  type Side,
   type Use,
 } from './need'
 import { usesAt } from './other-peers'
@@ -296,11 +297,14 @@ function addOffer(
   const peers = usesOfNextVisitor && { ...everyPublicClient, text: `${everyPublicClient.text} on ${text}` }
   const used = [...factsByPort(members).keys()].sort((a, b) => a - b)
   const span = used.length > maxNamedPorts ? ` between ${used[0]} and ${used.at(-1)}` : ` (${used.join(', ')})`
+  // The user can have decided the range of some members of a group, so only its item knows which of them to name.
+  const titleAt = (side: Side): string | null =>
+    members.every((need) => need[side].key === latest[side].key) ? latest[side].title : null
   const group: NeedBundle = {
     key: source === 'kernel' ? key : `${key} ${from}`,
     name: {
-      client: client.title,
-      server: latest.target.title,
+      client: usesOfNextVisitor ? client.title : titleAt('source'),
+      server: titleAt('target'),
       ports: `:${from}-${to}${latest.protocol === 'TCP' ? '' : `/${latest.protocol}`}`,
     },
     evidence: `${pluralize(used.length, 'port')}${span} ${explanations[source]}`,

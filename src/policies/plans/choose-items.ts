@@ -5,6 +5,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { decisionsOf } from '#policies/decisions/decided-needs'
 import type { StoredDecision } from '#policies/decisions/decisions'
+import { connectionsToDeny } from '#policies/items/admitting-lines'
 import { type AnswerVerb, type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { missingDefaultDeny } from '#policies/items/codes/default-deny-missing'
 import { isUnseenItemId } from '#policies/items/codes/record-incomplete'
@@ -98,7 +99,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const gone = choices.remove?.includes('gone')
     ? review.items.filter((item) => isAboutGoneEnd(item) && verbsOf(item).includes('remove') && isUndecided(item))
     : []
-  const deny = itemsOf('deny')
+  const deny = itemsOf('deny').map((item) => ({ ...item, connections: connectionsToDeny(review.assessment, item) }))
   // A group of the same command can have joined the item of a denied connection with others.
   const denied = new Set(deny.flatMap(({ connections }) => connections.map(({ key }) => key)))
   const withoutDenied = (item: ChosenItem): readonly ChosenItem[] => {

@@ -1,12 +1,8 @@
 /** `connection-undecided`: an unexplained connection works through a wider rule or one that was taken in bulk, and the user has not decided it. */
 
 import { parseIp } from '#base/ip'
-import { hasPort } from '#base/port-range'
 import { printDay } from '#flows/instant'
-import { type AccessEnd, type AccessPort, rangeEnds } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { containsEnd } from '#policies/access/beyond'
-import { selectsPod } from '#policies/assessment/assessed-access'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
@@ -14,14 +10,13 @@ import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
-import { waitIdOfRange, waitOf } from '#policies/decisions/waits'
+import { portRangeOf, waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { firstDaysOfBulkRules } from '#policies/files/older-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { statedCallOf, statedGroupsOf, trafficOfGroup, trafficOfMember } from '#policies/needs/group-calls'
 import { largeTransferBytes } from '#policies/needs/large-transfers'
 import {
-  type End,
   hasWorked,
   homeOf,
   isDeclared,
@@ -32,6 +27,7 @@ import {
   ownersOf,
 } from '#policies/needs/need'
 import { opensNamespace } from '#policies/patterns/pattern'
+import { linesContaining } from '../admitting-lines'
 import { isOfKnownChangingPeer } from '../changing-peers'
 import { acceptance, blocking, type Choice, choice } from '../choices'
 import { evidenceFacts } from '../facts'
@@ -120,19 +116,8 @@ function isNewBehindSharedRule(view: Assessed, need: Need): boolean {
 }
 
 /** Returns the stored port ranges between the ends of a need that have its port. The record need not look like a range any more. */
-function linesOfPortRanges(view: Assessed, { source, target, protocol, port }: Need): readonly AccessLine[] {
-  const isRangeWithPort = (ports: AccessPort): boolean =>
-    ports.kind === 'numbers' && ports.protocol === protocol && ports.from < ports.to && hasPort(ports, port)
-  const hasEnd = (ends: readonly AccessEnd[], { owner, key }: End): boolean =>
-    ends.some((end) =>
-      owner === undefined
-        ? rangeEnds([key]).some((own) => containsEnd(end, own))
-        : selectsPod(end, view.endpointOf(owner).of),
-    )
-  return view.decisions.access.lines.filter(
-    ({ scope, ports, clients, servers }) =>
-      scope !== 'group' && ports.some(isRangeWithPort) && hasEnd(clients, source) && hasEnd(servers, target),
-  )
+function linesOfPortRanges(view: Assessed, need: Need): readonly AccessLine[] {
+  return linesContaining(view, need).filter((line) => portRangeOf([line]) !== undefined)
 }
 
 /**
