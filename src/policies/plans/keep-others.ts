@@ -1,10 +1,12 @@
 /** A denial can take away a rule that other connections have shared. This finds those that get a rule of their own. */
 
+import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { viewOf } from '#policies/assessment/namespace-view'
+import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { deniedItem } from '#policies/items/codes/connection-denied'
+import { undecidedItems } from '#policies/items/codes/connection-undecided'
 import { viewOfNeed } from '#policies/items/group-access'
 import { alone } from '#policies/items/group-needs'
 import { outrankedNeedsOf } from '#policies/items/inside-wider'
@@ -42,14 +44,26 @@ export function itemsOfOthers(
   return cut.flatMap((need) => itemOfNeed(after, need, undefined) ?? [])
 }
 
-/** Returns the calls that share a group's rule with the item. A rule that only a wait has given allows none of them for good. */
+/**
+ * Returns the calls that share a group's rule with the item. A rule that only a wait has given allows none of them for good.
+ * An undecided call that only passes through the rule stays a question.
+ */
 function wantedOfGroup(assessment: ClusterAssessment, { connections }: ListedItem): readonly Need[] {
   const needs = [...new Set(connections.flatMap((need) => statedCallOf(need)?.needs ?? []))]
   const isOnlyWaiting = needs
     .flatMap((need) => allowedLinesOfNeed(assessment, need))
     .every(({ verb }) => verb === 'wait')
-  return isOnlyWaiting ? [] : needs
+  return isOnlyWaiting ? [] : needs.filter((need) => !isPassingUndecided(assessment, need))
 }
+
+function isPassingUndecided(assessment: ClusterAssessment, need: Need): boolean {
+  const view = viewOfNeed(assessment, need)
+  return view !== undefined && allowedLinesOfNeed(assessment, need).length === 0 && undecidedNeedsOf(view).has(need)
+}
+
+const undecidedNeedsOf = memoize(
+  (view: Assessed) => new Set(undecidedItems(view).flatMap(({ connections }) => connections)),
+)
 
 /** Returns the item that allows one need, unless it has ended, is denied by the user, or has no reviewed end. */
 export function itemOfNeed(

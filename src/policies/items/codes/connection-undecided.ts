@@ -6,6 +6,7 @@ import type { AccessLine } from '#policies/access/access-line'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
+import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed, idsOfAccess } from '#policies/decisions/ids'
 import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
@@ -36,6 +37,7 @@ import type { Item, RulePart } from '../item'
 import { admittingParts, isNewBehindWiderRule } from '../new-traffic'
 import { distinct } from '../rule-parts'
 import { specialPeerFacts } from '../special-peers'
+import { callsOfTwins, partsToBlock } from '../waiting-parts'
 import { type WideRule, wideRulesAdmitting, wideRulesOf } from '../wide-rules'
 
 /** If it `wasListed` when the user took the wider rule, it blocks READY. One that has appeared since is new traffic. */
@@ -177,7 +179,7 @@ function denialOf(
   admitting: readonly WideRule[],
 ): { readonly denial: Choice; readonly parts: readonly RulePart[] } {
   const marking = { denial: choice('deny', { kind: 'mark-unwanted' }), parts: [] }
-  if (admitting.length === 0) return marking
+  if (admitting.length === 0) return endsWithGroupRule(view, need) ? { denial: blocking(1, false), parts: [] } : marking
   const isAddress = [need.source, need.target].some(({ key }) => parseIp(key) !== undefined)
   if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any')) return { denial: blocking(1, false), parts: [] }
   if (servesOtherWorkloads(view, need, admitting)) return marking
@@ -185,6 +187,16 @@ function denialOf(
     denial: choice('deny', { kind: 'block-by-removing-rule' }),
     parts: distinct(admitting.flatMap(({ parts }) => parts)),
   }
+}
+
+/** True if a need fails without the rule of its group, which a denial replaces with rules for the other members. */
+function endsWithGroupRule(view: Assessed, need: Need): boolean {
+  if (statedCallOf(need) === undefined) return false
+  // A workload with the same labels keeps the call open only if it gets such a rule.
+  const unruledTwins = callsOfTwins(view, [need]).filter(
+    (twin) => isUnexplained(view, twin) && allowedLinesOfNeed(view, twin).length === 0,
+  )
+  return partsToBlock(view, { connections: [need, ...unruledTwins] }).isEnough
 }
 
 /** True if a connection of another workload depends on these rules. The members of a stated group lose a rule together. */

@@ -1,0 +1,96 @@
+/** Denials of a call that passes through the rule of a group, and of a call that waits in two directories. */
+import { describe, expect, test } from 'vitest'
+import { defaultDenyOf, type Session } from '../simulation/session'
+import { call, choiceOf, db, everyDay, reviewed, web } from '../simulation/small-shop'
+
+const group = 'shop/tier=front'
+const member = (name: string, subnet: number) => ({
+  ...web,
+  name,
+  subnet,
+  selector: { app: name },
+  labels: { tier: 'front' },
+})
+const members = [member('web', 1), member('api', 3), member('cart', 4), member('search', 5), member('mail', 6)]
+const namespaces = { 'kube-system': {}, shop: {}, data: {} }
+const callsOfOffice = members.map(({ name }) => call('office', `shop/${name}`, 8080))
+
+function clientsOfDb(shop: Session): string[] {
+  const allows = shop.access()
+  const allowed = shop.attempts.filter((attempt) => attempt.server.id.endsWith('/db') && allows(attempt))
+  return [...new Set(allowed.map(({ client }) => client.id))].sort()
+}
+
+describe.each(['shop', 'data'])("a member's call to %s/db that passes through the rule of its group", (namespace) => {
+  const server = `${namespace}/db`
+  const titleOf = (client: string) => `${client} → ${server}:5432`
+
+  async function grouped(unexplained: readonly string[], policies = [], ...flags: string[]) {
+    const shop = await reviewed({
+      namespaces,
+      workloads: [...members, { ...db, namespace }],
+      calls: [
+        ...callsOfOffice,
+        call('shop/api', server, 5432),
+        ...unexplained.map((client) => ({ ...call(client, server, 5432), days: [7] })),
+      ],
+      policies,
+    })
+    expect(await shop.decide('--group', group, '--allow', 'usual', ...flags)).toBeUndefined()
+    return shop
+  }
+
+  const openEgress = {
+    ...defaultDenyOf('shop'),
+    metadata: { namespace: 'shop', name: 'ours' },
+    spec: { podSelector: {}, policyTypes: ['Egress'], egress: [{ to: [{ namespaceSelector: {} }] }] },
+  }
+
+  test.each([
+    ['both ends', []],
+    ['only the server', [openEgress]],
+  ])('is blocked by its printed denial with that rule at %s', async (_, policies) => {
+    const shop = await grouped(['shop/web'], policies)
+    const denial = choiceOf(shop, titleOf('shop/web'), 'deny')
+    expect(await shop.decide(...denial.args)).toBeUndefined()
+    expect(denial).toMatchObject({ effect: { kind: 'block-connections' } })
+    expect(clientsOfDb(shop)).toEqual(['shop/api'])
+    expect(shop.review.items.filter(({ title }) => title.includes(`→ ${server}`))).toEqual([])
+  })
+
+  test('is only marked as unwanted if a pattern admits it too', async () => {
+    const shop = await grouped(['shop/web'], [], '--allow', `shop/* -> ${namespace}/*:*`)
+    const denial = choiceOf(shop, titleOf('shop/web'), 'deny')
+    expect(denial).toMatchObject({ effect: { kind: 'mark-unwanted' } })
+    expect(await shop.decide(...denial.args)).toBeUndefined()
+    expect(clientsOfDb(shop)).toEqual(['shop/api', 'shop/web'])
+  })
+
+  test('gets no rule from the denial of another member, and stays a question', async () => {
+    const shop = await grouped(['shop/web', 'shop/cart'])
+    expect(await shop.decide(...choiceOf(shop, titleOf('shop/web'), 'deny').args)).toBeUndefined()
+    expect(clientsOfDb(shop)).toEqual(['shop/api'])
+    expect(await shop.decide(...choiceOf(shop, titleOf('shop/cart'), 'allow').args)).toBeUndefined()
+    expect(clientsOfDb(shop)).toEqual(['shop/api', 'shop/cart'])
+  })
+})
+
+test.each([
+  ['is undecided too', [7], 'block-connections', ['shop/api']],
+  ['is allowed', everyDay, 'mark-unwanted', ['shop/api', 'shop/twin', 'shop/web']],
+])('the denial does what it says if the call of a member with the same labels %s', async (_, days, kind, clients) => {
+  const shop = await reviewed({
+    workloads: [...members, { ...member('twin', 7), selector: { app: 'web' } }, db],
+    calls: [
+      ...callsOfOffice,
+      call('shop/api', 'shop/db', 5432),
+      { ...call('shop/web', 'shop/db', 5432), days: [7] },
+      { ...call('shop/twin', 'shop/db', 5432), days },
+    ],
+  })
+  expect(await shop.decide('--group', group, '--allow', 'usual')).toBeUndefined()
+  const denial = choiceOf(shop, 'shop/web → shop/db:5432', 'deny')
+  expect(denial).toMatchObject({ effect: { kind } })
+  expect(await shop.decide(...denial.args)).toBeUndefined()
+  expect(clientsOfDb(shop)).toEqual(clients)
+})
