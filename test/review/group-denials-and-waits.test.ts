@@ -94,3 +94,67 @@ test.each([
   expect(await shop.decide(...denial.args)).toBeUndefined()
   expect(clientsOfDb(shop)).toEqual(clients)
 })
+
+describe.each([
+  ['one port', [5432]],
+  ['a range of ports', [33977, 46001, 37841, 50051, 41234, 58111]],
+])("the server's line of a wait for %s", (_name, ports) => {
+  const writeAtServer = ['--allow', 'data/app=db -> data/app=db:7000']
+
+  async function waiting() {
+    const shop = await reviewed({
+      namespaces,
+      workloads: [...members, { ...db, namespace: 'data' }],
+      calls: [
+        ...callsOfOffice,
+        call('shop/api', 'data/db', 5432),
+        { ...call('shop/web', 'data/db', 0), ports, days: [7] },
+      ],
+    })
+    const { choices } = shop.review.items.find(({ title }) => title.startsWith('shop/web → data/db'))
+    const { args } = choices.find(({ verb }) => verb === 'ask')
+    expect(await shop.decide(...args, '--allow', 'usual')).toBeUndefined()
+    return shop
+  }
+
+  function verbsAtServer(shop: Session): string[] {
+    const lines = shop.read('policies/data/portolan-access.txt').split('\n')
+    return [...new Set(lines.filter((line) => line.includes('shop/app=web ->')).map((line) => line.split(' ')[0]))]
+  }
+
+  test.each([
+    ['with', ['--group', group]],
+    ['without', []],
+  ])("goes with its rule after the owner's denial, %s a group", async (_, flags) => {
+    const shop = await waiting()
+    expect(await shop.decide(...flags)).toBeUndefined()
+    const answer = ['--owner', 'shop', '--deny', shop.review.waiting[0].id]
+    expect(await shop.run('policy', 'review', './policies', ...shop.inputs, ...answer)).toMatchObject({ err: '' })
+    expect(verbsAtServer(shop)).not.toContain('allow')
+    expect(clientsOfDb(shop)).toEqual(['shop/api'])
+    const { out } = await shop.run('policy', 'review', './policies', '-A', ...shop.inputs, '-o', 'json')
+    expect(out).not.toContain('review.opposite-answers')
+
+    expect(await shop.decide(...writeAtServer)).toBeUndefined()
+    expect(verbsAtServer(shop)).toEqual(['deny'])
+    expect(JSON.stringify(shop.policies('policies/data'))).not.toContain('"app":"web"')
+    expect(clientsOfDb(shop)).toEqual(['shop/api'])
+  })
+
+  test.each(['./policies', './policies/data'])(
+    "still waits after a write for the server's namespace in %s",
+    async (path) => {
+      const shop = await waiting()
+      await shop.run('policy', 'review', path, '-n', 'data', ...shop.inputs, ...writeAtServer)
+      expect(shop.read('policies/data/portolan-access.txt')).toContain('on 7000')
+      expect(verbsAtServer(shop)).toEqual(['wait'])
+    },
+  )
+
+  test('is allowed once a person has deleted the wait from the decisions', async () => {
+    const shop = await waiting()
+    shop.editDecisions((text) => text.replaceAll(/^wait .*\n/gm, ''))
+    expect(await shop.decide(...writeAtServer)).toBeUndefined()
+    expect(verbsAtServer(shop)).toEqual(['allow'])
+  })
+})

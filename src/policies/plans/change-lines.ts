@@ -21,7 +21,7 @@ import type { ClosedPart } from '#policies/reconcile/parts-to-close'
 import { reconcile } from '#policies/reconcile/reconcile'
 import type { Edited } from './edit-workspace'
 import { editPolicies } from './edit-workspace'
-import { currentLinesOf, storedLinesOf } from './stored-lines'
+import { currentLinesOf, storedLinesOf, withoutDeniedWaits } from './stored-lines'
 
 export type NamespaceChange = {
   /** Replaces the lines. */
@@ -48,7 +48,7 @@ export function changeLines(
 ): Edited {
   const staged = new Map<string, StagedLines>()
   const { workspace, paths } = editPolicies(assessment, new Set(namespaces), (view, edits) => {
-    const current = currentLinesOf(view)
+    const current = withoutDeniedWaits(view, currentLinesOf(view))
     const wanted = change(view, current)
     if (wanted === undefined) return
     const { lines = current, allowed = [], noted = [], restored = [], reprinted = [], closes = [], parts = [] } = wanted

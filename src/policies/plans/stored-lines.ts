@@ -2,13 +2,16 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
+import { accessIn, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
-import type { Assessed } from '#policies/assessment/namespace-view'
+import { within } from '#policies/access/beyond'
+import { type Assessed, isHeld } from '#policies/assessment/namespace-view'
 import type { NamespaceInput } from '#policies/assessment/workspace'
 import { accessFileOf, parseAccessOf } from '#policies/assessment/workspace'
 import { hasServingRule, isStillDecided } from '#policies/assessment/written-rules'
 import type { NamespaceLines } from '#policies/decisions/permits'
-import { linesInNamespace, withFacts } from '#policies/decisions/permits'
+import { joinLines, linesInNamespace, withFacts } from '#policies/decisions/permits'
+import { linesWithId } from '#policies/decisions/stored-ends'
 import { answering } from '#policies/decisions/waits'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { compileFiles } from '#policies/reconcile/compile-files'
@@ -35,17 +38,53 @@ const known = memoize((_parsed: ParsedFiles) =>
 export const currentLinesOf = memoize((view: Assessed): NamespaceLines => {
   const stored = storedLinesOf(view)
   const { decisions } = view
-  const waiting = new Set(decisions.waits.map(({ id }) => id))
+  const deleted = new Set(
+    unlistedWaitsOf(view, stored).flatMap((line) =>
+      hasClientFiles(view, line) && !isDenied(view, line) ? line.id : [],
+    ),
+  )
   const answered = answering(decisions.access.lines, decisions.waits)
   const follow = <Facts extends LineFacts>(given: Facts): Facts => {
     const facts = answered(given)
-    const isOver = facts.verb === 'wait' && !waiting.has(facts.waitId ?? facts.id)
+    const isOver = facts.verb === 'wait' && deleted.has(facts.id)
     return isOver ? { ...facts, verb: 'allow', hasSharedLabels: false } : facts
   }
   const notes = stored.notes.filter((note) => isCurrentNote(view, stored, note)).map(follow)
   const lines = { permits: withFacts(stored.permits, follow), notes }
   return { ...lines, notes: [...notes, ...missingDenialLines(view, lines)] }
 })
+
+/**
+ * Returns the current lines without the waits that a denial has ended. An answer with `--owner` leaves them at the server's end.
+ * They are the source of their rules, so only a step that reconciles the policies may drop them.
+ */
+export function withoutDeniedWaits(view: Assessed, lines: NamespaceLines): NamespaceLines {
+  const denied = new Set(unlistedWaitsOf(view, lines).flatMap((line) => (isDenied(view, line) ? line.id : [])))
+  if (denied.size === 0) return lines
+  const isKept = ({ verb, id }: LineFacts): boolean => verb !== 'wait' || !denied.has(id)
+  return { permits: lines.permits.filter(({ facts }) => isKept(facts)), notes: lines.notes.filter(isKept) }
+}
+
+/** Returns the `wait` lines whose wait is not in the decisions that this review has read. */
+function unlistedWaitsOf({ decisions }: Assessed, { permits, notes }: NamespaceLines): readonly AccessLine[] {
+  const waiting = new Set(decisions.waits.map(({ id }) => id))
+  const isUnlisted = ({ verb, id, waitId = id }: LineFacts): boolean => verb === 'wait' && !waiting.has(waitId)
+  return joinLines([{ permits: permits.filter(({ facts }) => isUnlisted(facts)), notes: notes.filter(isUnlisted) }])
+}
+
+/** A wait is in the decisions of its client's namespace. A review without those cannot tell that it is over. */
+function hasClientFiles({ assessment }: Assessed, { clients }: AccessLine): boolean {
+  return clients.flatMap((end) => namespaceOfEnd(end) ?? []).every((namespace) => isHeld(assessment, namespace))
+}
+
+/** A range is denied under the ids of its connections, and that denial withdraws the client's line. */
+function isDenied({ decisions }: Assessed, line: AccessLine): boolean {
+  const { id, waitId = id } = line
+  if ([id, waitId].some((one) => decisions.byId.get(one)?.verb === 'deny')) return true
+  if (linesWithId(decisions, id).some(({ verb, direction }) => verb !== 'deny' && direction !== 'ingress')) return false
+  const denied = decisions.access.lines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
+  return within(denied, accessIn({ ...line, direction: undefined })).length > 0
+}
 
 function isCurrentNote(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {
   const { decisions, workspace, input } = view
