@@ -532,7 +532,8 @@ test('a wide rule that two workloads share goes only by a choice that names the 
   expect(denial).toMatchObject({ effect: { kind: 'mark-unwanted' } })
   expect(await shop.decide(...denial.args)).toBeUndefined()
   const removal = choiceOf(shop, unwanted, 'remove')
-  expect(removal).toMatchObject({ isSuggested: false, warnings: [expect.stringContaining(wanted)] })
+  const warnings = [expect.stringContaining(wanted), expect.stringContaining('Every other address in 0.0.0.0/0')]
+  expect(removal).toMatchObject({ isSuggested: false, warnings })
   expect(await shop.decide(...removal.args)).toBeUndefined()
   expect(choiceOf(shop, wanted, 'allow')).toBeDefined()
 })

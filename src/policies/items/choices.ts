@@ -129,6 +129,8 @@ export type Risk =
   | { readonly kind: 'stays-open'; readonly connections: readonly string[] }
   /** These have no other rule, and fail until they get one. */
   | { readonly kind: 'cuts-others'; readonly connections: readonly string[] }
+  /** The whole rule for these CIDRs is deleted, although the denial is for only some of their addresses. */
+  | { readonly kind: 'closes-ranges'; readonly ranges: readonly string[] }
   | { readonly kind: 'admits-same-labels'; readonly workload: string; readonly others: readonly string[] }
   | { readonly kind: 'admits-group'; readonly groups: readonly string[] }
   /** A member gets these connections only because another has them. */

@@ -175,7 +175,12 @@ export function accessToClusterIps(
 }
 
 /** Returns the names that a rule can have for an end that is not a workload. */
-function endsOfUse(view: Assessed, need: Need, { pair, peer, isGuess }: Use, side: Side): readonly AccessEnd[] {
+export function endsOfUse(
+  view: ClusterFacts,
+  need: Need,
+  { pair, peer, isGuess }: Use,
+  side: Side,
+): readonly AccessEnd[] {
   const { endpoint } = pair[side]
   const ends: AccessEnd[] = []
   if (endpoint.kind === 'address' && endpoint.dnsName)

@@ -1,15 +1,15 @@
 /** The access that a person takes away by denying or removing an item. */
 
 import { groupBy } from '#base/group-by'
-import { printIp } from '#base/ip'
-import { type Access, type AccessEnd, accessIn, accessPort, rangeEnds } from '#policies/access/access'
+import { containsPrefix, type Prefix } from '#base/prefix'
+import { type Access, type AccessEnd, type AddressBlock, accessIn, accessPort } from '#policies/access/access'
 import { distinctEnds } from '#policies/access/access-text'
 import { containsEnd } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import { isGuessed, type Need, type Side } from '#policies/needs/need'
 import { statedGroupOf } from '#policies/record/pod-groups'
-import { accessToClusterIps } from './chosen-access'
+import { accessToClusterIps, endsOfUse } from './chosen-access'
 import type { Item } from './item'
 import { accessOfParts } from './part-access'
 import { selectsOnly } from './rule-ends'
@@ -25,7 +25,7 @@ export function accessWithdrawnBy(assessment: ClusterAssessment, item: ClosedIte
     const endsAt = (side: Side, ends: readonly AccessEnd[]): readonly AccessEnd[] =>
       distinctEnds([
         ...distinctEnds(ends).filter((end) => needs.some((need) => standsFor(assessment, item, { need, side, end }))),
-        ...rangeEnds(needs.flatMap((need) => addressesAt(need, side))),
+        ...needs.flatMap((need) => addressesAt(assessment, need, side)),
       ])
     const clients = endsAt(
       'source',
@@ -56,8 +56,16 @@ export function accessWithdrawnBy(assessment: ClusterAssessment, item: ClosedIte
   })
 }
 
-function addressesAt({ uses }: Need, side: Side): readonly string[] {
-  return uses.flatMap(({ pair: { [side]: end } }) => (end.endpoint.kind === 'address' ? printIp(end.endpoint.ip) : []))
+/** Returns the addresses that an exact rule would name for an end that is not a workload. */
+export function addressesAt(
+  assessment: ClusterAssessment,
+  need: Need,
+  side: Side,
+): readonly (AccessEnd & AddressBlock)[] {
+  if (need[side].owner !== undefined) return []
+  return need.uses
+    .flatMap((use) => (use.isPredicted ? [] : endsOfUse(assessment, need, use, side)))
+    .filter((end) => end.kind === 'range')
 }
 
 type EndInRule = { readonly need: Need; readonly side: Side; readonly end: AccessEnd }
@@ -73,9 +81,17 @@ function standsFor(assessment: ClusterAssessment, item: ClosedItem, { need, side
   if (kind === 'guess' || isGuessed(need)) return true
   if (end.kind === 'pods') return selectsOnly(assessment, end, [])
   if (end.kind === 'everyone' || (end.kind === 'entity' && end.name === 'cluster')) return false
+  if (end.kind === 'range') return isAboutRange(item, end.cidr)
   const hasLostAddress = need.uses.some(({ pair }) => pair[side].endpoint.kind !== 'address')
   if (kind === 'moving' || hasLostAddress || !isAboutExactPeers(item)) return true
   return end.kind === 'name' ? end.name !== '*' : end.kind === 'entity' && end.name !== 'world'
+}
+
+/** Whether a decision about the item concerns every address of a range, and not only its peers inside that range. */
+function isAboutRange(item: ClosedItem, range: Prefix): boolean {
+  const peer = item.widening?.peer
+  if (peer?.kind !== 'ranges') return !isAboutExactPeers(item)
+  return peer.blocks.some(({ cidr }) => containsPrefix(cidr, range))
 }
 
 /** Whether a decision about the item concerns its recorded peers, and not a range or the internet. */

@@ -19,6 +19,7 @@ import { idOfLastingRule, isOfLastingRule, lastingRuleOf } from '#policies/items
 import { type ClosedDirections, listItems } from '#policies/items/list-items'
 import { needsWith } from '#policies/items/listing'
 import { networkChoiceOf, networkFor } from '#policies/items/network-offer'
+import { accessOfParts } from '#policies/items/part-access'
 import { recordedOffers } from '#policies/items/recorded-offer'
 import { allowingRules, narrowestOf } from '#policies/items/rule-parts'
 import { storedWideningOf } from '#policies/items/stored-widening'
@@ -26,6 +27,7 @@ import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
 import { theInternet } from '#policies/needs/address-ranges'
 import { type ClusterNeeds, homeOf, isGuessed, type Need, ownersOf } from '#policies/needs/need'
+import { splitByOrigin } from './withdraw-rules'
 
 /** The items of a review, with the assessment that they come from. */
 export type Listing = {
@@ -191,11 +193,18 @@ export function findAllowedItem(listing: Listing, id: string): ListedItem | unde
       withId(groups, id) ??
       groups.find(({ connectionId }) => connectionId === id) ??
       (need ? itemOfAllowedNeed(view, need) : itemOfStoredRange(view, id))
-    const item = found && withStoredInternet(view, found)
+    const chosen = found && withStoredInternet(view, found)
+    const item = chosen && need && isWideOnlyByHand(view, chosen) ? deniedItem(view, alone(need)) : chosen
     const parts = item === undefined ? [] : partsOfAllowed(view, item)
     if (item === undefined || parts.length === 0) return undefined
     return { ...item, parts, choices: [blocking(item.connections.length, false), removal(parts.length, false)] }
   })
+}
+
+/** True if only handwritten rules admit the item's range. The id of a connection then has no wider choice to undo. */
+function isWideOnlyByHand(view: Assessed, item: Item): boolean {
+  if (item.widening?.peer === undefined) return false
+  return splitByOrigin(view, accessOfParts(view.workspace, partsOfAllowed(view, item))).rules.length === 0
 }
 
 /** Returns the item whose range has this id in the stored access. */

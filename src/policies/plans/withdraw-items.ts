@@ -72,7 +72,9 @@ function isAboutConnections({ item, isDenial }: Withdrawal): boolean {
 
 function changeOfItem(view: Assessed, lines: NamespaceLines, withdrawal: Withdrawal): Withdrawn {
   const { item, isDenial } = withdrawal
-  const parts = partsToClose(item).filter((part) => namespaceOfPart(view.assessment, item, part) === view.namespace)
+  const parts = partsToClose(view.assessment, item).filter(
+    (part) => namespaceOfPart(view.assessment, item, part) === view.namespace,
+  )
   const denials = isDenial && isAboutConnections(withdrawal) ? denialsOfItem(view, lines, item) : []
   if (item.kind === 'denied') return { ...withdrawConnections(view, lines, withdrawal, parts), denials }
   const ofRules = withdrawParts(view, parts)

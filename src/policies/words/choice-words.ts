@@ -142,6 +142,8 @@ export function wordRisk(risk: Risk): string {
       return `The files still allow ${joinWithLimit(risk.connections, 5)}, which you allowed by id.`
     case 'cuts-others':
       return `The files then deny ${joinWithLimit(risk.connections, 5)}, until you choose another rule.`
+    case 'closes-ranges':
+      return `Every other address in ${joinWithLimit(risk.ranges, 3)} loses this rule too, also one that was not recorded.`
     case 'port-can-change':
       return 'The call fails when the server gets another port.'
     case 'moved-to-internet':

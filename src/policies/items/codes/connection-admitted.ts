@@ -2,9 +2,11 @@
 
 import { groupBy } from '#base/group-by'
 import { printIp } from '#base/ip'
-import { addressBitsOf } from '#base/prefix'
+import { addressBitsOf, printPrefix } from '#base/prefix'
 import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
+import { peerSideOf } from '#policies/access/access'
+import { isOneAddress } from '#policies/access/index-access'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
 import { decisionsOf, denialsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
@@ -32,8 +34,9 @@ import type { PodOwner } from '#policies/record/pod-owners'
 import type { DeclaredEnd } from '#policies/rules/declared-rules'
 import { acceptance, choice, type Risk } from '../choices'
 import { evidenceFacts } from '../facts'
-import type { Item } from '../item'
+import type { Item, RulePart } from '../item'
 import { isListedHere } from '../listing'
+import { accessOfParts } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
 
@@ -64,6 +67,8 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
     const connections = same.map((one) => one.need)
     const wide = rulesThatGoWhole(assessed, need)
     const isWide = wide.length > 0
+    const deleted = isWide ? distinct(wide.flatMap((rule) => rule.parts)) : parts
+    const ofRanges = closingRanges(assessed, deleted)
     const sharers = statedCallOf(need)?.needs.filter((one) => isCurrent(one) && !isDeniedByUser(assessed, one)) ?? []
     const item: Item<ConnectionAdmitted> = {
       id: idOfNeed(need, 'open'),
@@ -80,13 +85,13 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
             count: (isWide ? wide : parts).length,
             isUsed: isWide || sharers.length > 0,
           }),
-          risks: isWide ? risksOfDeleting(assessed, need, wide) : cutting(sharers),
-          // Deleting a wide rule also cuts the wanted servers behind it.
-          isSuggested: !isWide,
+          risks: [...(isWide ? risksOfDeleting(assessed, need, wide) : cutting(sharers)), ...ofRanges],
+          // Deleting a wide rule also cuts the wanted peers behind it.
+          isSuggested: !isWide && ofRanges.length === 0,
         },
       ],
       connections,
-      parts: isWide ? distinct(wide.flatMap((rule) => rule.parts)) : parts,
+      parts: deleted,
       widening: isWide ? theInternet : undefined,
       isDecidedByNeed: true,
     }
@@ -121,6 +126,14 @@ function risksOfDeleting(view: Assessed, denied: Need, wide: readonly WideRule[]
   }
   const connections = view.needs.filter((need) => isCurrent(need) && !isDeniedByUser(view, need) && dependsOnThem(need))
   return cutting(connections)
+}
+
+/** Returns the risk that names the CIDRs which go whole with these parts. The record need not have all of their users. */
+function closingRanges({ workspace }: Assessed, parts: readonly RulePart[]): readonly Risk[] {
+  const ranges = accessOfParts(workspace, parts)
+    .map((access) => access[peerSideOf(access)])
+    .flatMap((end) => (end.kind === 'range' && !isOneAddress(end) ? printPrefix(end.cidr) : []))
+  return ranges.length === 0 ? [] : [{ kind: 'closes-ranges', ranges: [...new Set(ranges)] }]
 }
 
 /** True if no end of the need has a default deny, and this is its first reviewed namespace. Only a review without a record lists that. */
