@@ -126,3 +126,41 @@ test.each([
     shop.closedAccess()({ ...shop.attempts.find((one) => one.client.id === client && one.port === 33977), port: 40000 })
   expect(['shop/first', 'shop/second'].map(passes)).toEqual([false, true])
 })
+
+async function groupWithRange(calls) {
+  const member = (name, subnet) => ({ ...web, name, subnet, selector: { app: name }, labels: { tier: 'front' } })
+  const shop = await reviewed({ workloads: [member('first', 3), member('second', 4), db], calls })
+  for (const { title } of shop.review.items.filter((item) => item.title.endsWith(':32768-60999')))
+    await shop.decide(...rangeChoice(shop, title, 'allow-range'))
+  await shop.decide('--group', 'shop/tier=front')
+  await finishReview(shop)
+  const passes = (client, port) =>
+    shop.closedAccess()({ ...shop.attempts.find((one) => one.client.id === client && one.port > 1024), port })
+  return { shop, passes }
+}
+
+test.each([
+  ['first', 'second'],
+  ['second', 'first'],
+])('denying the stored range of the member %s closes all of it, and leaves that of %s', async (denied, other) => {
+  const { shop, passes } = await groupWithRange([kernelCall('shop/first'), kernelCall('shop/second')])
+  const [, id] = shop
+    .read('policies/shop/portolan-access.txt')
+    .match(`allow (\\w+) shop/app=${denied} .* on 32768-60999`)
+  expect(await shop.decide('--deny', id)).toBeUndefined()
+  expect([passes(`shop/${denied}`, 40000), passes(`shop/${other}`, 40000)]).toEqual([false, true])
+})
+
+test("the choice to deny a member's new call inside the range of its group blocks it", async () => {
+  const { shop, passes } = await groupWithRange([
+    kernelCall('shop/first'),
+    { ...call('shop/second', 'shop/db', 5432), days: daysBetween(0, 20) },
+    { ...call('shop/second', 'shop/db', 40000), days: [11] },
+  ])
+  shop.pass(2)
+  await shop.refresh()
+  const denial = choiceOf(shop, 'shop/second → shop/db:40000', 'deny')
+  expect(denial.effect.kind).toBe('block-connections')
+  expect(await shop.decide(...denial.args)).toBeUndefined()
+  expect([passes('shop/second', 40000), passes('shop/first', 40000)]).toEqual([false, true])
+})

@@ -2,12 +2,15 @@
 
 import { groupBy } from '#base/group-by'
 import { printDay } from '#flows/instant'
+import { peerSideOf } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { isNote } from '#policies/access/access-line'
+import { containsEnd } from '#policies/access/beyond'
+import { isOneAddress } from '#policies/access/index-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Wait } from '#policies/decisions/decisions'
 import { idsOfAccess } from '#policies/decisions/ids'
-import type { NamespaceLines } from '#policies/decisions/permits'
+import type { NamespaceLines, Permit } from '#policies/decisions/permits'
 import { withFacts } from '#policies/decisions/permits'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { teamsOf } from '#policies/items/teams'
@@ -43,7 +46,24 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
           .map((line) => ({ ...line, ...mark })),
       )
   }
-  return withChangedFacts({ ...lines, notes }, (facts) => (facts.verb !== 'deny' && marks.get(facts.id)) || undefined)
+  const earlier = outgrownFactsOf(lines.permits.filter(({ facts }) => marks.has(facts.id)))
+  return withChangedFacts({ ...lines, notes }, (facts) =>
+    facts.verb === 'deny' || earlier.has(facts) ? undefined : marks.get(facts.id),
+  )
+}
+
+/** A block of addresses keeps its id when it grows. The narrower one was allowed before, and does not wait with the wider. */
+function outgrownFactsOf(permits: readonly Permit[]): ReadonlySet<LineFacts> {
+  const isInside = (inner: Permit, outer: Permit): boolean => {
+    const [own, other] = [inner[peerSideOf(inner)], outer[peerSideOf(outer)]]
+    const areBlocks = own.kind === 'range' && other.kind === 'range' && !isOneAddress(own)
+    return areBlocks && own.cidr.length > other.cidr.length && containsEnd(other, own)
+  }
+  const isOutgrown = (permit: Permit): boolean =>
+    permits.some(
+      (other) => other.facts !== permit.facts && other.facts.id === permit.facts.id && isInside(permit, other),
+    )
+  return new Set(permits.filter(isOutgrown).map(({ facts }) => facts))
 }
 
 function markOfWait(view: Assessed, need: Need, { id, since, reason }: Wait): Partial<LineFacts> {

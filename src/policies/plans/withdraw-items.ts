@@ -27,6 +27,7 @@ import { partsToClose } from '#policies/reconcile/parts-to-close'
 import { changeLines } from './change-lines'
 import type { Chosen, ChosenItem } from './choose-items'
 import { denialLinesOf } from './decided-ends'
+import { isEarlierBlock } from './denied-ranges'
 import type { Edited } from './edit-workspace'
 import { needOfId } from './find-item'
 import type { Withdrawn } from './withdraw-rules'
@@ -121,7 +122,8 @@ function withdrawConnections(
     widening === undefined ? [...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))] : idsOfAccess(need)
   const ids = new Set([id, ...connections.flatMap(idsOf)])
 
-  const isOwn = ({ facts }: Permit): boolean => ids.has(facts.id) || facts.waitId === id
+  const isOwn = ({ facts, client, server }: Permit): boolean =>
+    (ids.has(facts.id) || facts.waitId === id) && !(isDenial && isEarlierBlock(item, facts, [client, server]))
   const { rules = [], parts: others = [] } = withdrawParts(view, parts)
   // The id of a wider rule undoes only that, and the recorded addresses keep their own.
   if (!isDenial && widening !== undefined && needOfId(view, chosenId ?? id) === undefined) {

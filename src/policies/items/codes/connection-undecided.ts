@@ -196,7 +196,9 @@ function endsWithGroupRule(view: Assessed, need: Need): boolean {
   const unruledTwins = callsOfTwins(view, [need]).filter(
     (twin) => isUnexplained(view, twin) && allowedLinesOfNeed(view, twin).length === 0,
   )
-  return partsToBlock(view, { connections: [need, ...unruledTwins] }).isEnough
+  // The range of a group can leave out the port.
+  const range = need.bundle?.widening?.ports && { widening: need.bundle.widening }
+  return partsToBlock(view, { connections: [need, ...unruledTwins], ...range }).isEnough
 }
 
 /** True if a connection of another workload depends on these rules. The members of a stated group lose a rule together. */
