@@ -90,6 +90,16 @@ test.each([
   expect(cluster('sidecar', extra).path({ source: 'shop/web', to }).request.verdict.kind).toBe(kind)
 })
 
+test.each([
+  ['ambient', 15008, false],
+  ['ambient', 9999, true],
+  ['linkerd', 4143, false],
+  ['none', 15008, true],
+])('with %s and a rule for only port %i, check reports a Service that denies everyone: %s', (ends, port, isClosed) => {
+  const { findings } = cluster(ends, [onlyPort(port)]).check()
+  expect(findings.some(({ code }) => code === 'explain.policy-denies-all')).toBe(isClosed)
+})
+
 test('a mesh-wide STRICT policy leaves check quiet and complete', () => {
   expect(cluster('sidecar', [strict]).check()).toMatchObject({ status: 'ok' })
 })

@@ -66,11 +66,15 @@ function namespaceOf(endpoint: Endpoint | undefined): string {
   return endpoint?.kind === 'pod' ? endpoint.pod.meta.namespace : ''
 }
 
+/** Returns the port that policies see on a client's connection to a backend. A mesh can carry it on a tunnel port. */
+export type WirePort = (client: Endpoint, backend: ServiceRoute['backends'][number]) => number
+
 /** The clients that show a problem with the port: those that reach only some backends, or a few denied ones if all are denied. */
 export function sampleClients(
   policyIndex: PolicyIndex,
   { protocol, backends }: ServiceRoute,
   families: readonly Family[],
+  wirePort: WirePort,
 ): readonly SampleClient[] {
   const targets = backends.map((backend) => ({
     ...backend,
@@ -87,7 +91,7 @@ export function sampleClients(
           source,
           target: target.id,
           protocol,
-          port: target.port,
+          port: wirePort(endpoint, target),
           locality,
         })
       }),
@@ -149,13 +153,15 @@ export function evaluateClient(
   policyIndex: PolicyIndex,
   client: SampleClient,
   { protocol, backends }: ServiceRoute,
+  wirePort: WirePort,
 ): ClientReachability | undefined {
   const request = backends.filter(
     ({ endpoint, family }) => !isSame(client.endpoint, endpoint) && mayHaveFamily(policyIndex, client.endpoint, family),
   )
-  const answers = request.map(({ endpoint, port, family }) =>
-    evaluateBackend(policyIndex, client.endpoint, endpoint, { protocol, port, family }),
-  )
+  const answers = request.map((backend) => {
+    const at = { protocol, port: wirePort(client.endpoint, backend), family: backend.family }
+    return evaluateBackend(policyIndex, client.endpoint, backend.endpoint, at)
+  })
   const [first] = answers
   if (first === undefined) return undefined
   const details = answers.find(({ decision }) => decision !== 'allowed') ?? first

@@ -21,6 +21,7 @@ import {
   findClients,
   type SampleClient,
   sampleClients,
+  type WirePort,
 } from '../policy-clients'
 import type { ServiceView } from '../service-view'
 
@@ -52,12 +53,14 @@ export function explainPolicy(view: ServiceView): Layer {
   }
   const clientsOf = (route: ServiceRoute): readonly SampleClient[] =>
     view.input.problemsOnly === true
-      ? sampleClients(policyIndex, route, view.families)
+      ? sampleClients(policyIndex, route, view.families, wirePortOf(view, route))
       : findClients(policyIndex, view.families)
   const answers = routes.map(
     (route): PortAnswers => ({
       route,
-      answers: clientsOf(route).flatMap((one) => evaluateClient(policyIndex, one, route) ?? []),
+      answers: clientsOf(route).flatMap(
+        (one) => evaluateClient(policyIndex, one, route, wirePortOf(view, route)) ?? [],
+      ),
     }),
   )
   return buildExplainLayer('policy', {
@@ -65,6 +68,12 @@ export function explainPolicy(view: ServiceView): Layer {
     table: tableOf(view.input.problemsOnly === true ? answers : answers.map((one) => withMesh(view, one))),
     findings: answers.flatMap((one) => findingsOf(view, one)),
   })
+}
+
+function wirePortOf({ input, service }: ServiceView, { protocol }: ServiceRoute): WirePort {
+  return (source, { endpoint: target, port }) =>
+    input.policies?.meshVerdictOf?.({ source, target, protocol, port, service, isThroughService: true })?.wirePort ??
+    port
 }
 
 function countPolicies(cluster: Cluster): string {
