@@ -167,3 +167,21 @@ test.each<Peer>([nodes, address, { ...address, direction: 'egress', port: 5432 }
     })
   },
 )
+
+test('new traffic to an address inside a range with several ports is marked, because no exception fits it', async () => {
+  const peer: Peer = { ...address, direction: 'egress', port: 443 }
+  const shop = shopWith(peer)
+  const flows = shop.read('flows.jsonl').trim().split('\n')
+  const isOfPeer = (line: string): boolean => line.includes(peer.recorded)
+  shop.write('flows.jsonl', `${[...flows.filter((line) => !isOfPeer(line)), flows.findLast(isOfPeer)].join('\n')}\n`)
+  const policy = shop.admit(undefined, '[{port: 443}, {port: 80}]')
+  await shop.close()
+  const { choices } = (await shop.review()).items.find(({ code }) => code === 'connection-undecided')
+  const denial = choices.find(({ verb }) => verb === 'deny')
+  expect(denial.effect.kind).toBe('mark-unwanted')
+  expect(await shop.review(...denial.args)).toMatchObject({
+    code: 1,
+    codes: expect.arrayContaining(['connection-admitted']),
+  })
+  expect(shop.read(policyFile)).toBe(policy)
+})

@@ -137,11 +137,12 @@ function refusedParts(
     (end.kind === 'range' && addresses.find((one) => containsEnd(end, one))) || end
   const beyondWithdrawn = compareWith(accessWithdrawnBy(assessment, denied))
   const wider = item.parts.filter((part) => {
-    const lost = accessOfParts(assessment.workspace, [part]).map((one) => ({
-      ...one,
-      client: lostOf(one.client),
-      server: lostOf(one.server),
-    }))
+    const whole = accessOfParts(assessment.workspace, [part])
+    // One of several ports can have no exception, so it is lost for the whole range.
+    const isPort = part.bystanders !== undefined
+    const lost = isPort
+      ? whole
+      : whole.map((one) => ({ ...one, client: lostOf(one.client), server: lostOf(one.server) }))
     return beyondWithdrawn(lost).length > 0
   })
   return item.parts.every(({ policy }) => wider.some((part) => part.policy.direction === policy.direction)) ? wider : []

@@ -181,7 +181,8 @@ function denialOf(
   const marking = { denial: choice('deny', { kind: 'mark-unwanted' }), parts: [] }
   if (admitting.length === 0) return endsWithGroupRule(view, need) ? { denial: blocking(1, false), parts: [] } : marking
   const isAddress = [need.source, need.target].some(({ key }) => parseIp(key) !== undefined)
-  if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any')) return { denial: blocking(1, false), parts: [] }
+  if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any'))
+    return partsToBlock(view, { connections: [need] }).isEnough ? { denial: blocking(1, false), parts: [] } : marking
   if (servesOtherWorkloads(view, need, admitting)) return marking
   return {
     denial: choice('deny', { kind: 'block-by-removing-rule' }),
