@@ -56,6 +56,12 @@ export function partsToBlock(
   return { parts, isEnough: parts.length > 0 && parts.length === all.length }
 }
 
+/** True if the ranges that admit an address can leave it out, and lose nothing else. */
+export function canLeaveOut(view: Assessed, need: Need): boolean {
+  const item = { connections: [need] }
+  return refusedParts(view, { ...item, parts: partsOfAllowed(view, item) }).length === 0
+}
+
 /** With `--owner`, returns the parts at the client's end, if those block the call and the others are another team's. */
 export function partsOfTeam(
   view: Assessed,

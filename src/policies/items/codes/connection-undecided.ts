@@ -37,7 +37,7 @@ import type { Item, RulePart } from '../item'
 import { admittingParts, isNewBehindWiderRule } from '../new-traffic'
 import { distinct } from '../rule-parts'
 import { specialPeerFacts } from '../special-peers'
-import { callsOfTwins, partsToBlock } from '../waiting-parts'
+import { callsOfTwins, canLeaveOut, partsToBlock } from '../waiting-parts'
 import { type WideRule, wideRulesAdmitting, wideRulesOf } from '../wide-rules'
 
 /** If it `wasListed` when the user took the wider rule, it blocks READY. One that has appeared since is new traffic. */
@@ -182,7 +182,7 @@ function denialOf(
   if (admitting.length === 0) return endsWithGroupRule(view, need) ? { denial: blocking(1, false), parts: [] } : marking
   const isAddress = [need.source, need.target].some(({ key }) => parseIp(key) !== undefined)
   if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any'))
-    return partsToBlock(view, { connections: [need] }).isEnough ? { denial: blocking(1, false), parts: [] } : marking
+    return canLeaveOut(view, need) ? { denial: blocking(1, false), parts: [] } : marking
   if (servesOtherWorkloads(view, need, admitting)) return marking
   return {
     denial: choice('deny', { kind: 'block-by-removing-rule' }),
