@@ -127,6 +127,9 @@ export const longSystemTests = [
   'test/browser/large-demo.test.ts',
   'test/browser/real-map.test.ts',
 
+  // `record` and `policy verify` under admission rules, and with faulty nodes
+  'test/lab/record-rules.test.ts',
+
   // The image under a real kubelet, upgrades of the chart, and the lab itself
   'test/lab/chart-upgrade.test.ts',
   'test/lab/enforcer/**',

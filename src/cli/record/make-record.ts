@@ -11,7 +11,8 @@ import { objectKey } from '#sources/cluster/informer'
 import { ownContext } from '#sources/cluster/kubeconfig'
 import { readAgentFiles } from '#sources/recording/agent-files'
 import { agentCapabilities } from '#sources/recording/agent-job'
-import { type JobPlan, planRecording, type RelayPlan } from '#sources/recording/plan-recording'
+import type { JobPlan } from '#sources/recording/plan-jobs'
+import { planRecording, type RelayPlan } from '#sources/recording/plan-recording'
 import type { Recorder, RecorderHooks } from '#sources/recording/recorder'
 import { runAgentJobs } from '#sources/recording/run-agent-jobs'
 import { join, withSlashes } from '#system/paths'
@@ -32,7 +33,7 @@ import { type Interrupts, watchInterrupts } from '../watch-interrupts'
 import { followReports } from './follow-reports'
 import { startLocalBroker } from './local-broker'
 import { type CommandEnd, runTestCommand } from './run-test-command'
-import { type Recording, waitForCapture, waitForLastReports } from './wait-for-nodes'
+import { followLateNodes, type Recording, waitForCapture, waitForLastReports } from './wait-for-nodes'
 
 export type RecordSetting = OwnPodFlags & {
   readonly agentNamespace?: string
@@ -75,8 +76,9 @@ export async function makeRecord(
     cleanups.push(recorder.stop)
     const recording = { recorder, reports }
     const say = (line: string): void => printFields(io, [['', line]])
-    await waitForCapture(recording, { ...startLimits[plan.kind], signal: interrupts.first, say })
+    const skipped = await waitForCapture(recording, { ...startLimits[plan.kind], signal: interrupts.first, say })
     if (interrupts.first.aborted) return undefined
+    cleanups.push(followLateNodes(recording, skipped, (field) => printFields(io, [field])))
     const commandEnd = await recordTraffic(io, recording, setting, interrupts)
     if (interrupts.second.aborted) return undefined
     printFields(io, [['Finishing', 'Waiting for the last flows.']])
@@ -95,10 +97,14 @@ export async function makeRecord(
 const startLimits = {
   jobs: {
     timeoutMs: 300_000,
-    remedy:
-      'If the nodes cannot pull the image, pass one with Node.js 20 or later to --image. To leave a node out, use --nodes.',
+    skipsNodes: true,
+    remedy: 'Check that the kubelets run, and that the API server can reach them, as kubectl exec requires.',
   },
-  relay: { timeoutMs: 60_000, remedy: 'Check Hubble Relay with cilium status, or with hubble list nodes.' },
+  relay: {
+    timeoutMs: 60_000,
+    skipsNodes: false,
+    remedy: 'Check Hubble Relay with cilium status, or with hubble list nodes.',
+  },
 } as const
 
 /** Says what the recording does, gets the user's consent to any Jobs, and returns the function that starts it. */
@@ -123,7 +129,8 @@ async function prepareRecorder(
   }
 }
 
-function describeJobs({ nodes, namespace, image, skipped, nodeSelector, expiredJobs }: JobPlan): readonly Field[] {
+function describeJobs(plan: JobPlan): readonly Field[] {
+  const { nodes, namespace, image, skipped, nodeSelector, maxNodes, expiredJobs } = plan
   const unrecorded = [
     ...[...groupBy(skipped, ({ reason }) => reason)].map(([reason, same]) => {
       const names = same.map(({ node }) => node)
@@ -136,7 +143,11 @@ function describeJobs({ nodes, namespace, image, skipped, nodeSelector, expiredJ
     [
       'Creates',
       `${pluralize(nodes.length, 'Job')} in namespace ${namespace}, one on each recorded node: ${joinWithLimit(nodes, 5)}`,
-      `Their image is ${image}.`,
+      maxNodes === undefined
+        ? `A node that joins and matches ${nodeSelector} gets a Job too.`
+        : `A node that joins gets a Job too, up to ${maxNodes} nodes in all.`,
+      'A node that is full or stuck is skipped within a minute, and its pods are a gap.',
+      `The image is ${image}.`,
     ],
     [
       'Privileges',
@@ -170,8 +181,9 @@ async function recordTraffic(
     ...(durationMs === undefined ? [] : [`the limit of ${printDuration(durationMs)} is reached`]),
     'you press Ctrl-C',
   ]
+  const captured = recorder.nodes().filter((node) => reports.nodes.get(node)?.hasCaptured)
   printFields(io, [
-    ['Recording', `${pluralize(recorder.nodes().length, 'node')}, until ${limits.join(', or ')}. The review follows.`],
+    ['Recording', `${pluralize(captured.length, 'node')}, until ${limits.join(', or ')}. The review follows.`],
     [
       'Limits',
       'An idle connection that was opened earlier is invisible. Restart the workloads to record it.',

@@ -10,6 +10,8 @@ export type ApiProblem = {
   readonly status?: number
   /** A clause for the message, such as `the server forbids it`. */
   readonly fact: string
+  /** The message of the API server's Status object, on one line. `fact` has only its start. */
+  readonly serverMessage?: string
   /** The error is transient, so a retry may succeed. */
   readonly isPassing: boolean
   /** The delay that the server requests. */
@@ -50,6 +52,7 @@ export function explainHttpStatus(
     kind: isStatus || status === 401 || status === 403 || isPassing ? 'status' : 'foreign',
     status,
     fact: `${messageOf(status, isStatus ? '' : type)}${text}${status === 401 ? because(outdated) : ''}`,
+    ...(text !== '' && isStatus && { serverMessage: cleanServerMessage(String(value.message), secrets) }),
     isPassing,
     ...remedyOf(status, text),
     ...(pause !== undefined && { pauseMilliseconds: pause }),
@@ -81,10 +84,15 @@ function pauseOf(text: string): number | undefined {
   return /^\d{1,6}$/.test(text) ? Number(text) * 1000 : undefined
 }
 
+/** An admission webhook lists its violations on several lines, and OpenShift lists every constraint. */
+export function cleanServerMessage(message: string, secrets: readonly string[]): string {
+  return shorten(message.replaceAll(/\s+/g, ' ').trim(), secrets, 2000)
+}
+
 /** Shortens the server's message to one line, and removes any secrets from it. */
-function shorten(message: string, secrets: readonly string[]): string {
+function shorten(message: string, secrets: readonly string[], maxLength = 300): string {
   const plain = escapeControlCharacters(secrets.reduce((text, secret) => text.replaceAll(secret, '…'), message))
-  return plain.length > 300 ? `${plain.slice(0, 299)}…` : plain
+  return plain.length > maxLength ? `${plain.slice(0, maxLength - 1)}…` : plain
 }
 
 const networkFacts: Readonly<Record<string, string>> = {

@@ -3,7 +3,7 @@
 import { badArgument } from '#base/failure'
 import { recordOf, recordsIn } from '#base/json'
 import { escapeControlCharacters } from '#base/text'
-import { agentlessNodeLabels } from '#objects/model/platforms'
+import { fargateLabel, virtualNodeLabel, windowsLabel } from '#objects/model/platforms'
 import type { ClusterClient } from '../cluster/client'
 import { type ApiObject, listObjects } from '../cluster/informer'
 
@@ -31,7 +31,7 @@ export async function listNodes(client: ClusterClient, selector: string | undefi
   )
 }
 
-function parseNode({ metadata, status }: ApiObject): ClusterNode {
+export function parseNode({ metadata, status }: ApiObject): ClusterNode {
   const { nodeInfo, conditions } = recordOf(status)
   const labels = recordOf(metadata.labels)
   return {
@@ -43,15 +43,16 @@ function parseNode({ metadata, status }: ApiObject): ClusterNode {
   }
 }
 
-/** Returns the label that shows that the node cannot run a privileged Linux pod, as `KEY=VALUE`. */
-export function agentlessLabelOf({ labels }: ClusterNode): string | undefined {
-  return agentlessNodeLabels.find(([key, value]) => labels[key] === value)?.join('=')
+/** Returns the label that shows that the node runs no Linux pod that is bound to it by name, as `KEY=VALUE`. */
+export function podlessLabelOf({ labels }: ClusterNode): string | undefined {
+  return [windowsLabel, virtualNodeLabel, fargateLabel].find(([key, value]) => labels[key] === value)?.join('=')
 }
 
 export type StartProblem = {
   readonly text: string
   /** The kubelet does not overcome it by waiting. */
   readonly isLasting: boolean
+  readonly remedy?: string | undefined
 }
 
 /** The kubelet retries a failed pull at once, and reports ImagePullBackOff from the second failure on. */
@@ -67,7 +68,14 @@ export function startProblemOf(pod: ApiObject): StartProblem | undefined {
   return {
     text: escapeControlCharacters(detail === undefined ? reason : `${reason}: ${String(detail).trim().slice(0, 500)}`),
     isLasting: status.phase === 'Failed' || lastingReasons.includes(reason),
+    remedy: remedyOfReason(reason),
   }
+}
+
+function remedyOfReason(reason: string): string | undefined {
+  if (reason.includes('Image')) return 'Pass an image with Node.js 20 or later that the nodes can pull to --image.'
+  // The kubelet rejects a pod with a reason such as OutOfpods or OutOfcpu.
+  return reason.startsWith('OutOf') ? 'Make room for one more pod on each full node.' : undefined
 }
 
 export function isRunning(pod: ApiObject): boolean {

@@ -36,6 +36,11 @@ export async function requirePermissions(
   throw new Failure('cluster.refused', [headline, ...lines, remedy].join('\n'))
 }
 
+/** For a permission without which a command leaves something out. */
+export async function hasPermission(client: ClusterClient, permission: Permission): Promise<boolean> {
+  return (await Promise.all(permission.verbs.map((verb) => isAllowed(client, permission, verb)))).every(Boolean)
+}
+
 async function isAllowed(client: ClusterClient, permission: Permission, verb: string): Promise<boolean> {
   const [type = '', subresource] = permission.resource.split('/')
   const [resource, ...group] = type.split('.')

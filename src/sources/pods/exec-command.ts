@@ -18,12 +18,13 @@ export function execPath(pod: ServiceName, { container, command }: ExecRequest, 
 
 const maxOutputLength = 100_000
 
-/** `problem` says why the command did not succeed. */
+/** `problem` says why the command did not succeed. `serverMessage` is set if the API server did not start it. */
 export async function execCommand(
   session: ClusterSession,
   pod: ServiceName,
   request: ExecRequest & { readonly timeoutMs: number },
-): Promise<{ readonly output: string } | { readonly problem: string }> {
+): Promise<{ readonly output: string } | { readonly problem: string; readonly serverMessage?: string | undefined }> {
+  let serverMessage: string | undefined
   const texts = new Map<number, string>()
   let close: () => void = () => undefined
   const closed = new Promise<void>((resolve) => {
@@ -32,8 +33,11 @@ export async function execCommand(
   const channels = await openChannels(session, execPath(pod, request), {
     data: (number, data) => texts.set(number, `${texts.get(number) ?? ''}${data}`.slice(0, maxOutputLength)),
     closed: () => close(),
+    refused(message) {
+      serverMessage = message
+    },
   })
-  if (typeof channels === 'string') return { problem: channels }
+  if (typeof channels === 'string') return { problem: channels, serverMessage }
   const timer = setTimeout(close, request.timeoutMs)
   await closed
   clearTimeout(timer)

@@ -4,6 +4,7 @@ import { request as httpsRequest } from 'node:https'
 import type { WebSocket } from 'ws'
 import { isRecord, parseJsonOrUndefined } from '#base/json'
 import type { ServiceName } from '#objects/model/cause'
+import { cleanServerMessage } from '../cluster/api-errors'
 import type { ClusterSession } from '../cluster/login'
 import { urlOf } from '../cluster/request'
 
@@ -79,9 +80,12 @@ export type ChannelListener = {
   readonly data: (channel: number, data: Buffer) => void
   /** The code is 1006 if the connection was cut. */
   readonly closed: (code: number) => void
+  /** Receives the API server's own message if it responds with an error and opens no channel. */
+  readonly refused?: (message: string) => void
 }
 
 const handshakeTimeoutMs = 15_000
+const maxErrorLength = 100_000
 
 /** Opens a WebSocket whose messages start with a channel number. Returns the reason if the API server refuses it. */
 export async function openChannels(
@@ -89,7 +93,7 @@ export async function openChannels(
   path: string,
   listener: ChannelListener,
 ): Promise<Channels | string> {
-  const [{ WebSocket }, { agent, headers }] = await Promise.all([import('ws'), session.authorise()])
+  const [{ WebSocket }, { agent, headers, secrets }] = await Promise.all([import('ws'), session.authorise()])
   const socket: WebSocket = new WebSocket(urlOf(session, path), ['v4.channel.k8s.io'], {
     agent,
     headers: { ...headers, 'User-Agent': 'portolan' },
@@ -102,13 +106,21 @@ export async function openChannels(
     socket.on('message', (data: Buffer) => listener.data(data[0] ?? 0, data.subarray(1)))
     socket.on('unexpected-response', (_, response: IncomingMessage) => {
       const resource = /\/(\w+)\?/.exec(path)?.[1]
-      const { statusCode } = response
-      resolve(
-        statusCode === 403
-          ? `the role lacks get and create on pods/${resource}`
-          : `HTTP ${statusCode} from pods/${resource}`,
-      )
-      socket.terminate()
+      let body = ''
+      const finish = (): void => {
+        clearTimeout(timer)
+        const given = statusMessageOf(body)
+        const message = given === undefined ? undefined : cleanServerMessage(given, secrets)
+        if (message !== undefined) listener.refused?.(message)
+        resolve(`HTTP ${response.statusCode} from pods/${resource}${message === undefined ? '' : `: ${message}`}`)
+        socket.terminate()
+      }
+      const timer = setTimeout(() => response.destroy(), handshakeTimeoutMs)
+      response.setEncoding('utf8').on('data', (chunk: string) => {
+        body += chunk
+        if (body.length > maxErrorLength) response.destroy()
+      })
+      response.on('error', () => undefined).once('close', finish)
     })
     socket.on('open', () => {
       socket.on('close', listener.closed)

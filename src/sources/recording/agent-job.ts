@@ -1,5 +1,7 @@
 /** The Job in which `portolan record` runs the agent of one node, and the two scripts that its container runs. */
 
+import { recordOf } from '#base/json'
+import { mebibyte, type PodResources, type WantedLimits } from '../own-pods/pod-resources'
 import { containerPatienceMs, heartbeatFile, scratchDirectory, stopSocket } from './agent-messages'
 
 /** `--start all` skips a namespace with the name label of the chart, so this one differs. */
@@ -7,6 +9,8 @@ export const recordingLabels = { 'app.kubernetes.io/name': 'portolan-record' } a
 export const recordingSelector = Object.entries(recordingLabels).flat().join('=')
 export const agentContainer = 'agent'
 export const agentCapabilities = ['BPF', 'NET_ADMIN', 'PERFMON'] as const
+
+export const agentLimits: WantedLimits = { cpu: 250, memory: 512 * mebibyte }
 
 /** A Job ends this long after the command last extended its deadline. That removes one whose container never starts. */
 export const leaseSeconds = 480
@@ -49,7 +53,7 @@ stopAgent(() => {
 
 export const loadCommand = ['node', '-e', loadScript] as const
 
-export type AgentPlace = { readonly node: string; readonly image: string }
+export type AgentPlace = { readonly node: string; readonly image: string; readonly resources: PodResources }
 
 export function renderAgentJob(place: AgentPlace): object {
   return {
@@ -66,12 +70,19 @@ export function renderAgentJob(place: AgentPlace): object {
 }
 
 /** Admission tests a Job's template only when the pod is created, so a dry run needs the pod itself. */
-export function renderAgentPod(place: AgentPlace): object {
-  const metadata = { generateName: 'portolan-record-', labels: recordingLabels }
-  return { apiVersion: 'v1', kind: 'Pod', metadata, spec: renderPodSpec(place) }
+export function renderPodOfJob(job: Readonly<Record<string, unknown>>): object {
+  const { name, uid } = recordOf(job.metadata)
+  const { metadata, spec } = recordOf(recordOf(job.spec).template)
+  const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name, uid, controller: true }]
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { ...recordOf(metadata), generateName: `${name}-`, ownerReferences },
+    spec,
+  }
 }
 
-function renderPodSpec({ node, image }: AgentPlace): object {
+function renderPodSpec({ node, image, resources }: AgentPlace): object {
   return {
     nodeName: node,
     hostNetwork: true,
@@ -87,8 +98,7 @@ function renderPodSpec({ node, image }: AgentPlace): object {
         imagePullPolicy: 'IfNotPresent',
         command: ['node', '-e', waitScript],
         terminationMessagePolicy: 'FallbackToLogsOnError',
-        // The kubelet would reject any request on a full node, which no scheduler has checked.
-        resources: { requests: { cpu: '0', memory: '0' }, limits: { memory: '512Mi' } },
+        resources,
         securityContext: {
           // Kubernetes grants added capabilities only to uid 0.
           runAsUser: 0,

@@ -25,6 +25,8 @@ export type AgentStreamOptions = AgentBackends & {
   readonly files: ReadonlyMap<string, string>
   /** Makes the agent send its last report and exit. */
   readonly signal: AbortSignal
+  /** Receives the API server's message if it does not start the exec. */
+  readonly refused: (message: string) => void
 }
 
 /** Proxies in front of an API server can limit the size of a WebSocket message. */
@@ -84,6 +86,7 @@ export async function runAgentStream(pod: ServiceName, options: AgentStreamOptio
           else end('its output is not that of an agent')
         },
         closed: () => end(describeEnd(said)),
+        refused: options.refused,
       },
     )
     if (typeof opened === 'string') return opened

@@ -7,7 +7,7 @@ import { compareText } from '#base/text'
 import { isTestNamespace } from '#flows/packet-test'
 import { apiErrorOf, type ClusterClient } from '../cluster/client'
 import { listObjects } from '../cluster/informer'
-import { agentlessLabelOf, type ClusterNode, listNodes } from '../own-pods/own-pod'
+import { type ClusterNode, listNodes, podlessLabelOf } from '../own-pods/own-pod'
 import { requirePermissions } from '../own-pods/require-permissions'
 import type { TestOutcome } from './judge-rounds'
 import { type BatchSetting, type NodeTest, testBatch, untestedNode } from './test-batch'
@@ -62,10 +62,8 @@ export async function planVerification(client: ClusterClient, nodeSelector: stri
 }
 
 function whySkipped(node: ClusterNode): string | undefined {
-  const label = agentlessLabelOf(node)
-  // EKS Auto Mode cannot run the agent, but runs ordinary pods.
-  if (label !== undefined && node.labels['eks.amazonaws.com/compute-type'] !== 'auto')
-    return `it has the label ${label}, so it cannot run the test pod`
+  const label = podlessLabelOf(node)
+  if (label !== undefined) return `it has the label ${label}, so it cannot run the test pod`
   return node.isReady ? undefined : 'it is not ready'
 }
 

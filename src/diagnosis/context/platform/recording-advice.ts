@@ -41,13 +41,22 @@ const relays = {
 
 /** How to record from Hubble. Undefined if the objects show no Cilium. */
 export function hubbleAdviceOf(cluster: Cluster): string | undefined {
-  if (agentsOf(cluster, 'cilium').length === 0 && ciliumSettings(cluster) === undefined) return undefined
+  if (!hasCilium(cluster)) return undefined
   const provider = ciliumProviderOf(cluster)
   const service = [...cluster.services.values()].find(({ meta }) => meta.name === 'hubble-relay')
   const { enable, values } = relays[provider]
   const found = provider !== 'gke' && service && valuesOfRelay(service.meta.namespace, service.ports[0]?.port)
   const settings = Object.entries(found || values).map(([key, value]) => `agent.capture.hubble.${key}=${value}`)
   return `${service ? '' : `${enable}, then `}give Portolan's chart the values ${settings.join(', ')}`
+}
+
+/** How to turn Hubble Relay on. Undefined if the objects show no Cilium. */
+export function relayEnablingOf(cluster: Cluster): string | undefined {
+  return hasCilium(cluster) ? relays[ciliumProviderOf(cluster)].enable : undefined
+}
+
+function hasCilium(cluster: Cluster): boolean {
+  return agentsOf(cluster, 'cilium').length > 0 || ciliumSettings(cluster) !== undefined
 }
 
 /** How to connect to the Service `hubble-relay` of this namespace, given its first port. */
