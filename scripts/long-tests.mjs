@@ -129,6 +129,7 @@ export const longSystemTests = [
 
   // `record` and `policy verify` under admission rules, and with faulty nodes
   'test/lab/record-rules.test.ts',
+  'test/lab/verify-rules.test.ts',
 
   // The image under a real kubelet, upgrades of the chart, and the lab itself
   'test/lab/chart-upgrade.test.ts',

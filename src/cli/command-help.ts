@@ -84,7 +84,7 @@ const examples: Readonly<Record<string, readonly [string, string]>> = {
     'portolan policy review policies -n shop --flows samples/review/flows.jsonl --from samples/review/cluster.yaml',
     'portolan policy review policies -A --start all --broker http://127.0.0.1:8090 -i',
   ],
-  'policy verify': ['portolan policy verify', 'portolan policy verify --yes --nodes pool=system -o md'],
+  'policy verify': ['portolan policy verify', 'portolan policy verify -n shop --yes --nodes pool=system -o md'],
   'policy reach': [
     "portolan policy reach 'shop/web -> *' --hops 2 --from samples/policies",
     "portolan policy reach '* -> shop/db:5432' --from samples/policies",

@@ -194,6 +194,18 @@ describeLab('a shop under the enforcer of the lab', () => {
     expect(await shell('kubectl -n data get networkpolicy -o json')).toContain(intrusion)
   })
 
+  test('a packet test in a closed namespace passes, and changes neither the review nor the Events', async () => {
+    const verifying = shell('portolan policy verify --yes -n data')
+    await eventually('its pods', () => shop.runner.pods().some(({ name }) => name.startsWith('portolan-verify-')))
+    const during = await review()
+    const output = await verifying
+    expect(output).toContain('2 of 2 nodes blocked every denied connection')
+    expect(output).not.toMatch(/No default deny.*\b(?:data|shop)\b/)
+    expect([during, await review()]).toMatchObject(Array(2).fill({ status: 'ready', items: [] }))
+    const events = await Promise.all(['ConnectionBlocked', 'ForbiddenAccess', 'ForbiddenConnection'].map(eventsOf))
+    expect(JSON.stringify(events)).not.toContain('portolan-verify')
+  })
+
   test('the intruder fails, and gets an Event', async () => {
     expect(await nextIntruderResult()).toBe('failed')
     attemptsBeforeClosing = intruderResults().length

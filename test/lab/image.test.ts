@@ -144,7 +144,7 @@ describeLab('the image and the chart on a real kubelet', () => {
       input: '',
     })
     expect(await running.ended, running.output()).toBe(1)
-    expect(running.stdout()).toMatch(/Open +node-a: ingress and egress over IPv4\n/)
+    expect(running.stdout()).toMatch(/Open +node-a: ingress and egress over IPv4, inside the node, by pod IP/)
   })
 
   describe('portolan record, once the chart is gone', () => {

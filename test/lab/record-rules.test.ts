@@ -153,7 +153,7 @@ describeLab('portolan record on a cluster with rules', () => {
     const { status, output } = await record('--', 'true')
     expect([status, output]).toEqual([2, expect.stringContaining('exec is turned off in this cluster')])
     expect(output).toContain("from the ValidatingAdmissionPolicy 'no-exec'.")
-    expect(output).not.toMatch(/role|--image/)
+    expect(output).not.toMatch(/role|--image|Warning/)
   })
 
   test('names a full node if it is the only one', async () => {

@@ -84,7 +84,8 @@ export async function runPods(lab: Lab, options: RunnerOptions): Promise<PodRunn
       const end = await Promise.race([deleted, supervise(pod, running)])
       if (end === 'deleted') {
         // This stands in for a preStop hook, without which a rolling update loses requests in any cluster.
-        if (!pending.spec.hostNetwork)
+        // A grace period of one second has no room for one. kube-proxy keeps the last endpoint of a Service until its pod is gone.
+        if (!pending.spec.hostNetwork && pending.spec.terminationGracePeriodSeconds > 1)
           await Promise.all(lab.nodes.map((node) => waitForRulesWithout(node, [pod.ip, pod.ipv6])))
         await running.stop('SIGKILL')
         break

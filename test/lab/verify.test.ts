@@ -1,8 +1,9 @@
 /** `policy verify` with real packets, under the lab's enforcer and under faults of it. */
 import { dirname } from 'node:path'
-import { afterAll, afterEach, beforeAll, expect, type TestContext, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { lifetimeAnnotation } from '#sources/verify/test-objects'
 import { installChart, portolan } from './chart'
+import { addFullNodes, addNodes } from './cluster-rules'
 import { hubIps, type Json } from './control-plane'
 import { describeLab } from './describe-lab'
 import { type Enforcer, startEnforcer } from './enforcer/start-enforcer'
@@ -10,7 +11,6 @@ import { eventually } from './eventually'
 import { type KubeletApi, startKubeletApi } from './kubelet-api'
 import { type Lab, startLab } from './lab'
 import { type PodRunner, runPods } from './run-pods'
-import { watchObjects } from './watch-objects'
 
 /** `PORTOLAN_VERIFY_RUNS=20` repeats the test of a slow plugin. */
 const slowRuns = Number(process.env.PORTOLAN_VERIFY_RUNS ?? 1)
@@ -25,7 +25,7 @@ async function verify(...words: string[]) {
   return { status: await running.ended, stdout: running.stdout(), output: running.output().replace(/\s+/g, ' ') }
 }
 
-/** Returns the status, and the results as `NODE DIRECTION RESULT` if both families agree. */
+/** Returns the status, and the results as `NODE DIRECTION RESULT` if both families and all paths agree. */
 async function results(...words: string[]) {
   const { status, stdout, output } = await verify('--yes', '-o', 'json', ...words)
   expect(stdout, output).not.toBe('')
@@ -44,24 +44,13 @@ async function testNamespaces(): Promise<string[]> {
   )
 }
 
-/** Adds Node objects without a machine. */
-async function addNodes(onFinished: TestContext['onTestFinished'], names: string[], ready: string): Promise<void> {
-  for (const name of names) {
-    await lab.api('POST', '/api/v1/nodes', {
-      metadata: { name, labels: { 'kubernetes.io/hostname': name } },
-      status: { conditions: [{ type: 'Ready', status: ready }] },
-    })
-    onFinished(() => lab.api('DELETE', `/api/v1/nodes/${name}`))
-  }
-}
-
 /** Kills a run once its pods have started, and returns what it leaves. */
 async function killRun(): Promise<{ namespace: string; pods: Json[] }> {
   const running = lab.hub.spawn([...portolan, 'policy', 'verify', '--yes'], { input: '' })
   const left = await eventually('the pods of the test', async () => {
     const [namespace] = await testNamespaces()
     const pods = runner.pods().flatMap((pod) => (pod.namespace === namespace ? pod.object : []))
-    return namespace !== undefined && pods.length === 2 && { namespace, pods }
+    return namespace !== undefined && pods.length === 4 && { namespace, pods }
   })
   await running.stop('SIGKILL')
   return left
@@ -98,14 +87,25 @@ describeLab('policy verify', () => {
     })
   })
 
-  test('a drop and a rejection are both blocked', async () => {
+  test('a drop and a rejection are both blocked on each path, and the open namespaces are listed', async () => {
     const { status, stdout } = await verify('--yes', '-o', 'json')
-    const tests = JSON.parse(stdout).nodes.flatMap(({ node, tests }: Json) =>
-      tests.map(({ direction, family, by }: Json) => `${node} ${direction} ${family} ${by}`),
+    const { nodes, openNamespaces } = JSON.parse(stdout)
+    const tests = nodes.flatMap(({ node, tests }: Json) =>
+      tests.map(({ path, clusterIP, direction, family, by }: Json) =>
+        [node, path, clusterIP === null ? 'pod' : 'Service', direction, family, by].join(' '),
+      ),
     )
     const expected = (node: string, by: string): string[] =>
-      ['ingress IPv4', 'ingress IPv6', 'egress IPv4', 'egress IPv6'].map((scope) => `${node} ${scope} ${by}`)
+      ['across-nodes pod', 'across-nodes Service', 'inside-node pod', 'inside-node Service'].flatMap((path) =>
+        ['ingress IPv4', 'ingress IPv6', 'egress IPv4', 'egress IPv6'].map((scope) => `${node} ${path} ${scope} ${by}`),
+      )
     expect([status, tests]).toEqual([0, [...expected('a', 'drop'), ...expected('b', 'rejection')]])
+    expect(openNamespaces).toContainEqual({
+      namespace: 'default',
+      withoutDefaultDeny: ['ingress', 'egress'],
+      isOnTrial: false,
+      isPlatform: false,
+    })
   })
 
   test('names exactly the nodes and the directions that let packets through, and the likely setting', async ({
@@ -131,7 +131,7 @@ describeLab('policy verify', () => {
     expect(ofOne).toMatchObject({
       status: 1,
       output: expect.stringContaining(
-        'FAIL 1 of 1 node let a denied connection through. Open a: ingress and egress over IPv4 and IPv6',
+        'FAIL 1 of 1 node let a denied connection through. Open a: ingress and egress over IPv4 and IPv6, inside the node, by pod IP and ClusterIP',
       ),
     })
     expect(ofOne.output).toMatch(/ Likely .*Cilium runs with --policy-audit-mode=true/)
@@ -144,37 +144,38 @@ describeLab('policy verify', () => {
     }
     blackholes('add')
     onTestFinished(() => blackholes('del'))
-    expect(await results()).toEqual([3, [...both('a', 'not-tested'), ...both('b', 'not-tested')]])
+    const { status, output } = await verify('--yes')
+    expect(status, output).toBe(3)
+    expect(output).toMatch(
+      /Not tested a.*: ingress and egress over IPv4 and IPv6, across nodes, .* control connection failed/,
+    )
+    expect(output).toContain(
+      'Blocked a and b: ingress and egress over IPv4 and IPv6, inside the node, by pod IP and ClusterIP',
+    )
   })
 
-  test('tests 26 selected nodes in two batches, beside nodes that cannot start the pod', async ({ onTestFinished }) => {
-    const full = Array.from({ length: 24 }, (_, at) => `full-${at}`)
-    await addNodes(onTestFinished, [...full, 'other'], 'True')
-    const watching = new AbortController()
-    onTestFinished(() => watching.abort())
-    const rejectPod = ({ metadata, spec, status }: Json, isDeleted: boolean): void => {
-      if (isDeleted || !full.includes(spec.nodeName) || status.phase !== 'Pending') return
-      void lab.api('PATCH', `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}/status`, {
-        status: { phase: 'Failed', reason: 'OutOfpods', message: 'the node has no room' },
-      })
-    }
-    await watchObjects(lab, '/api/v1/pods', rejectPod, watching.signal)
+  test('tests 26 selected nodes in two batches, beside nodes that cannot start the pod', async () => {
+    await addFullNodes(
+      lab,
+      Array.from({ length: 24 }, (_, at) => `full-${at}`),
+    )
+    await addNodes(lab, ['other'])
 
     const { status, stdout, output } = await verify('--yes', '--nodes', 'kubernetes.io/hostname!=other', '-o', 'md')
 
     expect(status, output).toBe(3)
-    expect(output).toMatch(/one pod on each of 26 nodes.*batch 1 of 2.*batch 2 of 2/)
+    expect(output).toMatch(/for each of 26 nodes.*Batch 2, with 1 node left/)
     expect(stdout).toMatch(/^### UNKNOWN: 2 of 26 nodes blocked every denied connection\. 24 could not/)
     expect(stdout).toContain('ingress and egress, because its pod did not start: OutOfpods')
     expect(stdout).toMatch(/only the nodes that match .*!=other, at \d{4}-\d\d-\d\dT[\d:]{8}Z/)
     expect(stdout).toContain('**Left out:**\n- UDP and SCTP\n- Pods on the host network\n')
-    expect(stdout).toMatch(/^\| b \| egress \| IPv6 \| blocked( \| portolan-verify-\w+\/verify-\w+ on b){2} \|$/m)
+    expect(stdout).toMatch(
+      /^\| b \| egress \| inside the node \| ClusterIP \| IPv6 \| blocked( \| portolan-verify-\S+ on b){2} \|$/m,
+    )
     expect(stdout).not.toContain('| other |')
   })
 
-  test('after a kill, the pods end by themselves, and a later run deletes the namespace once it has expired', async ({
-    onTestFinished,
-  }) => {
+  test('after a kill, the pods end by themselves, and a later run deletes the namespace once it has expired', async () => {
     const { namespace, pods } = await killRun()
     const path = `/api/v1/namespaces/${namespace}`
     const lifetime = Number((await lab.api('GET', path)).metadata.annotations[lifetimeAnnotation])
@@ -185,7 +186,7 @@ describeLab('policy verify', () => {
     await lab.hub.run([process.execPath, `--import=data:text/javascript,${fastClock}`, ...words])
 
     // A node that is not ready gets no pod, which makes the later runs short.
-    await addNodes(onTestFinished, ['down'], 'False')
+    await addNodes(lab, ['down'], { isReady: false })
     const later = () => verify('--yes', '--nodes', 'kubernetes.io/hostname=down')
     expect(await later()).toMatchObject({ status: 3, output: expect.stringContaining('because it is not ready') })
     expect(await testNamespaces()).toEqual([namespace])
@@ -210,6 +211,8 @@ describeLab('policy verify', () => {
   test('an installed Portolan records none of its connections, but any other from such a namespace', async () => {
     const release = await installChart(lab)
     expect((await verify('--yes')).status).toBe(0)
+    await lab.addNamespace('existing')
+    expect((await verify('--yes', '-n', 'existing')).status).toBe(0)
     // The broker also sees the pods and the policies of a test that is still there.
     const killed = await killRun()
     // The runner would start these pods a second time.
@@ -229,8 +232,10 @@ describeLab('policy verify', () => {
       for (const target of [`${neighbor.ip}:18471`, `${neighbor.ip}:22`, `${victim.ip}:18471`])
         await poser.spawn(['curl', '-m', '2', target]).ended
       const flows = (await release.cli(['flows', '--limit', '10000', '-o', 'json'])).trim().split('\n')
-      const ofTests = flows.map((line) => JSON.parse(line)).filter(({ pod }) => pod.namespace.includes('-verify-'))
-      const calls = ofTests.filter(({ direction }) => direction === 'EGRESS')
+      const ofTests = flows
+        .map((line) => JSON.parse(line))
+        .filter(({ pod }) => /-verify-|^existing$/.test(pod.namespace))
+      const calls = ofTests.filter(({ direction, pod }) => direction === 'EGRESS' || pod.name !== 'neighbor')
       return [...new Set(calls.map(({ pod, peer }) => `${pod.name} ${peer.name}:${peer.port}`))].sort()
     }
     await expect.poll(recorded).toEqual(['poser neighbor:22', 'poser victim:18471'])
@@ -241,10 +246,17 @@ describeLab('policy verify', () => {
       return JSON.parse(await read('/api/v1/applied-review')).blocked.map(({ source }: Json) => source.namespace)
     }
     await expect.poll(blockedClients).toEqual([namespace])
+    // Kubernetes' own controllers race with the creation and the deletion of any Service.
+    const ofKubernetes = ['ClusterIPNotAllocated', 'FailedToUpdateEndpoint', 'FailedToUpdateEndpointSlices']
     const reports = await Promise.all([
       read('/api/v1/applied-review'),
       read('/metrics'),
-      lab.kubectl(['get', 'events', '-A', '--field-selector=type=Warning']),
+      lab.kubectl([
+        'get',
+        'events',
+        '-A',
+        `--field-selector=type=Warning,${ofKubernetes.map((reason) => `reason!=${reason}`)}`,
+      ]),
     ])
     expect(reports[1]).toContain('portolan_')
     expect(reports.join('\n').match(/.{0,200}portolan-verify-(?!posing).{0,200}/g)).toBeNull()

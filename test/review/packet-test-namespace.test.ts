@@ -5,6 +5,7 @@ import { type Call, statedCluster } from '../support/stated-cluster'
 
 const workloads = ['shop/web', 'shop/api', 'portolan-verify-x7k2p/test']
 const usual: Call = ['shop/web', 'shop/api', 8080]
+const owner = { apiVersion: 'batch/v1', kind: 'Job', name: 'portolan-verify-1', uid: '1' }
 
 async function reviewedNamespaces(...calls: Call[]): Promise<string[]> {
   const { namespaces } = await statedCluster({ workloads, calls }).review('--start', 'all')
@@ -15,9 +16,9 @@ test('--start all skips the namespace of a running test', async () => {
   expect(await reviewedNamespaces(usual)).toEqual(['shop'])
 })
 
-test('the policies of a running test cause no item', async () => {
-  const objects = renderTestPolicies().map((policy) => {
-    const metadata = { ...policy.metadata, namespace: 'portolan-verify-x7k2p' }
+test.each(['portolan-verify-x7k2p', 'shop'])('the policies of a test in %s cause no item', async (namespace) => {
+  const objects = renderTestPolicies('portolan-verify-1', { run: '1', owner }).map((policy) => {
+    const metadata = { ...policy.metadata, namespace }
     return `---\n${JSON.stringify({ ...policy, metadata })}\n`
   })
   const { close, print } = statedCluster({ workloads, calls: [usual], objects: objects.join('') })

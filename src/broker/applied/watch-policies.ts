@@ -7,6 +7,7 @@ import type { Instant } from '#flows/instant'
 import type { Cluster } from '#objects/model/cluster'
 import { policyMapsOf } from '#objects/model/policy-kinds'
 import { copiesOf } from '#policies/assessment/copied-decisions'
+import { withoutTestPolicies } from '#policies/assessment/packet-tests'
 import { trialPoliciesOf } from '#policies/trial/list-trials'
 import type { PolicyWatch } from '#query/applied/review-applied'
 
@@ -68,7 +69,7 @@ function timesOf(states: States): ReadonlyMap<string, Instant> {
 }
 
 function digestPolicies(cluster: Cluster): ReadonlyMap<string, string> {
-  const policies = policyMapsOf(cluster).flatMap((map) => [...map.values()])
+  const policies = policyMapsOf(withoutTestPolicies(cluster)).flatMap((map) => [...map.values()])
   return new Map(
     [...groupBy(policies, ({ meta }) => meta.namespace)].map(([namespace, own]) => {
       const texts = own.map((policy) => JSON.stringify({ ...policy, meta: policy.meta.uid })).sort()

@@ -1,14 +1,12 @@
 /** `portolan policy verify`: tests with real packets that each node enforces NetworkPolicy. */
 
 import type { Command } from 'commander'
-import { Failure } from '#base/failure'
 import { joinWithLimit, pluralize } from '#base/text'
-import { withoutUndefined } from '#base/without-undefined'
 import { clusterOptions } from '#sources/apply/trial-commands'
-import type { NodeResult, VerifyPlan } from '#sources/verify/verify-nodes'
+import type { VerifyPlan } from '#sources/verify/plan-verification'
 import type { CommandContext, ExitCode } from '../command'
 import type { Io } from '../io'
-import { addClusterOptions } from '../options'
+import { addClusterOptions, asNamespace } from '../options'
 import { outputOption } from '../output'
 import {
   addOwnPodOptions,
@@ -20,49 +18,45 @@ import {
   printFields,
 } from '../own-pod-options'
 import { watchInterrupts } from '../watch-interrupts'
-import type { LikelySetting } from './print-verification'
 
-type VerifyFlags = OwnPodFlags & { readonly output: string }
+type VerifyFlags = OwnPodFlags & { readonly output: string; readonly namespace?: string }
 
 export function addPolicyVerify(policy: Command, { io, end }: CommandContext): void {
-  const command = policy.command('verify').description('Test with real packets that each node enforces policies')
+  const command = policy
+    .command('verify')
+    .description('Test with real packets that each node enforces policies')
+    .option('-n, --namespace <name>', 'Test in this existing namespace, and create none', asNamespace)
   addClusterOptions(addOwnPodOptions(command))
     .addOption(outputOption(['wide', 'markdown']))
     .action(async (flags: VerifyFlags) => end(await runVerify(io, flags)))
 }
 
 async function runVerify(io: Io, flags: VerifyFlags): Promise<ExitCode> {
-  const { planVerification, verifyNodes } = await import('#sources/verify/verify-nodes')
+  const { planVerification } = await import('#sources/verify/plan-verification')
+  const { verifyNodes } = await import('#sources/verify/verify-nodes')
+  const { interpretTestRun } = await import('./interpret-test-run')
   const { printVerification, verificationOf } = await import('./print-verification')
   const cluster = await openCluster(io, flags)
   const { client } = cluster
   const cleanups = [client.close]
   try {
-    const plan = await planVerification(client, flags.nodes)
-    if (plan.batches.length + plan.expiredNamespaces.length > 0)
-      await confirmCreation(io, flags, [contextField(client), ...describePlan(plan, flags)])
+    const { namespace, image, nodes: nodeSelector } = flags
+    const plan = await planVerification(client, { namespace, image, nodeSelector, clusterFlags: clusterOptions(flags) })
+    if (plan.nodes.length + plan.expiredNamespaces.length > 0)
+      await confirmCreation(io, flags, [contextField(client), ...describePlan(plan)])
     const { first: signal, close } = watchInterrupts()
     cleanups.push(close)
     const setting = {
       ...cluster,
-      image: flags.image,
-      clusterFlags: clusterOptions(flags),
       signal,
       progress: (line: string) => printFields(io, [['Testing', line]]),
       warn: (message: string) => printFields(io, [['Warning', message]]),
     }
-    const verification = await verifyNodes(plan, setting, async (nodes, namespace) => {
+    const verification = await verifyNodes(plan, setting, async (run) => {
       if (signal.aborted) return undefined
-      const settings = await readLikelySettings(io, flags, nodes)
+      const interpreted = await interpretTestRun(io, { client, flags }, run)
       const time = new Date().toISOString()
-      return verificationOf({
-        time,
-        context: client.context,
-        namespace,
-        nodeSelector: flags.nodes ?? null,
-        nodes,
-        settings,
-      })
+      return verificationOf(interpreted, { time, context: client.context, nodeSelector: nodeSelector ?? null })
     })
     io.err('\n')
     if (verification !== undefined) return printVerification(io, verification, flags.output)
@@ -73,38 +67,31 @@ async function runVerify(io: Io, flags: VerifyFlags): Promise<ExitCode> {
   }
 }
 
-function describePlan({ batches, expiredNamespaces }: VerifyPlan, { image }: VerifyFlags): readonly Field[] {
-  const count = batches.flat().length
-  const pods = count === 1 ? 'two pods on one node' : `one pod on each of ${pluralize(count, 'node')}`
+function describePlan({ namespace, nodes, image, createsServices, expiredNamespaces }: VerifyPlan): readonly Field[] {
+  const onNode = createsServices ? 'two pods and a Service' : 'two pods'
+  const objects = `two NetworkPolicies, and ${onNode} for ${nodes.length === 1 ? '' : 'each of '}${pluralize(nodes.length, 'node')}`
   const leftovers = `It also deletes what an earlier test has left: ${joinWithLimit(expiredNamespaces)}`
+  const alerts = 'None from the broker of this release. A broker of 0.12.0 or earlier can raise an alert.'
   return [
-    ['Creates', `A namespace of its own, with two NetworkPolicies and ${pods}`, `Their image is ${image}.`],
-    ['Privileges', 'None. The pods meet the Pod Security level restricted, and call only each other.'],
+    [
+      'Creates',
+      namespace === undefined
+        ? `A namespace of its own. In it: ${objects}`
+        : `In namespace ${namespace}: ${objects}, and a Job that owns them`,
+      `The image is ${image}.`,
+    ],
+    [
+      'Privileges',
+      'None. The pods meet the Pod Security level restricted, and call only each other.',
+      'The policies select only these pods.',
+    ],
+    ...(namespace !== undefined || createsServices ? [['Alerts', alerts] as const] : []),
     [
       'Cleanup',
-      'This command deletes the namespace. If it is killed, the pods end by themselves.',
+      namespace === undefined
+        ? 'This command deletes the namespace. If it is killed, the pods end by themselves.'
+        : 'This command deletes all of them, and keeps the namespace. If it is killed, the cluster deletes them within 8 minutes.',
       ...(expiredNamespaces.length === 0 ? [] : [leftovers]),
     ],
   ]
-}
-
-/** Returns what the objects suggest as the cause if packets got through. The result does not depend on it. */
-async function readLikelySettings(
-  io: Io,
-  { kubeconfig, context, as, asGroup }: VerifyFlags,
-  nodes: readonly NodeResult[],
-): Promise<readonly LikelySetting[]> {
-  if (nodes.every(({ result }) => result !== 'got-through')) return []
-  const { buildQueryContext, readQueryObjects } = await import('../input/read-context')
-  const { enforcementWarnings } = await import('#diagnosis/context/platform/enforcement')
-  const flags = withoutUndefined({ kubeconfig, context, as, asGroup })
-  try {
-    const objects = await readQueryObjects(io, flags, { command: 'check' })
-    const findings = enforcementWarnings(await buildQueryContext(io, flags, { objects }))
-    return findings.map(({ message, hint }) => ({ cause: message, fix: hint ?? null }))
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error
-    printFields(io, [['Warning', `The cluster's settings could not be read: ${error.message}`]])
-    return []
-  }
 }

@@ -28,6 +28,7 @@ import type { Evidence } from './collect-evidence'
 import { emptyOwnPolicies } from './empty-own-policies'
 import { createGroupRules, type GroupRules, withGroups } from './group-rules'
 import { judgeAbsentEnds } from './judge-absent-ends'
+import { withoutTestPolicies } from './packet-tests'
 import { isRejectedByAgent } from './rejected-policies'
 import { decisionsOfWorkspace, parseInput, rootOf, type Workspace } from './workspace'
 import { findWrittenRules } from './written-rules'
@@ -199,9 +200,9 @@ function compile(
   }
 }
 
-/** A trial and an isolation end, so the rules must be right without them. */
+/** A trial, an isolation and a run of `policy verify` end, so the rules must be right without them. */
 function withoutTemporary(cluster: Cluster): Cluster {
-  return withoutIsolations(withoutTrials(cluster))
+  return withoutTestPolicies(withoutIsolations(withoutTrials(cluster)))
 }
 
 export function reviewedPoliciesOf(context: Context): PolicyIndex {

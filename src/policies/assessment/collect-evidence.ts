@@ -50,6 +50,7 @@ import { activityByOwner, addActivity, type WorkloadActivity } from '#policies/r
 import { clusterOptionsOf } from '#policies/rules/cluster-options'
 import type { DeclaredTraffic } from '#policies/rules/declared-rules'
 import { deployedMeshOf, futureWaypointsOf } from './deployed-mesh'
+import { isSilentTestPod } from './packet-tests'
 
 const defaultWindow = 14 * dayMicros
 
@@ -178,8 +179,10 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
       const names =
         scope.namespace === undefined ? [...inventory.byKey.values()].map((one) => one.namespace) : [scope.namespace]
       // A broker stores no connection of `policy verify`, so a flow shows that something else uses its namespace.
+      const hasOnlyTest = (name: string): boolean =>
+        isTestNamespace(name) || inventory.byLabel.get(name)?.every(isSilentTestPod) === true
       const isReviewed = (name: string): boolean =>
-        name !== unverifiedNamespace && (!isTestNamespace(name) || times.has(name) || name === scope.namespace)
+        name !== unverifiedNamespace && (!hasOnlyTest(name) || times.has(name) || name === scope.namespace)
       const namespaces = new Set(names.filter((name) => inventory.byLabel.has(name) && isReviewed(name)).sort())
       const now = scope.now ?? until
       const since = scope.since ?? now - defaultWindow

@@ -31,6 +31,7 @@ import type { PolicyPast } from '#policies/assessment/find-breaches'
 import { describeBreaches, findNeedPassages, isAcceptedUntil } from '#policies/assessment/find-breaches'
 import { copiedProhibitionOf } from '#policies/assessment/find-prohibition'
 import { viewOf } from '#policies/assessment/namespace-view'
+import { isSilentTestPod } from '#policies/assessment/packet-tests'
 import { idOfNeed } from '#policies/decisions/ids'
 import { isClusterClosed, openNamespaceItems } from '#policies/items/codes/namespace-open'
 import { type End, isRecorded, type Need, needTitle } from '#policies/needs/need'
@@ -274,7 +275,7 @@ function assess(
   )
   // The flows can name a namespace that has been deleted.
   const existing = [...evidence.namespaces].filter((name) =>
-    evidence.inventory.byLabel.get(name)?.some(({ running }) => running.size > 0),
+    evidence.inventory.byLabel.get(name)?.some((owner) => owner.running.size > 0 && !isSilentTestPod(owner)),
   )
   const workspace = new Map(existing.map((name) => [name, copiedInput(context.cluster, name)]))
   return createAssessor({ ...evidence, context, namespaces, declared })(workspace, new Set())

@@ -104,7 +104,9 @@ export async function openChannels(
   return new Promise((resolve) => {
     socket.on('error', (error) => resolve(error.message))
     socket.on('message', (data: Buffer) => listener.data(data[0] ?? 0, data.subarray(1)))
-    socket.on('unexpected-response', (_, response: IncomingMessage) => {
+    socket.on('unexpected-response', (request, response: IncomingMessage) => {
+      // The connection is closed below, so it must not return to the pool at the end of the body.
+      request.shouldKeepAlive = false
       const resource = /\/(\w+)\?/.exec(path)?.[1]
       let body = ''
       const finish = (): void => {

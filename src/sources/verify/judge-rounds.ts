@@ -1,5 +1,6 @@
 /** Decides from the attempts of one client what they prove about a direction. */
 
+import type { ObjectRef } from '#base/finding'
 import { escapeControlCharacters } from '#base/text'
 
 export type TestDirection = 'ingress' | 'egress'
@@ -16,7 +17,8 @@ export type RoundResult = Round | string
 export type TestOutcome =
   | { readonly result: 'blocked'; readonly by: 'drop' | 'rejection' }
   | { readonly result: 'got-through' }
-  | { readonly result: 'not-tested'; readonly reason: string }
+  /** `admittedBy` has the other policies that allow the attempt. */
+  | { readonly result: 'not-tested'; readonly reason: string; readonly admittedBy?: readonly ObjectRef[] }
 
 /** A reset, an ICMP error, or a refusal by the client's own kernel. */
 const rejections = ['ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'EACCES', 'EPERM']

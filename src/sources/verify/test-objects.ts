@@ -1,17 +1,33 @@
-/** The namespace, the policies and the pods of `policy verify`, and the two scripts that the pods run. */
+/** The objects of `policy verify`, and the two scripts that its pods run. */
 
-import { testNamespacePrefix, testPorts } from '#flows/packet-test'
+import { testLabel, testNamespacePrefix, testPorts } from '#flows/packet-test'
+import { mebibyte, type PodResources, type WantedLimits } from '../own-pods/pod-resources'
 
-export const testLabels = { 'app.kubernetes.io/name': 'portolan-verify' } as const
+export type OwnerReference = Readonly<Record<'apiVersion' | 'kind' | 'name' | 'uid', string>>
+
+/** `run` tells the pods of one command from those of another. */
+type Owned = { readonly run: string; readonly owner: OwnerReference }
+type PodTemplate = { readonly run: string; readonly image: string; readonly resources: PodResources }
+
+const testLabels = { [testLabel.key]: testLabel.value }
+const runLabel = 'portolan.dev/verify-run'
+const podLabel = 'portolan.dev/verify-pod'
+const labelsOfRun = (run: string): object => ({ ...testLabels, [runLabel]: run })
+
+export function selectorOfRun(run: string): string {
+  return `${runLabel}=${run}`
+}
+
+export const testLimits: WantedLimits = { cpu: 100, memory: 128 * mebibyte }
 export const testContainer = 'test'
-/** After this many seconds from its creation, a later run may delete a namespace. */
+/** After this many seconds from its creation and from that of its last pod, a later run may delete a namespace. */
 export const lifetimeAnnotation = 'portolan.dev/lifetime-seconds'
 /** A pod exits after this time, also if the command is killed. */
 export const podLifetimeSeconds = 480
 export const attemptTimeoutMs = 2000
 
 export function renderTestNamespace(lifetimeSeconds: number): object {
-  // A proxy in the pod accepts a connection that the policy then denies, so the namespace opts out of each mesh.
+  // The namespace opts out of each mesh, as its pods do.
   const labels = {
     ...testLabels,
     'pod-security.kubernetes.io/enforce': 'restricted',
@@ -26,8 +42,9 @@ export function renderTestNamespace(lifetimeSeconds: number): object {
  * Each denied port is denied at only one end, because a connection that both ends deny proves only one of them.
  * Each direction has its own policy, because kube-router lets a rule of either direction of one policy allow both.
  */
-export function renderTestPolicies(): readonly object[] {
-  const peers = [{ podSelector: { matchLabels: testLabels } }]
+export function renderTestPolicies(prefix: string, { run, owner }: Owned): readonly object[] {
+  const podSelector = { matchLabels: labelsOfRun(run) }
+  const peers = [{ podSelector }]
   const portsOf = (other: number): object[] => [testPorts.control, other].map((port) => ({ protocol: 'TCP', port }))
   const specs = {
     ingress: { policyTypes: ['Ingress'], ingress: [{ from: peers, ports: portsOf(testPorts.egress) }] },
@@ -36,9 +53,42 @@ export function renderTestPolicies(): readonly object[] {
   return Object.entries(specs).map(([name, spec]) => ({
     apiVersion: 'networking.k8s.io/v1',
     kind: 'NetworkPolicy',
-    metadata: { name, labels: testLabels },
-    spec: { podSelector: {}, ...spec },
+    metadata: { name: `${prefix}-${name}`, labels: labelsOfRun(run), ownerReferences: [owner] },
+    spec: { podSelector, ...spec },
   }))
+}
+
+/** AWS's agent lets a policy match a ClusterIP only if the Service's selector has the policy's labels, and the same ports. */
+export function renderTestService(pod: string, { run, owner }: Owned): object {
+  return {
+    apiVersion: 'v1',
+    kind: 'Service',
+    metadata: { name: pod, labels: labelsOfRun(run), ownerReferences: [owner] },
+    spec: {
+      selector: { ...labelsOfRun(run), [podLabel]: pod },
+      ipFamilyPolicy: 'PreferDualStack',
+      ports: Object.entries(testPorts).map(([name, port]) => ({ name: `tcp-${name}`, port })),
+    },
+  }
+}
+
+/**
+ * The owner of a batch in an existing namespace. It starts no pod itself.
+ * If the command is killed, its deadline and its TTL delete it, and the garbage collector then deletes all that it owns.
+ */
+export function renderOwnerJob(name: string, template: PodTemplate): object {
+  return {
+    apiVersion: 'batch/v1',
+    kind: 'Job',
+    metadata: { name, labels: labelsOfRun(template.run) },
+    spec: {
+      parallelism: 0,
+      backoffLimit: 0,
+      activeDeadlineSeconds: podLifetimeSeconds,
+      ttlSecondsAfterFinished: 0,
+      template: renderPodTemplate(name, template),
+    },
+  }
 }
 
 /** The control's port opens last, so a reply on it proves that the other two listen. */
@@ -49,16 +99,28 @@ Promise.all([${testPorts.egress}, ${testPorts.ingress}].map(listen)).then(() => 
 process.on('SIGTERM', () => process.exit(0))
 setTimeout(() => process.exit(0), ${podLifetimeSeconds * 1000})`
 
-export function renderTestPod(
-  name: string,
-  { node, image }: { readonly node: string; readonly image: string },
-): object {
+export function renderTestPod(name: string, pod: PodTemplate & Owned & { readonly node: string }): object {
+  const { metadata, spec } = renderPodTemplate(name, pod)
   return {
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: { name, labels: testLabels },
+    metadata: { ...metadata, name, ownerReferences: [pod.owner] },
+    spec: { ...spec, nodeName: pod.node },
+  }
+}
+
+function renderPodTemplate(
+  name: string,
+  { run, image, resources }: PodTemplate,
+): { readonly metadata: object; readonly spec: object } {
+  // A proxy in the pod accepts a connection that the policy then denies, so the pod opts out of each mesh.
+  const meshLabels = { 'sidecar.istio.io/inject': 'false', 'istio.io/dataplane-mode': 'none' }
+  return {
+    metadata: {
+      labels: { ...labelsOfRun(run), [podLabel]: name, ...meshLabels },
+      annotations: { 'linkerd.io/inject': 'disabled' },
+    },
     spec: {
-      nodeName: node,
       restartPolicy: 'Never',
       activeDeadlineSeconds: podLifetimeSeconds,
       terminationGracePeriodSeconds: 1,
@@ -72,8 +134,7 @@ export function renderTestPod(
           imagePullPolicy: 'IfNotPresent',
           command: ['node', '-e', serverScript, name],
           terminationMessagePolicy: 'FallbackToLogsOnError',
-          // The kubelet would reject any request on a full node, which no scheduler has checked.
-          resources: { requests: { cpu: '0', memory: '0' }, limits: { memory: '128Mi' } },
+          resources,
           securityContext: {
             runAsNonRoot: true,
             runAsUser: 65_532,

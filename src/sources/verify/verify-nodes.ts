@@ -1,141 +1,164 @@
-/** The work of `policy verify`: its refusals, its namespace, and the batches of nodes. */
+/** The work of `policy verify`: its namespace, and one batch after another until every node is tested on both paths. */
 
-import { errorMessageOf, Failure } from '#base/failure'
+import { randomBytes } from 'node:crypto'
+import { errorMessageOf } from '#base/failure'
 import { groupBy } from '#base/group-by'
 import { recordOf } from '#base/json'
-import { compareText } from '#base/text'
-import { isTestNamespace } from '#flows/packet-test'
-import { apiErrorOf, type ClusterClient } from '../cluster/client'
-import { listObjects } from '../cluster/informer'
-import { type ClusterNode, listNodes, podlessLabelOf } from '../own-pods/own-pod'
-import { requirePermissions } from '../own-pods/require-permissions'
-import type { TestOutcome } from './judge-rounds'
-import { type BatchSetting, type NodeTest, testBatch, untestedNode } from './test-batch'
-import {
-  lifetimeAnnotation,
-  podLifetimeSeconds,
-  renderTestNamespace,
-  renderTestPolicies,
-  testLabels,
-} from './test-objects'
+import { joinWithLimit, pluralize } from '#base/text'
+import type { ClusterClient } from '../cluster/client'
+import type { ApiObject } from '../cluster/informer'
+import type { ClusterSession } from '../cluster/login'
+import { refusalOfError } from '../own-pods/refusal'
+import { explainNamespaceRefusal } from './explain-refusal'
+import { maxBatchSize, planBatch, type TestPath } from './plan-batch'
+import type { VerifyPlan } from './plan-verification'
+import { type Batch, type BatchSetting, type FailedPod, openBatch, type TestPod } from './start-batch'
+import { type OwnerReference, podLifetimeSeconds, renderTestNamespace, selectorOfRun } from './test-objects'
+import { type NodeTest, type PairSetting, testPair, untestedNode } from './test-pair'
 
-export type VerifyPlan = {
-  readonly batches: readonly (readonly string[])[]
-  readonly skipped: readonly { readonly node: string; readonly reason: string }[]
-  /** The namespaces that killed commands have left. */
-  readonly expiredNamespaces: readonly string[]
+export type TestRun = {
+  /** Null if no node can be tested. */
+  readonly namespace: string | null
+  readonly tests: readonly NodeTest[]
+  /** The pods that have run, as the API server has admitted them. */
+  readonly pods: readonly ApiObject[]
+  /** What this run could not cover, each with the reason. */
+  readonly leftOut: readonly string[]
 }
 
-export type NodeResult = {
-  readonly node: string
-  /** The worst of its tests. */
-  readonly result: TestOutcome['result']
-  readonly tests: readonly Omit<NodeTest, 'node'>[]
-}
-
-const maxBatchSize = 25
-const namespacesPath = '/api/v1/namespaces'
-
-/** The namespace does not exist yet, so only a role for the whole cluster can have these. */
-const permissions = [
-  { resource: 'nodes', verbs: ['list'] },
-  { resource: 'namespaces', verbs: ['list', 'create', 'delete'] },
-  { resource: 'networkpolicies.networking.k8s.io', verbs: ['create'] },
-  { resource: 'pods', verbs: ['list', 'create', 'delete'] },
-  { resource: 'pods/exec', verbs: ['get', 'create'] },
-]
-
-/** Creates nothing. Throws if the test cannot run. */
-export async function planVerification(client: ClusterClient, nodeSelector: string | undefined): Promise<VerifyPlan> {
-  const remedy = 'Ask an administrator for them, or to run this command.'
-  await requirePermissions(client, permissions, { purpose: 'portolan policy verify', remedy })
-  const all = await listNodes(client, nodeSelector)
-  const nodes = all.filter((node) => whySkipped(node) === undefined).map(({ name }) => name)
-  const skipped = all.flatMap((node) => {
-    const reason = whySkipped(node)
-    return reason === undefined ? [] : { node: node.name, reason }
-  })
-  // Batches of equal size leave no node alone, whose packets would then never leave it.
-  const count = Math.ceil(nodes.length / maxBatchSize)
-  const batches = Array.from({ length: count }, (_, batch) => nodes.filter((_node, at) => at % count === batch))
-  return { batches, skipped, expiredNamespaces: await findExpiredNamespaces(client) }
-}
-
-function whySkipped(node: ClusterNode): string | undefined {
-  const label = podlessLabelOf(node)
-  if (label !== undefined) return `it has the label ${label}, so it cannot run the test pod`
-  return node.isReady ? undefined : 'it is not ready'
-}
-
-/** The dry run shows whether admission accepts the namespace, and gives the API server's time. */
-async function findExpiredNamespaces(client: ClusterClient): Promise<readonly string[]> {
-  const tried = await client.create(`${namespacesPath}?dryRun=All`, renderTestNamespace(0)).catch((error: unknown) => {
-    const problem = apiErrorOf(error)
-    if (problem?.status === undefined) throw error
-    const advice = 'ask an administrator to admit namespaces whose names start with portolan-verify-'
-    throw new Failure('cluster.refused', `the cluster refuses the test's namespace: ${problem.fact}; ${advice}`, error)
-  })
-  const now = Date.parse(String(recordOf(tried.metadata).creationTimestamp))
-  const labelSelector = Object.entries(testLabels).flat().join('=')
-  const list = await listObjects(client, { path: namespacesPath, labelSelector })
-  return (list?.items ?? []).flatMap(({ metadata: { name, creationTimestamp, deletionTimestamp, annotations } }) => {
-    const expiry = Date.parse(String(creationTimestamp)) + Number(annotations?.[lifetimeAnnotation]) * 1000
-    return isTestNamespace(name) && deletionTimestamp === undefined && expiry < now ? name : []
-  })
-}
-
-type VerifySetting = Omit<BatchSetting, 'namespace'> & {
-  /** The flags that selected the cluster, each after a space. */
-  readonly clusterFlags: string
+type VerifySetting = {
+  readonly session: ClusterSession
+  readonly client: ClusterClient
+  readonly signal: AbortSignal
   readonly progress: (line: string) => void
   readonly warn: (message: string) => void
 }
 
-/** `use` gets the results while the namespace and its policies still exist. The namespace is null if no node can be tested. */
+const namespacesPath = '/api/v1/namespaces'
+
+/** `use` gets the results while the namespace and the policies of the test still exist. */
 export async function verifyNodes<Result>(
-  { batches, skipped, expiredNamespaces }: VerifyPlan,
+  plan: VerifyPlan,
   setting: VerifySetting,
-  use: (nodes: readonly NodeResult[], namespace: string | null) => Promise<Result>,
+  use: (run: TestRun) => Promise<Result>,
 ): Promise<Result> {
-  const { client, signal, progress, warn } = setting
-  const tests = skipped.flatMap(({ node, reason }) => untestedNode(node, reason))
-  await Promise.all(expiredNamespaces.map((name) => client.remove(`${namespacesPath}/${name}`)))
-  if (batches.length === 0) return use(resultsOf(tests), null)
-  const created = await client.create(namespacesPath, renderTestNamespace((batches.length + 1) * podLifetimeSeconds))
-  const namespace = String(recordOf(created.metadata).name)
+  const { client, warn } = setting
+  const { clusterFlags } = plan
+  const skipped = plan.skipped.flatMap(({ node, reason }) => untestedNode(node, reason))
+  await Promise.all(plan.expiredNamespaces.map((name) => client.remove(`${namespacesPath}/${name}`)))
+  if (plan.nodes.length === 0) return use({ namespace: null, tests: skipped, pods: [], leftOut: [] })
+  const { namespace, namespaceOwner } =
+    plan.namespace === undefined
+      ? await createNamespace(client, plan)
+      : { namespace: plan.namespace, namespaceOwner: undefined }
+  const isOwnNamespace = namespaceOwner !== undefined
+  const run = randomBytes(4).toString('hex')
+  const batchSetting = { ...plan, ...setting, namespace, namespaceOwner, isOwnNamespace, run }
+  let batch: Batch | undefined
+  const nextBatch = async (): Promise<Batch> => {
+    await batch?.remove()
+    batch = openBatch(batchSetting)
+    return batch
+  }
   try {
-    for (const policy of renderTestPolicies())
-      await client.create(`/apis/networking.k8s.io/v1/namespaces/${namespace}/networkpolicies`, policy)
-    for (const [at, nodes] of batches.entries()) {
-      if (signal.aborted) break
-      const part = batches.length === 1 ? '' : `, batch ${at + 1} of ${batches.length}`
-      progress(`In namespace ${namespace}${part}. An attempt that is not blocked is repeated for 30 s.`)
-      tests.push(...(await testBatch(nodes, { ...setting, namespace })))
-      if (at < batches.length - 1) await deletePods(client, namespace)
-    }
-    return await use(resultsOf(tests), namespace)
+    const tested = await testBatches(plan, batchSetting, nextBatch)
+    return await use({ ...tested, namespace, tests: [...skipped, ...tested.tests] })
   } finally {
-    await client.remove(`${namespacesPath}/${namespace}`).catch((error: unknown) => {
-      warn(`${errorMessageOf(error)}; run kubectl delete namespace ${namespace}${setting.clusterFlags}`)
-    })
+    const command = isOwnNamespace
+      ? `kubectl delete namespace ${namespace}`
+      : `kubectl -n ${namespace} delete jobs -l ${selectorOfRun(run)}`
+    await (isOwnNamespace ? client.remove(`${namespacesPath}/${namespace}`) : batch?.remove())?.catch(
+      (error: unknown) => warn(`${errorMessageOf(error)}; run ${command}${clusterFlags}`),
+    )
   }
 }
 
-async function deletePods(client: ClusterClient, namespace: string): Promise<void> {
-  const path = `${namespacesPath}/${namespace}/pods`
-  const pods = (await listObjects(client, { path, isIdentityOnly: true }))?.items ?? []
-  await Promise.all(pods.map(({ metadata }) => client.remove(`${path}/${metadata.name}`)))
+async function createNamespace(
+  client: ClusterClient,
+  { nodes }: VerifyPlan,
+): Promise<{ readonly namespace: string; readonly namespaceOwner: OwnerReference }> {
+  const lifetimeSeconds = (Math.ceil(nodes.length / maxBatchSize) + 1) * podLifetimeSeconds
+  const created = await client.create(namespacesPath, renderTestNamespace(lifetimeSeconds)).catch((error: unknown) => {
+    throw explainNamespaceRefusal(refusalOfError(error))
+  })
+  const [name = '', uid = ''] = ['name', 'uid'].map((field) => String(recordOf(created.metadata)[field]))
+  return { namespace: name, namespaceOwner: { apiVersion: 'v1', kind: 'Namespace', name, uid } }
 }
 
-function resultsOf(tests: readonly NodeTest[]): readonly NodeResult[] {
-  const worstFirst = ['got-through', 'not-tested', 'blocked'] as const
-  return [...groupBy(tests, ({ node }) => node)]
-    .map(([node, own]) => ({
-      node,
-      result: worstFirst.find((result) => own.some((test) => test.result === result)) ?? 'not-tested',
-      tests: own
-        .map(({ node: _, ...test }) => test)
-        .sort((a, b) => compareText(b.direction, a.direction) || compareText(a.family ?? '', b.family ?? '')),
-    }))
-    .sort((a, b) => compareText(a.node, b.node))
+async function testBatches(
+  { nodes, createsServices }: VerifyPlan,
+  setting: BatchSetting & PairSetting & VerifySetting,
+  nextBatch: () => Promise<Batch>,
+): Promise<Omit<TestRun, 'namespace'>> {
+  const untested = { 'across-nodes': new Set(nodes), 'inside-node': new Set(nodes) }
+  const partners = new Set<string>()
+  const tests: NodeTest[] = []
+  const pods: TestPod[] = []
+
+  function giveUp({ node, role, problem }: FailedPod): void {
+    const paths: readonly TestPath[] = role === 'server' ? ['across-nodes', 'inside-node'] : ['inside-node']
+    const lost = paths.filter((path) => untested[path].delete(node))
+    if (lost.length > 0) tests.push(...untestedNode(node, problem, lost.length === 1 ? lost[0] : null))
+    if (role === 'server') partners.delete(node)
+  }
+
+  for (let number = 1; !setting.signal.aborted; number++) {
+    const wanted = planBatch(untested, [...partners])
+    if (wanted.length === 0) break
+    const left = new Set([...untested['across-nodes'], ...untested['inside-node']]).size
+    setting.progress(
+      number === 1
+        ? `In namespace ${setting.namespace}. An attempt that is not blocked is repeated for 30 s.`
+        : `Batch ${number}, with ${pluralize(left, 'node')} left to test.`,
+    )
+    const { running, failed } = await (await nextBatch()).start(wanted)
+    for (const role of ['server', 'neighbor']) for (const pod of failed) if (pod.role === role) giveUp(pod)
+    for (const { node, role } of running) if (role === 'server') partners.add(node)
+    pods.push(...running)
+    const results = await settleAll(pairsOf(running, untested).map((pair) => testPair(...pair, setting)))
+    // A partner has its results already, but no packet that got through is discarded.
+    const isNew = ({ node, path, result }: NodeTest): boolean =>
+      result === 'got-through' || (path !== null && untested[path].has(node))
+    tests.push(...results.flat().filter(isNew))
+    for (const { node, path } of results.flat()) if (path !== null) untested[path].delete(node)
+  }
+  const refusals = groupBy(
+    pods.flatMap(({ node, name, serviceRefusal }) =>
+      serviceRefusal === undefined ? [] : { node, message: serviceRefusal.message.replace(name, 'portolan-verify-…') },
+    ),
+    ({ message }) => message,
+  )
+  const leftOut = [
+    ...(untested['across-nodes'].size > 0 ? ['Traffic across nodes, because only one node ran the test'] : []),
+    ...(createsServices ? [] : ['Traffic through a ClusterIP, because you may not create and delete Services']),
+    ...[...refusals].map(
+      ([message, same]) =>
+        `Traffic through a ClusterIP to ${joinWithLimit([...new Set(same.map(({ node }) => node))])}, because the Service was refused: ${message}`,
+    ),
+  ]
+  return { tests, pods: pods.map(({ object }) => object), leftOut }
+}
+
+/** Each server calls the next, and each neighbor calls the server of its node. */
+function pairsOf(
+  running: readonly TestPod[],
+  untested: Readonly<Record<TestPath, ReadonlySet<string>>>,
+): readonly (readonly [client: TestPod, server: TestPod])[] {
+  const servers = running.filter(({ role }) => role === 'server')
+  const hasRing = servers.length > 1 && servers.some(({ node }) => untested['across-nodes'].has(node))
+  return running.flatMap((client) => {
+    const server =
+      client.role === 'neighbor'
+        ? servers.find(({ node }) => node === client.node)
+        : hasRing
+          ? servers[(servers.indexOf(client) + 1) % servers.length]
+          : undefined
+    return server === undefined ? [] : [[client, server] as const]
+  })
+}
+
+/** Like `Promise.all`, but no attempt is still running when it rejects. */
+async function settleAll<Value>(promises: readonly Promise<Value>[]): Promise<readonly Value[]> {
+  await Promise.allSettled(promises)
+  return Promise.all(promises)
 }

@@ -21,12 +21,18 @@ type Family = 'ip' | 'ip6'
  * The result replaces the table in one transaction. The hooks see a packet after kube-proxy's DNAT and before its SNAT.
  * The node's own packets pass no hook, so it reaches all of its pods.
  */
-export function renderRuleset(all: EnforcedObjects, node: string, denial: Denial): string {
+export function renderRuleset(
+  all: EnforcedObjects,
+  node: string,
+  denial: Denial,
+  exemptMatches: readonly string[] = [],
+): string {
   const objects = { ...all, pods: all.pods.filter(hasOwnNetwork) }
   const localPods = objects.pods.filter(({ spec }) => spec.nodeName === node)
   const exempt = [
     'ct state established,related accept',
     'icmpv6 type { nd-neighbor-solicit, nd-neighbor-advert } accept',
+    ...exemptMatches.map((match) => `${match} accept`),
   ]
   const chain = (name: string, lines: readonly string[]): string => `chain ${name} {\n${lines.join('\n')}\n}`
   const hook = (name: string, ...jumps: readonly string[]): string =>

@@ -14,6 +14,8 @@ export type Enforcer = {
   readonly failOpen: (node?: string) => Promise<void>
   /** Changes the objects that each node enforces, as a plugin that is slow or incomplete does. */
   readonly distort: (distortion: Distortion | undefined) => Promise<void>
+  /** Makes one node allow the packets that match these nftables expressions, as a plugin that misses a path does. */
+  readonly exempt: (node: string, matches: readonly string[]) => Promise<void>
   readonly stop: () => void
 }
 
@@ -44,6 +46,7 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     clusterPolicies: new Map(),
   }
   const installed = new Map<string, string>()
+  const exemptions = new Map<string, readonly string[]>()
   let queue = Promise.resolve()
   let failure: unknown
   let distortion: Distortion | undefined
@@ -57,7 +60,12 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     const changed = lab.nodes
       .map((node) => ({
         node,
-        input: renderRuleset(distortion?.(all, node.name) ?? all, node.name, denials[node.name] ?? 'drop'),
+        input: renderRuleset(
+          distortion?.(all, node.name) ?? all,
+          node.name,
+          denials[node.name] ?? 'drop',
+          exemptions.get(node.name),
+        ),
       }))
       .filter(({ node, input }) => installed.get(node.name) !== input)
     await Promise.all(changed.map(({ node, input }) => node.run(['nft', '-f', '-'], { input })))
@@ -112,6 +120,11 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     return queue
   }
 
+  function exempt(node: string, matches: readonly string[]): Promise<void> {
+    exemptions.set(node, matches)
+    return distort(distortion)
+  }
+
   for (const node of lab.nodes) {
     // Without these settings, which are private to the namespace, the kernel would limit the rate of the ICMP errors.
     await node.run(['sh', '-ec', 'cd /proc/sys/net; echo 0 >ipv4/icmp_ratemask; echo 0 >ipv6/icmp/ratelimit'])
@@ -127,5 +140,5 @@ export async function startEnforcer(lab: Lab, denials: Readonly<Record<string, D
     await watchObjects(lab, paths[kind], receive, stopping.signal)
   }
   await settle()
-  return { settle, stepThrough, failOpen, distort, stop: () => stopping.abort() }
+  return { settle, stepThrough, failOpen, distort, exempt, stop: () => stopping.abort() }
 }

@@ -5,11 +5,11 @@ import { type CalledService, type FlowBackend, type FlowDetail, isHostName } fro
 import { type FlowSignals, showsFailure } from '#flows/flow-signals'
 import type { Instant } from '#flows/instant'
 import type { PeerKind } from '#flows/ip-owner'
-import { isTestNamespace, isTestPort } from '#flows/packet-test'
 import { arrayLiteral, arrayWithoutSizeHint, type Session } from '../engines/engine'
 import { chosenIpOwnerSql, resolvedPeerColumns } from '../owners/ip-owner-sql'
 import { instantSql } from '../owners/pod-rows'
 import { type NodeFlow, peerAddressAfterDnat } from './hold-flows'
+import { skipPacketTests } from './skip-packet-tests'
 
 /** The connections of one flow that started while its peer IP had one and the same owner. */
 type Part = { readonly flow: NodeFlow; readonly time: Instant; readonly hits: number; readonly hitsBefore: number }
@@ -26,7 +26,7 @@ export async function resolveFlows(session: Session, flows: readonly NodeFlow[])
   if (flows.length === 0) return []
   const changes = await readOwnerChanges(session, flows)
   const all = flows.flatMap((flow) => split(flow, changes.get(peerAddressAfterDnat(flow)) ?? []))
-  const parts = await withoutPacketTests(session, all)
+  const parts = await skipPacketTests(session, all)
   const services = await readOwners(session, parts, ({ service }) => service)
   const backends = await readOwners(session, parts, ({ backend }) => backend)
   return parts.map((part) => incomingFlow(part, detailOf(part.flow, services.get(part), backends.get(part))))
@@ -69,17 +69,6 @@ function split(flow: NodeFlow, changes: readonly Instant[]): readonly Part[] {
   return [...periods.values()].map((period) => {
     counted += period.hits
     return { flow, ...period, hitsBefore: counted - period.hits }
-  })
-}
-
-/** Leaves out the attempts of `policy verify`. Only both ends and the port together count, so that a name alone hides nothing. */
-async function withoutPacketTests(session: Session, parts: readonly Part[]): Promise<readonly Part[]> {
-  const peers = await readOwners(session, parts, ({ pod, protocol, port, peer }) =>
-    isTestNamespace(pod.namespace) && isTestPort(protocol, port) ? { address: peer, port } : undefined,
-  )
-  return parts.filter((part) => {
-    const peer = peers.get(part)
-    return peer?.peer_kind !== 'pod' || peer.peer_namespace !== part.flow.pod.namespace
   })
 }
 
