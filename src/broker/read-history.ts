@@ -13,13 +13,14 @@ export async function readHistory(broker: Broker, namespaces?: readonly string[]
   const nodes = namespaces && (await broker.store.memory.nodesOf(namespaces))
   const agents = (await listAgents(broker))
     .filter(({ node }) => nodes?.includes(node) ?? true)
-    .map(({ node, health, source, lost, uncaptured = [], repliesBypassHook = false, lastOutage }) => ({
+    .map(({ node, health, source, lost, uncaptured = [], repliesBypassHook = false, openConnections, lastOutage }) => ({
       node,
       health,
       source,
       lost,
       uncaptured: uncaptured.filter(isVisible),
       repliesBypassHook,
+      ...(openConnections && { openConnections }),
       ...(lastOutage && { lastOutage }),
     }))
   const outages = (await readOutages(broker)).filter(({ node }) => nodes?.includes(node) ?? true)

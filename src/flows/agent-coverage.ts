@@ -16,6 +16,10 @@ export const silentAfterSeconds = 30
 export const bypassText =
   'some packets bypass the capture hook, so DNS names, inbound one-way UDP and inbound drops can be missing'
 
+/** Whether the agent has read the connections that were open at its start. */
+export const openConnectionsStates = ['reading', 'read', 'missing'] as const
+export type OpenConnectionsState = (typeof openConnectionsStates)[number]
+
 /** The part of an agent's status that describes its coverage. */
 export type AgentCoverage = {
   readonly node: string
@@ -24,6 +28,8 @@ export type AgentCoverage = {
   readonly lost: Readonly<Record<string, number>>
   readonly uncaptured?: readonly { namespace: string; name: string; reason: UncapturedReason }[]
   readonly repliesBypassHook?: boolean
+  /** Agents up to 0.12.0 read none, and do not report that. */
+  readonly openConnections?: OpenConnectionsState
   readonly interruptedSince?: Instant
   readonly lastOutage?: { readonly from: Instant; readonly until: Instant }
 }

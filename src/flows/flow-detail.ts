@@ -54,6 +54,8 @@ export type FlowDetail = {
   readonly remotePod?: RemotePod
   /** Set if Cilium knew the peer's address as that of the API server. The objects list only its present addresses. */
   readonly isApiServer?: true
+  /** Set if the connections were already open when the agent started. They prove nothing about the present policies. */
+  readonly wasOpen?: true
   /** A name that the pod failed to resolve. Such a flow goes to the DNS server, and counts no connection. */
   readonly lookup?: string
   readonly failure?: FlowFailure

@@ -28,7 +28,7 @@ export function podTrafficOf(flow: ObservedFlow, own: LocalEndpoint, { identity 
   const client = isFromClient ? own : peer
   const server = isFromClient ? (peer ?? flow.detail?.backend) : own
   // Only the client's node counts handshakes.
-  const lacksHandshake = isFromClient && signals !== undefined && !signals.handshakes
+  const lacksHandshake = flow.detail?.wasOpen || (isFromClient && signals !== undefined && !signals.handshakes)
   return {
     firstSeen,
     lastSeen,

@@ -1,6 +1,6 @@
 /** The report that an agent posts every one to three seconds, and the agent status that the broker serves. */
 import Type, { type Static } from 'typebox'
-import { uncapturedReasons } from '#flows/agent-coverage'
+import { openConnectionsStates, uncapturedReasons } from '#flows/agent-coverage'
 import { flowFailures } from '#flows/flow-detail'
 import { SignalsRecord } from './health-record'
 import { NodeStateRequest } from './node-state-record'
@@ -45,6 +45,10 @@ export const IsApiServer = Type.Boolean({
   description: 'Cilium knew the address of the peer as that of the API server',
 })
 
+export const WasOpen = Type.Boolean({
+  description: 'The connections were already open when the agent started, so no policy has admitted them since',
+})
+
 const ReportedFlow = Type.Object({
   pod: Type.Object({
     namespace: name('Namespace'),
@@ -66,6 +70,10 @@ const ReportedFlow = Type.Object({
   dnsName: Type.Optional(name('The name that the pod resolved to the peer')),
   remotePod: Type.Optional(RemotePodRecord),
   isApiServer: Type.Optional(IsApiServer),
+  wasOpen: Type.Optional(WasOpen),
+  idleSince: Type.Optional(
+    time('For connections that were read from conntrack: a peer that got its address after this time is not theirs'),
+  ),
   lookup: Type.Optional(name('A name that the pod failed to resolve')),
   time: time('When the flow was observed'),
   starts: Type.Array(Type.Integer({ minimum: -1e11, maximum: 1e11 }), {
@@ -108,6 +116,9 @@ const AgentState = Type.Object({
   signals: Type.Optional(Type.Boolean({ description: 'The agent records how connections go after the handshake' })),
   exchanges: Type.Optional(Type.Boolean({ description: 'The agent also follows later requests and zero windows' })),
   nodeState: Type.Optional(Type.Boolean({ description: 'The agent answers requests for node state' })),
+  openConnections: Type.Optional(
+    enumSchema(openConnectionsStates, 'Whether the agent has read the connections that were open at its start'),
+  ),
   repliesBypassHook: Type.Optional(
     Type.Boolean({ description: 'The network plugin can deliver packets without passing the capture hook' }),
   ),

@@ -4,7 +4,7 @@ import type { PeerResolutionOutcome, StoredFlow } from '#flows/flow'
 import { type CalledService, type FlowBackend, flowFailures } from '#flows/flow-detail'
 import type { FlowSum } from '#flows/flow-sum'
 import { printInstant } from '#flows/instant'
-import { IsApiServer, RemotePodRecord } from './agent-report'
+import { IsApiServer, RemotePodRecord, WasOpen } from './agent-report'
 import { SignalsRecord } from './health-record'
 import { enumSchema, nullableEnumSchema, nullableObject, nullableText } from './schema-parts'
 
@@ -57,6 +57,7 @@ const Captured = Type.Partial(
     packets: counter('Packets in both directions; null if the sender does not count them'),
     bytes: counter('IP bytes in both directions; null if the sender does not count them'),
     signals: SignalsRecord,
+    wasOpen: WasOpen,
     lookup: Type.String({ description: 'A name that the pod failed to resolve' }),
     failure: nullableEnumSchema(flowFailures, 'Why the connection failed'),
     rule: nullableText('The recorded policy rule that denied the flow, or would have denied it in audit mode'),
@@ -203,6 +204,7 @@ export function printFlowRecord(flow: StoredFlow): FlowRecord {
     packets: flow.packets ?? null,
     bytes: flow.bytes ?? null,
     ...(flow.signals && { signals: flow.signals }),
+    ...(detail?.wasOpen && { wasOpen: true }),
     ...(detail?.lookup && { lookup: detail.lookup }),
     ...(flow.days && { days: [...flow.days] }),
     ...(flow.dailyBytes && { dailyBytes: flow.dailyBytes }),

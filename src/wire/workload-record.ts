@@ -83,6 +83,7 @@ export const MemoryRecord = Type.Object({
               'lost',
               'uncaptured',
               'repliesBypassHook',
+              'openConnections',
               'interruptedSince',
               'lastOutage',
             ]),

@@ -45,6 +45,8 @@ export type FlowObservation = Pick<Identity, 'pod' | 'direction' | 'protocol' | 
   readonly lookup?: string
   readonly remotePod?: Identity['remotePod'] | undefined
   readonly isApiServer?: true | undefined
+  readonly wasOpen?: true | undefined
+  readonly idleSince?: Instant | undefined
   /** The batch takes ownership of this object. */
   readonly signals?: FlowSignals | undefined
 }
@@ -80,6 +82,7 @@ export function createFlowBatch(): FlowBatch {
         if (one.packets !== undefined) flow.packets = (flow.packets ?? 0) + one.packets
         if (one.bytes !== undefined) flow.bytes = (flow.bytes ?? 0) + one.bytes
         if (one.signals !== undefined) flow.signals = addSignals(flow.signals ?? {}, one.signals)
+        if (one.idleSince !== undefined) flow.idleSince = Math.max(flow.idleSince ?? 0, one.idleSince)
         if (one.openedAt !== undefined) flow.openedAt = Math.max(flow.openedAt ?? 0, one.openedAt)
       }
       for (let count = 0; count < one.connections; count++) flow.starts.push(one.time - flow.time)
@@ -108,6 +111,8 @@ function newFlow(one: FlowObservation): ReportedFlow {
     dnsName,
     remotePod,
     isApiServer,
+    wasOpen,
+    idleSince,
     time,
     openedAt,
     packets,
@@ -129,6 +134,8 @@ function newFlow(one: FlowObservation): ReportedFlow {
     dnsName,
     remotePod,
     isApiServer,
+    wasOpen,
+    idleSince,
     time,
     openedAt,
     packets,
@@ -166,6 +173,8 @@ function canMerge(flow: ReportedFlow, one: FlowObservation): boolean {
     flow.dnsName === one.dnsName &&
     flow.remotePod?.name === one.remotePod?.name &&
     flow.isApiServer === one.isApiServer &&
+    flow.wasOpen === one.wasOpen &&
+    (flow.idleSince === undefined) === (one.idleSince === undefined) &&
     flow.lookup === one.lookup &&
     flow.service?.address === one.service?.address &&
     flow.service?.namespace === one.service?.namespace &&

@@ -115,6 +115,7 @@ export function startCapture(options: CaptureOptions): NodeCapture {
       problems: health.problems(),
       startedAt,
       nodeState: answerer !== undefined,
+      ...(openHubble !== undefined && { openConnections: 'missing' }),
       ...source?.coverage?.(),
     }
   }
@@ -133,6 +134,7 @@ export function startCapture(options: CaptureOptions): NodeCapture {
       denials: enforcement,
       dns,
       sockets,
+      hasAllPods: informer.hasSynced,
     })
   }
 

@@ -24,6 +24,7 @@ import type { Broker } from '../broker'
 import { isAgentOfDeletedNode, secondsSinceReport } from '../deleted-nodes'
 import { ingestLimits } from '../ingest-batch'
 import { readPodPlacement } from '../read-placement'
+import { withoutStaleConnections } from '../stale-connections'
 
 export function addAgentRoutes(app: App, broker: Broker): void {
   const { store, clock, settings, metrics, authCluster, log } = broker
@@ -59,9 +60,10 @@ export function addAgentRoutes(app: App, broker: Broker): void {
         response: { 200: ReportReceipt },
       },
     },
-    async ({ params: { node }, body: { report: sent, state, clockOffset }, caller }) => {
+    async ({ params: { node }, body: { report: posted, state, clockOffset }, caller }) => {
       const now = clock.now()
-      if (sent === undefined) return { time: now, rejected: 0 }
+      if (posted === undefined) return { time: now, rejected: 0 }
+      const sent = withoutStaleConnections(posted, clockOffset, () => broker.cluster?.())
       const { report, unverified, stored, merged, bad } = await enqueue(async () => {
         const post = { node, report: sent, state, clockOffset, now, limits: ingestLimits(settings) }
         const checked = caller?.node === undefined ? { report: sent, unverified: 0 } : await checkReport(post)

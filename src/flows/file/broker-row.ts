@@ -3,7 +3,7 @@
 import { isRecord } from '#base/json'
 import { apiServerName } from '../directory'
 import type { Direction, PeerResolutionOutcome } from '../flow'
-import { type FlowBackend, flowFailures, type MergedConnections } from '../flow-detail'
+import { type FlowBackend, type FlowDetail, flowFailures, type MergedConnections } from '../flow-detail'
 import type { PeerKind, RejectionReason } from '../ip-owner'
 import type { ObservedFlow, ObservedPeer } from '../observed-flow'
 import { detailOfProxyDenial, proxyDenialOf } from '../proxy-denial'
@@ -49,7 +49,8 @@ function readRecord(row: JsonRow, reading: RowReporter): ObservedFlow | undefine
     {
       firstSeen,
       lastSeen,
-      hits: hitsIn(row),
+      // An agent that restarts finds the same connections again, and the broker counts them once.
+      hits: row.wasOpen === true && row.hits === 0 ? 0 : hitsIn(row),
       pod: {
         namespace: stringField(pod, 'namespace'),
         name,
@@ -113,7 +114,13 @@ function detailIn(row: JsonRow, reading: RowReporter): Pick<ObservedFlow, 'detai
   const failure = flowFailures.find((one) => one === row.failure)
   const [lookup, rule] = [stringField(row, 'lookup'), stringField(row, 'rule')]
   const denial = proxyDenialOf({ ...(failure && { failure }), ...(lookup && { lookup }), ...(rule && { rule }) })
-  const common = { node, ...named.detail, ...(failure && { failure }), ...(denial && detailOfProxyDenial(denial)) }
+  const common: FlowDetail = {
+    node,
+    ...named.detail,
+    ...(failure && { failure }),
+    ...(denial && detailOfProxyDenial(denial)),
+    ...(row.wasOpen === true && { wasOpen: true }),
+  }
   return { detail: backend === undefined ? common : { ...common, backend: backendOf(backend, reading) } }
 }
 

@@ -23,7 +23,8 @@ export function countUse(needs: readonly Pick<Need, 'facts'>[]): UseCounts | und
   let lastSeen = 0
   for (const fact of facts) {
     const sums = fact.isEgress ? atClient : atServer
-    sums.count += fact.hits
+    // The connection can have been counted before the record begins.
+    sums.count += fact.hits || Number(fact.wasOpen === true)
     sums.failed += fact.isAllowed ? 0 : fact.hits
     sums.bytes += fact.bytes
     firstSeen = Math.min(firstSeen, fact.firstSeen)

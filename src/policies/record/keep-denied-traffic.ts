@@ -33,6 +33,8 @@ export function keepDeniedTraffic(
     const kept = into.get(observed)
     if (!kept) return
     if (flow.sum?.requestFlows !== undefined) return flow.sum.requestFlows()
+    // An idle connection has carried nothing past the policies.
+    if (flow.detail?.wasOpen && !(flow.inSum ?? flow).bytes) return
     kept.push(podTrafficOf(flow, own, peer))
     if (kept.length > 2 * maxFlowsOfConnection)
       kept.sort((a, b) => b.lastSeen - a.lastSeen).splice(maxFlowsOfConnection)

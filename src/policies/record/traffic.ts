@@ -20,6 +20,8 @@ export type Traffic = {
   lastAudited?: number
   /** Whether a policy may have caused the failure, as opposed to a closed port or a lost reply. */
   mayBeDenied?: boolean
+  /** Set if its latest flow is that of a connection which was already open when the agent started. */
+  wasOpen?: boolean
   /** The request that Cilium's proxy denied. Such flows have a need of their own, which no rule allows. */
   deniedRequest?: string
   /** The UTC days with traffic, counted from 1970. */
@@ -52,6 +54,7 @@ export function addTraffic(traffic: Traffic, flow: ObservedFlow): void {
   const { firstSeen, lastSeen, hits, bytes = 0, days, detail } = flow
   if (detail?.failure === 'denied') traffic.lastDenied = Math.max(traffic.lastDenied, lastSeen)
   if (flow.decision === 'AUDIT') traffic.lastAudited = Math.max(traffic.lastAudited ?? 0, lastSeen)
+  if (lastSeen >= traffic.lastSeen && (detail?.wasOpen || traffic.wasOpen)) traffic.wasOpen = detail?.wasOpen === true
   traffic.firstSeen = Math.min(traffic.firstSeen, firstSeen)
   traffic.lastSeen = Math.max(traffic.lastSeen, lastSeen)
   traffic.hits += hits

@@ -5,6 +5,7 @@ import type { ConntrackResult } from '#agent/kernel/capture/conntrack'
 import type { Direction } from '#flows/flow'
 import type { FlowFailure } from '#flows/flow-detail'
 import { type Instant, microsPerSecond } from '#flows/instant'
+import type { FlowObservation } from '../flow-source'
 import type { PodInterface, PodIpClaim } from '../pods/pod-table'
 import { newTcpProgress, type TcpProgress } from './tcp-progress'
 
@@ -109,6 +110,20 @@ export function directionOf(connection: Connection): Direction | undefined {
   const isWarmingUp = link?.createdAt === 0 && connection.startedAt - link.attachedAt < warmUpMicros
   if (denial === undefined && (tupleProtocol(tuple) === ipProtocols.tcp || isWarmingUp)) return undefined
   return connection.isFirstFromPod ? 'EGRESS' : 'INGRESS'
+}
+
+/** True for a TCP connection whose handshake was not captured, on an interface that is older than the agent. */
+export function wasOpenBeforeCapture({ tuple, flags, link }: Connection): boolean {
+  const hasHandshake = ((flags | (flags >> toPodBitShift)) & (packetKindBits.open | packetKindBits.accept)) !== 0
+  return !hasHandshake && link?.createdAt === 0 && tupleProtocol(tuple) === ipProtocols.tcp
+}
+
+/** IPVS makes each ClusterIP a local address, so the node's own requests to a Service come from that address. */
+export function withNodeAsClient(flow: FlowObservation, nodeAddresses: () => readonly string[]): FlowObservation {
+  if (flow.direction !== 'INGRESS' || flow.peer !== flow.service?.address) return flow
+  const addresses = nodeAddresses()
+  const peer = addresses.find((one) => one.includes(':') === flow.peer.includes(':'))
+  return peer === undefined || addresses.includes(flow.peer) ? flow : { ...flow, peer }
 }
 
 /** True for late packets of a closed connection, or of a connection that belonged to the previous owner of the IP. */

@@ -3,6 +3,7 @@
 import { parseIcmpError } from '#agent/capture-program/parse-icmp-error'
 import { tupleProtocol } from '#agent/capture-program/tuple'
 import { type Conntrack, openConntrack } from '#agent/kernel/capture/conntrack'
+import { dumpConntrack } from '#agent/kernel/capture/dump-conntrack'
 import { openPacketTap, type PacketSample } from '#agent/kernel/capture/packet-tap'
 import { errorMessageOf } from '#base/failure'
 import type { DenialEvent } from '#enforce/bpf/traffic-policy/parse-denial-event'
@@ -14,8 +15,9 @@ import { createConnectionTable } from './connection-table'
 import { createBypassDetector } from './detect-bypass'
 import type { DnsCounter } from './dns-counter'
 import { createDnsNames } from './dns-names'
+import { readOpenConnections } from './open-connections'
 import { type PodInterfaceOptions, watchPodInterfaces } from './pod-interfaces'
-import { createConnectionReporter } from './report-connections'
+import { type AnsweredCounts, createConnectionReporter } from './report-connections'
 
 export type DenialSource = {
   readonly readDenials: (take: (denial: DenialEvent, rule: string) => void) => void
@@ -27,9 +29,13 @@ export type PacketSourceOptions = PodInterfaceOptions & {
   readonly denials: DenialSource | undefined
   readonly dns?: DnsCounter
   readonly sockets: SocketReader
+  /** Whether the pods of the node have been listed. */
+  readonly hasAllPods: () => boolean
 }
 
 const expiryIntervalMicros = 2 * microsPerSecond
+/** conntrack deletes the entry of a reset connection at once, so a few lookups can miss on any node. */
+const minUntracked = 5
 
 export function openPacketSource(options: PacketSourceOptions): FlowSource {
   const { native, clock, health, denials, dns } = options
@@ -39,10 +45,20 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
   const bypass = createBypassDetector()
   const isBypassed = (): boolean => interfaces.isBypassed() || bypass.isBypassed()
   const names = createDnsNames()
+  const open = readOpenConnections({
+    ...options,
+    dump: () => dumpConntrack(native),
+    captured: table.get,
+    findInterfaces: interfaces.indexesOf,
+    warn: (message) => health.log.warn(message),
+  })
+  const answered: AnsweredCounts = { tracked: 0, untracked: 0 }
   const report = createConnectionReporter(options.pods, names, health, {
     isBypassed,
     addresses: options.nodeAddresses,
     sockets: options.sockets,
+    dumpedAt: open.startedAt,
+    answered,
   })
   const earlierLostDenials = denials?.lostDenials() ?? 0
   let conntrack: Conntrack | undefined
@@ -121,6 +137,7 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
         else table.active.add(connection)
       }
       dns?.flush(now, batch)
+      open.collect(batch, clock.now())
       if (now - expiredAt > expiryIntervalMicros) {
         table.expire(now)
         expiredAt = now
@@ -134,10 +151,13 @@ export function openPacketSource(options: PacketSourceOptions): FlowSource {
       repliesBypassHook: isBypassed(),
       signals: !isBypassed(),
       exchanges: !isBypassed(),
+      // An eBPF datapath keeps its connections in its own table.
+      openConnections: isBypassed() || answered.untracked > answered.tracked + minUntracked ? 'missing' : open.state(),
     }),
     interfaceCount: interfaces.count,
     close() {
       interfaces.close()
+      open.close()
       conntrack?.close()
       tap.close()
     },

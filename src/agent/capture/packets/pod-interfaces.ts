@@ -18,6 +18,8 @@ import type { PodInterface, PodIpClaim, PodTable } from '../pods/pod-table'
 export type PodInterfaces = {
   /** Returns the interface with this index, even if it was just removed. */
   readonly get: (index: number) => PodInterface | undefined
+  /** The index of each pod's primary interface, if its packets or the node's routes show it. */
+  readonly indexesOf: (claims: readonly PodIpClaim[]) => ReadonlyMap<PodIpClaim, number | undefined>
   readonly refresh: () => void
   readonly refreshWhenDue: () => void
   readonly uncaptured: () => Uncaptured
@@ -202,6 +204,11 @@ export function watchPodInterfaces({ native, tap, clock, health, ...options }: O
 
   return {
     get: (index) => entries.get(index),
+    indexesOf(claims) {
+      const indexes = new Map<PodInterface | undefined, number>([...entries].map(([index, entry]) => [entry, index]))
+      const routed = findLinks(clock.now())
+      return new Map(claims.map((claim) => [claim, indexes.get(claim.link) ?? routed.get(claim)]))
+    },
     refresh,
     refreshWhenDue() {
       if (scheduled !== undefined || clock.now() >= dueAt) refresh()

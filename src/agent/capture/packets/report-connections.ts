@@ -20,17 +20,25 @@ import {
   isClosed,
   isLatePacket,
   serverPort,
+  wasOpenBeforeCapture,
+  withNodeAsClient,
 } from './connection'
 import { createSignalCounter } from './count-signals'
 import type { DnsNames } from './dns-names'
 
 export type ReportCycle = { readonly batch: FlowBatch; readonly now: Instant; readonly isFinal: boolean }
 
+/** Counts the answered connections with and without a conntrack entry. */
+export type AnsweredCounts = { tracked: number; untracked: number }
+
 /** `isBypassed`: the network plugin can deliver replies without passing the capture hook. */
 type ReportingNode = {
   readonly isBypassed: () => boolean
   readonly addresses: () => readonly string[]
   readonly sockets?: Pick<SocketReader, 'isOpen' | 'noteRefusal'>
+  /** When the agent began to read the open connections from conntrack. */
+  readonly dumpedAt?: () => Instant | undefined
+  readonly answered?: AnsweredCounts
 }
 
 const ownerTimeoutMicros = 120 * microsPerSecond
@@ -50,8 +58,7 @@ export function createConnectionReporter(
   node: ReportingNode = { isBypassed: () => false, addresses: () => [] },
 ): (connection: Connection, pass: ReportCycle) => boolean {
   const failures = new LRUCache<string, FailureEvidence & { readonly outcome: ConnectionOutcome }>({ max: 4096 })
-  /** Counts the answered connections with and without a conntrack entry. */
-  const answered = { tracked: 0, untracked: 0 }
+  const { answered = { tracked: 0, untracked: 0 } } = node
   const counter = createSignalCounter(({ interfaceIndex, tuple }) => node.sockets?.isOpen(interfaceIndex, tuple))
 
   function decide(connection: Connection, direction: Direction, now: Instant): ConnectionOutcome | 'waiting' {
@@ -112,6 +119,13 @@ export function createConnectionReporter(
     return signals
   }
 
+  function isCountedByDump(connection: Connection): boolean {
+    const { startedAt, conntrack } = connection
+    const dumpedAt = node.dumpedAt?.() ?? Number.POSITIVE_INFINITY
+    const isSameHour = Math.floor(startedAt / hourMicros) === Math.floor(dumpedAt / hourMicros)
+    return isSameHour && startedAt > dumpedAt && typeof conntrack === 'object' && wasOpenBeforeCapture(connection)
+  }
+
   function abandon(connection: Connection, reason: 'unknown_pod' | 'unknown_direction'): true {
     lost[reason] += 1
     connection.reported = abandoned
@@ -149,14 +163,10 @@ export function createConnectionReporter(
     // The map is built from hourly counts, so a long connection counts once in each hour with traffic.
     const isNewHour = Math.floor(time / hourMicros) !== Math.floor(connection.reportedAt / hourMicros)
     if (!isSame || isNewHour) connection.opens = Math.max(1, connection.opens)
+    if (reported === undefined && outcome.decision !== 'DROP' && isCountedByDump(connection)) connection.opens = 0
     const podAddress = owner.pod.addresses.includes(address) ? address : (owner.pod.addresses[0] ?? address)
     const flow = observe(connection, { owner, address: podAddress, direction, outcome, time, signals })
-    // IPVS makes each ClusterIP a local address, so the node's own requests to a Service come from that address.
-    const isFromNode = direction === 'INGRESS' && flow.peer === flow.service?.address
-    const nodeAddress = isFromNode
-      ? node.addresses().find((one) => one.includes(':') === address.includes(':'))
-      : undefined
-    batch.add(nodeAddress === undefined || node.addresses().includes(flow.peer) ? flow : { ...flow, peer: nodeAddress })
+    batch.add(withNodeAsClient(flow, node.addresses))
     connection.reported = outcome
     connection.reportedAt = time
     connection.opens = connection.packets = connection.bytes = 0
@@ -198,5 +208,6 @@ function observe(
     packets: connection.packets,
     bytes: connection.bytes,
     signals,
+    wasOpen: (outcome.decision !== 'DROP' && wasOpenBeforeCapture(connection)) || undefined,
   }
 }

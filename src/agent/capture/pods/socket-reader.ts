@@ -1,7 +1,7 @@
 /** Reads the listeners of pods that refused a connection, and the state of stalled connections, within fixed limits. */
 import { setImmediate as yieldToOthers } from 'node:timers/promises'
 import { LRUCache } from 'lru-cache'
-import { type PackedTuple, tupleAddress, tuplePort } from '#agent/capture-program/tuple'
+import { type PackedTuple, type TupleEndpoint, tupleAddress, tuplePort } from '#agent/capture-program/tuple'
 import { openPodSockets, type PodSockets } from '#agent/kernel/capture/pod-sockets'
 import type { Native } from '#agent/kernel/native'
 import { listInterfaces } from '#agent/kernel/netlink/rtnetlink'
@@ -16,6 +16,8 @@ export type SocketReader = {
   readonly listeners: (requested: readonly string[]) => Promise<readonly PodListeners[]>
   /** Undefined if the kernel cannot be asked. */
   readonly isOpen: (interfaceIndex: number, tuple: PackedTuple) => boolean | undefined
+  /** Whether the pod listens on the local port of the tuple. Undefined if the kernel cannot be asked. */
+  readonly isListening: (interfaceIndex: number, tuple: PackedTuple) => boolean | undefined
   readonly close: () => void
 }
 
@@ -37,6 +39,16 @@ export function createSocketReader(native: () => Native): SocketReader {
       cache.get('namespaces') ?? new Map(listInterfaces(native()).map((one) => [one.index, one.peerNamespace]))
     if (!cache.has('namespaces')) cache.set('namespaces', known)
     return known.get(interfaceIndex)
+  }
+
+  function askPod(interfaceIndex: number, ask: (namespace: number) => boolean): boolean | undefined {
+    try {
+      const namespace = namespaceOf(interfaceIndex)
+      return namespace === undefined ? undefined : ask(namespace)
+    } catch (error) {
+      if (error instanceof Failure) return undefined
+      throw error
+    }
   }
 
   async function scan(namespace: number, address: string): Promise<PodListeners> {
@@ -76,19 +88,14 @@ export function createSocketReader(native: () => Native): SocketReader {
       }
       return found
     },
-    isOpen(interfaceIndex, tuple) {
-      const end = (side: 'local' | 'remote') => ({
-        ip: parseIp(tupleAddress(tuple, side)) as Ip,
-        port: tuplePort(tuple, side),
-      })
-      try {
-        const namespace = namespaceOf(interfaceIndex)
-        return namespace === undefined ? undefined : open().isOpen(namespace, end('local'), end('remote'))
-      } catch (error) {
-        if (error instanceof Failure) return undefined
-        throw error
-      }
-    },
+    isOpen: (interfaceIndex, tuple) =>
+      askPod(interfaceIndex, (namespace) => open().isOpen(namespace, endOf(tuple, 'local'), endOf(tuple, 'remote'))),
+    isListening: (interfaceIndex, tuple) =>
+      askPod(interfaceIndex, (namespace) => open().isListening(namespace, endOf(tuple, 'local'))),
     close: () => sockets?.close(),
   }
+}
+
+function endOf(tuple: PackedTuple, side: 'local' | 'remote'): TupleEndpoint {
+  return { ip: parseIp(tupleAddress(tuple, side)) as Ip, port: tuplePort(tuple, side) }
 }

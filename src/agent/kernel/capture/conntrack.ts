@@ -9,9 +9,22 @@ import {
   findNestedAttribute,
   netlinkAttribute,
   netlinkErrorType,
-  netlinkHeaderBytes,
   netlinkMessage,
 } from '../netlink/netlink-message'
+import {
+  attributesStart,
+  dumpFlags,
+  type EntryTuple,
+  entryAttributes,
+  type FamilyFields,
+  getEntry,
+  ipv4Fields,
+  ipv6Fields,
+  netlinkNetfilter,
+  parseEntryTuple,
+  transportAttributes,
+  tupleAttributes,
+} from './conntrack-entry'
 
 export type AddressAndPort = { readonly address: string; readonly port: number }
 
@@ -31,22 +44,15 @@ export type Conntrack = {
   readonly close: () => void
 }
 
-/** From linux/netfilter/nfnetlink_conntrack.h. */
-const netlinkNetfilter = 12
-const getEntry = 0x101
-const entryAttributes = { original: 1, reply: 2, zone: 18 } as const
-const tupleAttributes = { addresses: 1, transport: 2 } as const
-const transportAttributes = { protocol: 1, sourcePort: 2, destinationPort: 3 } as const
 const zoneBytes = 8
 const zoneRefreshMs = 10_000
-const attributesStart = netlinkHeaderBytes + 4
 const enoent = 2
 /** The responses to one batch must fit the socket's default receive buffer. */
 const batchSize = 32
 const responseBytes = 4096
 
-const ipv4 = describeFamily({ family: 2, size: 4, source: 1, destination: 2 })
-const ipv6 = describeFamily({ family: 10, size: 16, source: 3, destination: 4 })
+const ipv4 = describeFamily(ipv4Fields)
+const ipv6 = describeFamily(ipv6Fields)
 
 type Lookups = {
   readonly tuples: readonly PackedTuple[]
@@ -150,7 +156,7 @@ function readZones(native: Native): readonly number[] | undefined {
   const socket = native.netlinkSocket(0, netlinkNetfilter)
   if (typeof socket === 'number') return undefined
   const [zones, bytes] = [new Set<number>(), Buffer.alloc(32_768)]
-  const isSent = socket.send(netlinkMessage(getEntry, 0x300, [Buffer.alloc(4)])) >= 0
+  const isSent = socket.send(netlinkMessage(getEntry, dumpFlags, [Buffer.alloc(4)])) >= 0
   for (let count = 0, length = 1; count < 16 && length > 0; count++) {
     length = socket.receive(bytes)
     for (let at = 0; at + attributesStart < length; at += Math.max(16, bytes.readUInt32LE(at))) {
@@ -162,7 +168,6 @@ function readZones(native: Native): readonly number[] | undefined {
   return isSent ? [...zones].slice(0, 16) : undefined
 }
 
-type FamilyFields = Readonly<Record<'family' | 'size' | 'source' | 'destination', number>>
 type Family = FamilyFields & {
   readonly template: Buffer
   /** The byte offsets for copying a tuple into the request template. */
@@ -212,12 +217,9 @@ function portPair(source: number, destination: number): number {
   return (source << 16) | destination
 }
 
-/** One direction of an entry. The addresses are offsets into the response. */
-type Direction = Readonly<Record<'source' | 'destination' | 'sourcePort' | 'destinationPort', number>>
-
 type ParsedEntry = {
-  readonly original: Direction
-  readonly reply: Direction
+  readonly original: EntryTuple
+  readonly reply: EntryTuple
   readonly client: string | undefined
   readonly dnat: ConntrackEntry['dnat']
 }
@@ -225,8 +227,8 @@ type ParsedEntry = {
 function parseResponse(bytes: Buffer, view: DataView, family: Family): ParsedEntry | 'absent' | 'failed' {
   if (view.getUint16(4, true) === netlinkErrorType) return view.getInt32(16, true) === -enoent ? 'absent' : 'failed'
   const end = Math.min(view.getUint32(0, true), bytes.length)
-  const original = parseDirection(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.original), family)
-  const reply = parseDirection(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.reply), family)
+  const original = parseEntryTuple(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.original), family)
+  const reply = parseEntryTuple(bytes, findAttribute(bytes, attributesStart, end, entryAttributes.reply), family)
   if (original.source < 0 || reply.source < 0) return 'failed'
   const { size } = family
   // Detect NAT by comparing the two tuples, because IPVS does not set conntrack's NAT status bits.
@@ -244,24 +246,8 @@ function differs(view: DataView, one: number, other: number, size: number): bool
   return false
 }
 
-function parseDirection(bytes: Buffer, parent: number, family: Family): Direction {
-  const addresses = findNestedAttribute(bytes, parent, tupleAttributes.addresses)
-  const transport = findNestedAttribute(bytes, parent, tupleAttributes.transport)
-  return {
-    source: findNestedAttribute(bytes, addresses, family.source),
-    destination: findNestedAttribute(bytes, addresses, family.destination),
-    sourcePort: portAt(bytes, findNestedAttribute(bytes, transport, transportAttributes.sourcePort)),
-    destinationPort: portAt(bytes, findNestedAttribute(bytes, transport, transportAttributes.destinationPort)),
-  }
-}
-
-/** Conntrack has no ports for a protocol that it does not know. */
-function portAt(bytes: Buffer, at: number): number {
-  return at < 0 ? 0 : ((bytes[at] ?? 0) << 8) | (bytes[at + 1] ?? 0)
-}
-
 /** Whether this direction of a conntrack entry has the same addresses and ports as the pod's packets. */
-function matches(bytes: Buffer, direction: Direction, tuple: PackedTuple): boolean {
+function matches(bytes: Buffer, direction: EntryTuple, tuple: PackedTuple): boolean {
   for (let byte = 0; byte < familyOf(tuple).size; byte++) {
     if (bytes[direction.source + byte] !== tupleByte(tuple, captureKeyLayout.local + byte)) return false
     if (bytes[direction.destination + byte] !== tupleByte(tuple, captureKeyLayout.remote + byte)) return false

@@ -26,7 +26,7 @@ export async function keepIfIdle(engine: Engine, idle: IdleReports, post: Incomi
     name: 'is-idle-report',
     text: `select 1 from agents where node = $1 and stream = $4 and sequence < $5::int8 and last_report > ${instantSql(6)}
       and abs(clock_offset - $7::int8) < ${offsetToleranceMicros} and pending_addresses = $8::text[]
-      and nullif(state, 'null') - 'lastOutage' = $9::jsonb
+      and nullif(state, 'null') - 'lastOutage' - 'isRestarted' = $9::jsonb
       and not exists (select from held_flows where ${isReleasableSql})`,
     values: [
       node,

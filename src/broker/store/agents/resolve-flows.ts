@@ -35,8 +35,8 @@ export async function resolveFlows(session: Session, flows: readonly NodeFlow[])
 /** For each peer IP, the times at which its owner changed or it became unowned. */
 async function readOwnerChanges(session: Session, flows: readonly NodeFlow[]): Promise<Map<string, Instant[]>> {
   const earliest = flows.reduce(
-    (first, { time, openedAt, starts }) =>
-      starts.reduce((min, start) => Math.min(min, time + start), Math.min(first, openedAt ?? time)),
+    (first, { time, openedAt, idleSince, starts }) =>
+      starts.reduce((min, start) => Math.min(min, time + start), Math.min(first, idleSince ?? openedAt ?? time)),
     Number.MAX_SAFE_INTEGER,
   )
   const { rows } = await session.query<{ address: string; at: Instant }>({
@@ -53,7 +53,9 @@ async function readOwnerChanges(session: Session, flows: readonly NodeFlow[]): P
 }
 
 function split(flow: NodeFlow, changes: readonly Instant[]): readonly Part[] {
-  const { time, starts, openedAt } = flow
+  const { time, starts, openedAt, idleSince } = flow
+  // conntrack keeps the entry of a peer that ended without closing its connection.
+  if (idleSince !== undefined && changes.some((at) => at > idleSince && at <= time)) return []
   if (openedAt !== undefined || starts.length === 0) {
     // Retransmissions to a terminated pod belong to that pod, not to the next owner of its address.
     const ends = changes.filter((at) => at > (openedAt ?? time)).map((at) => at - 1)
@@ -98,7 +100,7 @@ async function readOwners(
 }
 
 function detailOf(flow: NodeFlow, serviceOwner: Owner | undefined, backendOwner: Owner | undefined): FlowDetail {
-  const { node, service, backend, dnsName, remotePod, isApiServer, lookup, failure, rule } = flow
+  const { node, service, backend, dnsName, remotePod, isApiServer, wasOpen, lookup, failure, rule } = flow
   return {
     node,
     ...(service && { service: calledService(service, serviceOwner) }),
@@ -106,6 +108,7 @@ function detailOf(flow: NodeFlow, serviceOwner: Owner | undefined, backendOwner:
     ...(dnsName !== undefined && isHostName(dnsName) && { dnsName }),
     ...(remotePod && { remotePod }),
     ...(isApiServer && { isApiServer }),
+    ...(wasOpen && { wasOpen }),
     ...(lookup !== undefined && isHostName(lookup) && { lookup }),
     ...(failure && { failure }),
     ...(rule && { rule }),

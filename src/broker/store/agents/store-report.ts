@@ -42,11 +42,13 @@ export async function storeReport(
     if (rows[0]?.is_repeat !== true) await storePods(engine, post, previousThrough)
   }
   return ingestPrepared(engine, { now, limits, wantsKeys }, async (session) => {
-    if (!(await advanceAgent(session, post))) return []
+    const agent = await advanceAgent(session, post)
+    if (agent === undefined) return []
     idle.delete(node)
     await noteUncapturedPods(session, post, reportedThrough(post))
     const arrival = { node, through: report.through + post.clockOffset, now, unwrittenProgress }
-    return resolveFlows(session, await takeReadyFlows(session, { ...arrival, flows: normalizeFlows(post) }))
+    const flows = normalizeFlows(post).map((flow) => (agent.isRestarted ? withoutRecount(flow, post) : flow))
+    return resolveFlows(session, await takeReadyFlows(session, { ...arrival, flows }))
   })
 }
 
@@ -64,7 +66,8 @@ export async function writeIdleReport(session: Session, idle: IdleReports, node:
 
 export async function listAgents(session: Session, idle: IdleReports = new Map()): Promise<readonly StoredAgent[]> {
   const { rows } = await session.query<Omit<StoredAgent, 'delayMicros'> & { through: Instant }>({
-    text: `select node, last_report as "lastReport", reported_through as through, clock_offset as "clockOffset", state
+    text: `select node, last_report as "lastReport", reported_through as through, clock_offset as "clockOffset",
+        state - 'isRestarted' as state
       from ${activeAgentsSql} g order by node`,
   })
   return rows.map(({ through: stored, ...agent }) => {
@@ -88,11 +91,14 @@ const previousSql = `(select json_build_object('stream', stream, 'lost', coalesc
   'through', case when reported_through > timestamptz 'epoch' + interval '1 year' then ${microsSql('reported_through')} else 0 end,
   'startedAt', (state -> 'startedAt')::int8 + clock_offset)::text from agents where node = $1)`
 
-/** Returns false for a report that is already stored. The row lock serializes concurrent retries. */
-async function advanceAgent(session: Session, post: IncomingAgentReport): Promise<boolean> {
+/** Returns undefined for a report that is already stored. The row lock serializes concurrent retries. */
+async function advanceAgent(
+  session: Session,
+  post: IncomingAgentReport,
+): Promise<{ readonly isRestarted: boolean } | undefined> {
   const { node, report, now, clockOffset, state } = post
   const cidrs = report.node?.podCidrs.flatMap((cidr) => parsePrefix(cidr)?.prefix ?? []).map(printPrefix)
-  const { rows } = await session.query<{ previous: string | null }>({
+  const { rows } = await session.query<{ previous: string | null; isRestarted: boolean }>({
     name: 'advance-agent',
     text: `insert into agents as a (node, stream, sequence, reported_through, last_report, clock_offset, pending_addresses,
         pod_cidrs, state)
@@ -101,13 +107,14 @@ async function advanceAgent(session: Session, post: IncomingAgentReport): Promis
         reported_through = greatest(a.reported_through, excluded.reported_through),
         last_report = excluded.last_report, clock_offset = excluded.clock_offset,
         pending_addresses = excluded.pending_addresses, 
-        state = (excluded.state - 'lastOutage') || jsonb_strip_nulls(jsonb_build_object('lastOutage', case
+        state = (excluded.state - 'lastOutage') || jsonb_strip_nulls(jsonb_build_object(
+          'isRestarted', case when a.stream <> excluded.stream then 'true' else a.state -> 'isRestarted' end, 'lastOutage', case
           when a.stream <> excluded.stream and a.reported_through > 'epoch'::timestamptz + interval '1 year'
             and $10::int8 - ${throughMicros} > ${silentAfterSeconds * microsPerSecond}
           then jsonb_build_object('from', ${throughMicros}, 'until', $10::int8) else a.state -> 'lastOutage' end)),
         pod_cidrs = case when $8::text is null then a.pod_cidrs else excluded.pod_cidrs end
       where a.stream <> excluded.stream or a.sequence < excluded.sequence
-      returning ${previousSql} as previous`,
+      returning ${previousSql} as previous, a.state -> 'isRestarted' is not null as "isRestarted"`,
     values: [
       node,
       report.stream,
@@ -123,7 +130,17 @@ async function advanceAgent(session: Session, post: IncomingAgentReport): Promis
   })
   for (const { previous } of rows)
     await noteNodeGaps(session, post, JSON.parse(previous ?? 'null') as PreviousReport | null)
-  return rows.length > 0
+  return rows[0]
+}
+
+const hourMicros = 3600 * microsPerSecond
+
+/** An agent finds the connections that its last run has counted. From the next hour on, one with traffic counts again. */
+function withoutRecount(flow: NodeFlow, { state, clockOffset }: IncomingAgentReport): NodeFlow {
+  if (!flow.wasOpen || flow.openedAt !== undefined) return flow
+  const hourOf = (time: Instant): number => Math.floor(time / hourMicros)
+  const isFirstHour = hourOf(flow.time) === hourOf((state.startedAt ?? 0) + clockOffset)
+  return isFirstHour || flow.idleSince !== undefined ? { ...flow, starts: [] } : flow
 }
 
 /** Moves times to the broker's clock and makes addresses canonical. */
@@ -135,6 +152,7 @@ function normalizeFlows({ node, report, clockOffset, now }: IncomingAgentReport)
     time: flow.time + clockOffset,
     peer: canonicalAddress(flow.peer),
     ...(flow.backend && { backend: { address: canonicalAddress(flow.backend.address), port: flow.backend.port } }),
+    ...(flow.idleSince !== undefined && { idleSince: flow.idleSince + clockOffset }),
     ...(flow.openedAt !== undefined && { openedAt: flow.openedAt + clockOffset }),
   }))
 }

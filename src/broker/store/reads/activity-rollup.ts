@@ -14,8 +14,8 @@ export const shortBucketRetentionMicros = 50 * hourMicros
 const incidentRetentionMicros = 8 * 24 * hourMicros
 
 /** SQL that removes the flow details which differ between the replicas of a workload, such as the node. */
-const seriesDetail = `case when detail #>> '{backend,workload,name}' is null then detail - '{node,service,lookup}'::text[]
-  else (detail - '{node,service,lookup}'::text[]) #- '{backend,address}' #- '{backend,name}' end`
+const seriesDetail = `case when detail #>> '{backend,workload,name}' is null then detail - '{node,service,lookup,wasOpen}'::text[]
+  else (detail - '{node,service,lookup,wasOpen}'::text[]) #- '{backend,address}' #- '{backend,name}' end`
 
 /**
  * Common table expressions that add the flows in `ended` to the activity tables. The last, `counted`, has one row per

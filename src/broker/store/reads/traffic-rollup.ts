@@ -114,7 +114,7 @@ function sumFlowsSql(where: string): string {
       select f.day, f.pod_end, f.peer_end, f.direction = 'INGRESS' as is_ingress, f.protocol,
         coalesce(case f.direction when 'INGRESS' then f.own_port else f.peer_port end, 0) as port, f.decision,
         case when f.pod_end is null then coalesce(f.pod_namespace, '') || '/' || f.pod_name end as own_name,
-        f.detail - '{node,rule,lookup}'::text[] as detail,
+        f.detail - '{node,rule,lookup,wasOpen}'::text[] as detail,
         coalesce(f.peer_kind, f.inferred_kind, '') in ('pod', 'service') as is_inside, f.pod_namespace, f.peer_namespace,
         case when f.peer_kind is null and (f.peer_range <> 'internet' or f.peer_outcome = 'rejected') then f.peer_ip end as unowned_ip,
         (f.last_seen at time zone 'UTC') < f.day as is_carried,
