@@ -117,6 +117,7 @@ export const longSystemTests = [
   'test/lab/capture/full-volume.test.ts',
   'test/lab/capture/hubble-relay.test.ts',
   'test/lab/capture/traffic.test.ts',
+  'test/lab/record-running.test.ts',
   'test/store/power-cut.test.ts',
   'test/store/server-faults.test.ts',
   'test/store/stuck-database.test.ts',

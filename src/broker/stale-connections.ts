@@ -6,12 +6,12 @@
 import { printIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { isAddressInAny, type Prefix, parsePrefixOrIp } from '#base/prefix'
+import { peerAddressAfterDnat } from '#broker/store/agents/hold-flows'
 import { canonicalAddress } from '#flows/address'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import { type Instant, parseInstant } from '#flows/instant'
 import type { Cluster } from '#objects/model/cluster'
 import type { NodeReport, ReportedFlow } from '#wire/agent-report'
-import { peerAddressAfterDnat } from './store/agents/hold-flows'
 
 export function withoutStaleConnections(
   report: NodeReport,

@@ -43,7 +43,7 @@ import type { UiDependencies } from './ui/ui-backend'
 import { addUiRoutes } from './ui/ui-routes'
 
 export type BrokerOptions = Pick<ServerDependencies, 'certificate' | 'trustedProxies'> &
-  Pick<UiDependencies, 'sampleUpload'> & {
+  Pick<UiDependencies, 'defaultUpload' | 'answers'> & {
     readonly listen: ListenAddress
     /** The caller opens the store, and the broker closes it on shutdown. */
     readonly store: Store
@@ -136,7 +136,8 @@ export async function startBroker(options: BrokerOptions): Promise<RunningBroker
         version: options.version,
         objects: options.objects,
         isSample: options.isSample,
-        sampleUpload: options.sampleUpload,
+        defaultUpload: options.defaultUpload,
+        answers: options.answers,
         analysis: startAnalysis(limits),
       })
     },

@@ -50,8 +50,8 @@ export function handleOutputErrors(): void {
     process.stderr.write(`portolan: standard output cannot be written: ${reasonOf(error)}\n`, () => process.exit(2))
   })
   process.stderr.on('error', (error: NodeJS.ErrnoException) => {
-    // Continue if only standard error was closed, because the result is still wanted.
-    if (error.code !== 'EPIPE') process.exit(2)
+    // Continue if only standard error was closed, because the result is still wanted. After a hangup, a terminal gives EIO.
+    if (error.code !== 'EPIPE' && error.code !== 'EIO') process.exit(2)
   })
 }
 

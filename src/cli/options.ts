@@ -90,10 +90,15 @@ export function addObjectOptions(command: Command): Command {
   return addClusterOptions(addFromOption(command))
 }
 
-export function addClusterOptions(command: Command): Command {
+/** Adds the options that choose a cluster. A command that reads only a broker searches for it there. */
+export function addContextOptions(command: Command): Command {
   return command
     .option('--kubeconfig <file>', 'Kubeconfig file (default: the one kubectl uses)')
     .option('--context <name>', 'Kubeconfig context (default: the current one)')
+}
+
+export function addClusterOptions(command: Command): Command {
+  return addContextOptions(command)
     .option('--as <user>', 'User or service account to impersonate', asText)
     .option('--as-group <group>', 'Group to impersonate; may repeat', repeatableOption(asText))
 }

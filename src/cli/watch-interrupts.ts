@@ -3,7 +3,7 @@
 export type Interrupts = {
   /** Aborted by any such signal. */
   readonly first: AbortSignal
-  /** Aborted by a second Ctrl-C, and at once by SIGTERM or SIGHUP. Any further signal ends the process. */
+  /** Aborted by a second Ctrl-C, and at once by SIGTERM or SIGHUP. Any further signal but SIGHUP ends the process. */
   readonly second: AbortSignal
   readonly close: () => void
 }
@@ -19,7 +19,8 @@ export function watchInterrupts(): Interrupts {
     for (const signal of signals) process.off(signal, receive)
   }
   function receive(signal: NodeJS.Signals): void {
-    if (performance.now() - lastAt < echoMs) return
+    // A closed terminal sends one SIGHUP through the shell, and another through the kernel.
+    if (performance.now() - lastAt < echoMs || (signal === 'SIGHUP' && second.signal.aborted)) return
     lastAt = performance.now()
     if (second.signal.aborted) {
       close()

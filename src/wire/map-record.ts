@@ -22,6 +22,14 @@ export const ServerRecord = Type.Object({
     }),
   ),
   reviewCommand: Type.Optional(Type.String({ description: 'For a checkout, the command with its scope' })),
+  keepsAnswers: Type.Optional(
+    Type.Boolean({
+      description: 'For the broker of portolan record: it saves the answers for the review that follows',
+    }),
+  ),
+  sendsEndLines: Type.Optional(
+    Type.Boolean({ description: 'With Accept: application/x-ndjson; end=true, the last line counts the rows' }),
+  ),
   captureGaps: Type.Optional(Type.Array(Type.String(), { description: 'Why recorded flows may be incomplete' })),
 })
 

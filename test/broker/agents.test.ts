@@ -103,6 +103,21 @@ describeBroker({ objects }, (broker) => {
     expect(await peers(2)).toEqual(['new 1 3', 'old 2 15'])
   })
 
+  test('an idle connection is dropped if its peer got its address after the last packet', async () => {
+    const idle = (port: number, since: number) =>
+      flow(port, '10.2.0.1', 11.8, { wasOpen: true, idleSince: at(since), packets: 0, bytes: 0 })
+    await report('a', 12, { flows: [idle(41, 9), idle(42, 11)] })
+    expect([await peers(41), await peers(42)]).toEqual([[], ['new 1 0']])
+  })
+
+  test('an agent that restarts does not count its open connections again', async () => {
+    const open = flow(43, '203.0.113.1', 12, { wasOpen: true, idleSince: at(2), starts: [0, 0], packets: 0, bytes: 0 })
+    await report('restarting', 12, { flows: [open] })
+    await report('restarting', 12, { stream: 'second' })
+    await report('restarting', 12, { stream: 'second', flows: [open] })
+    expect(await flows(43)).toMatchObject([{ hits: 2, wasOpen: true }])
+  })
+
   test('a Service flow waits for the backend node’s report, and then names the Service and the backend pod', async () => {
     await broker().send('/svc/spec', { svc_name: 'api', svc_namespace: 'shop', svc_ip: '10.96.0.5' })
     await report('c', 12, {

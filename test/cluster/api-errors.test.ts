@@ -271,6 +271,7 @@ describe('one-line errors', () => {
     ['an entry without a name', { ...good, users: [{ user: {} }] }, /is not a kubeconfig: users\[0\] has no name/],
     ['clusters as a map', { ...good, clusters: { c: {} } }, /clusters is a map instead of a list/],
     ['the kind Service', { apiVersion: 'v1', kind: 'Service' }, /it is a Service, not a kubeconfig/],
+    ['an empty kind, which counts as none', { ...configOf({ server: '' }), kind: '' }, /has no server/],
     ['no server', configOf({ server: '' }), /cluster "c" of context test has no server/],
     [
       'an ftp server URL',

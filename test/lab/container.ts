@@ -75,10 +75,12 @@ function portolanMounts(): Mount[] {
   ]
 }
 
-/** Also gives the root directory a resolv.conf and /tmp. */
+/** Also gives the root directory a resolv.conf, a passwd and /tmp. */
 function programMounts(image: NonNullable<ContainerOptions['image']>, root: string, { namespace }: LabPod): Mount[] {
   const search = `${namespace}.svc.cluster.local svc.cluster.local cluster.local`
   writeFileSync(join(root, 'etc/resolv.conf'), `nameserver ${image.nameserver}\nsearch ${search}\noptions ndots:5\n`)
+  // PostgreSQL refuses a user without a name.
+  writeFileSync(join(root, 'etc/passwd'), `nonroot:x:${defaultUser}:${defaultUser}::/tmp:/bin/sh\n`)
   mkdirSync(join(root, 'tmp'))
   chmodSync(join(root, 'tmp'), 0o1777)
   return image.prefixes.map((prefix) => ({ source: prefix, target: prefix, readOnly: true }))

@@ -129,6 +129,13 @@ describeLab('a cluster without the shop', () => {
       },
     ])
     const web = await lab.addPod({ namespace: 'shop', name: 'web', labels: { app: 'web' } })
+    const [status, withoutCilium] = await run('record', 'of-relay', '-n', 'shop')
+    expect([status, withoutCilium]).toEqual([
+      2,
+      expect.stringMatching(/kube-system\/hubble-relay is not used.*Creates\s+1 Job/s),
+    ])
+    const spec = { hostNetwork: true, containers: [{ name: 'cilium-agent', image: 'none' }] }
+    await lab.addPod({ namespace: 'kube-system', name: 'cilium', spec })
     const running = start('record', 'of-relay', '-n', 'shop')
     await expect.poll(running.output).toContain('Recording  1 node')
     const flow = {
@@ -145,6 +152,8 @@ describeLab('a cluster without the shop', () => {
     expect(await running.stop('SIGINT'), running.output()).toBe(1)
     expect(running.output()).toContain('Hubble Relay kube-system/hubble-relay')
     expect(running.stdout()).toContain('52.84.10.7')
+    expect(running.output()).toContain('Idle connections that were opened earlier are missing')
+    expect(running.stdout()).toContain('idle connections of web are missing')
   })
 
   test('status finds a broker with TLS, names a missing permission, and refuses two brokers', async () => {

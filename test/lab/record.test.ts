@@ -90,8 +90,8 @@ describeLab('portolan record in the shop', () => {
       `exec portolan record --yes -o json -- sh -c '${tests}; until [ -e go-on ]; do sleep 0.2; done'`,
     )
     await printed(running, 'Recording 2 nodes')
-    const url = /Live map +(\S+)\//.exec(running.output())?.[1]
-    const flows = () => mustRun(`portolan flows --broker ${url} --from-workload worker -o json`)
+    const [, url, token] = /Live map +(\S+)\/map#token=(\S+)/.exec(running.output()) ?? []
+    const flows = () => mustRun(`PORTOLAN_TOKEN=${token} portolan flows --broker ${url} --from-workload worker -o json`)
     await expect.poll(flows).toMatch(/"service":\s*{[^}]*"name":\s*"redis"/)
     await mustRun('touch go-on')
     const { status, stdout, output } = await finish(running)
@@ -136,7 +136,7 @@ describeLab('portolan record in the shop', () => {
     expect(JSON.stringify(blockingItems(stdout))).toContain('node node-b has no agent')
   })
 
-  test('a second Ctrl-C deletes the Jobs and discards the record', async () => {
+  test('a second Ctrl-C deletes the Jobs, saves the record, and writes no policy', async () => {
     const running = start('exec portolan record discarded --yes --allow tested')
     await printed(running, 'Recording 2 nodes')
     running.child.kill('SIGINT')
@@ -145,6 +145,8 @@ describeLab('portolan record in the shop', () => {
     await sleep(500)
     expect(await running.stop('SIGINT')).toBe(3)
     expect([await leftovers(), existsSync(join(shop.lab.directory, 'discarded'))]).toEqual(['', false])
+    const review = await run(printedCommands(running.output(), 'review'))
+    expect(review.output).toContain('shop/worker → data/redis:6379')
   })
 
   test('after kill -9, the Jobs and their pods end by themselves', async () => {
@@ -156,7 +158,7 @@ describeLab('portolan record in the shop', () => {
   })
 
   test('no wanted request fails under the policies, also after restarts', async () => {
-    await mustRun(printedCommands(firstReview, 'enforce'))
+    await mustRun(printedCommands(firstReview, 'change'))
     await shop.enforcer.settle()
     await mustRun('kubectl -n shop rollout restart deployment')
     await shop.waitForRollout('shop')

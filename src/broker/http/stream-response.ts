@@ -3,6 +3,7 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { constants, createGzip } from 'node:zlib'
 import type { FastifyReply } from 'fastify'
+import { acceptsEndLine, printEndLine } from '#wire/stream-end'
 import type { Logger } from '../log'
 
 export const ndjsonMediaType = 'application/x-ndjson'
@@ -43,7 +44,8 @@ export async function streamResponse<Row>(reply: FastifyReply, streaming: Stream
   })
   reply.raw.flushHeaders()
   try {
-    const text = Readable.from(printPages(first, pages, streaming), { highWaterMark: 1 })
+    const hasEndLine = streaming.as === 'lines' && acceptsEndLine(reply.request.headers.accept)
+    const text = Readable.from(printPages(first, pages, { ...streaming, hasEndLine }), { highWaterMark: 1 })
     // Each page is flushed, so that the client can read it at once.
     if (isZipped) await pipeline(text, createGzip({ level: 1, flush: constants.Z_SYNC_FLUSH }), reply.raw)
     else await pipeline(text, reply.raw)
@@ -64,9 +66,10 @@ export function headersOf(reply: FastifyReply): Readonly<Record<string, string>>
 async function* printPages<Row>(
   first: IteratorResult<readonly Row[]>,
   pages: AsyncIterator<readonly Row[]>,
-  { print, as, keepsAlive }: StreamOptions<Row>,
+  { print, as, keepsAlive, hasEndLine }: StreamOptions<Row> & { readonly hasEndLine: boolean },
 ): AsyncGenerator<string> {
   let separator = as === 'array' ? '[' : ''
+  let rows = 0
   try {
     for (let page = first; page.done !== true; page = await pages.next()) {
       let text = ''
@@ -75,9 +78,11 @@ async function* printPages<Row>(
         if (as === 'array') separator = ','
         else text += '\n'
       }
+      rows += page.value.length
       if (text !== '') yield text
       else if (keepsAlive) yield '\n'
     }
+    if (hasEndLine) yield printEndLine(rows)
     if (as === 'array') yield separator === '[' ? '[]' : ']'
   } finally {
     await pages.return?.()

@@ -31,7 +31,7 @@ export function openBrokerDesk(backend: UiBackend): ReviewDesk {
     return read
   }
   const uploadOf = ({ directory = 'policies', files }: ClusterReviewRequest): Upload =>
-    (files === undefined && backend.sampleUpload) || { directory, files }
+    (files === undefined && backend.defaultUpload) || { directory, files }
   /** Runs a task in the worker, and sends it the record only if it lacks it. */
   const ask = async <Result>(
     { record }: Read,

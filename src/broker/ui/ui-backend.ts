@@ -5,6 +5,7 @@ import { type Context, createContext } from '#diagnosis/context/context'
 import { type Directory, type DirectoryIndex, emptyDirectory, indexDirectory, joinDirectories } from '#flows/directory'
 import { directoryOfCluster } from '#flows/directory-of-cluster'
 import type { ObjectFeed, ObjectSnapshot } from '#sources/object-feed'
+import type { AnswerStore } from '#sources/policies/saved-answers'
 import { packedSnapshots } from '#sources/snapshot-codec'
 import type { Evidence } from '../analysis/messages'
 import type { Analysis } from '../analysis/start-analysis'
@@ -25,8 +26,10 @@ export type UiDependencies = {
   /** Only `portolan ui` has this, because it listens on loopback and uses its viewer's own credentials. */
   readonly addLogs?: AddLogs | undefined
   readonly isSample?: boolean | undefined
-  /** The policy files with which the demo's review starts. */
-  readonly sampleUpload?: Upload | undefined
+  /** The policy files with which the review of the demo or of a recording starts. */
+  readonly defaultUpload?: Upload | undefined
+  /** Set for `portolan record`, whose review in the terminal resumes the answers that the browser has given. */
+  readonly answers?: Pick<AnswerStore, 'change'> | undefined
   /** The broker's worker. Without one, tasks run in this thread. */
   readonly analysis?: Analysis | undefined
   /** Only a broker with cluster objects has this. */

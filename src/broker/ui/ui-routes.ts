@@ -8,6 +8,7 @@ import { FlowTarget } from '#wire/flow-target-record'
 import { ServerRecord, TargetList } from '#wire/map-record'
 import type { App } from '../app'
 import type { Broker } from '../broker'
+import { addAnswerChangeRoute } from '../review/answer-routes'
 import { openBrokerDesk } from '../review/broker-desk'
 import { addClusterReviewRoutes } from '../review/review-routes'
 import { readAccessConfig, strictQuerySchema } from '../routes/v1-parameters'
@@ -29,8 +30,10 @@ import { createUiBackend, type UiBackend, type UiDependencies } from './ui-backe
 
 export function addUiRoutes(app: App, parts: UiDependencies): void {
   const backend = createUiBackend(parts)
-  const { broker, objects, version, isSample = false } = parts
+  const { broker, objects, answers, version, isSample = false } = parts
   addPageRoutes(app)
+  // An answer changes no file until the user has seen it again in the terminal, so the page's read token may save it.
+  if (answers !== undefined) addAnswerChangeRoute(app, answers, 'read')
   app.get(
     '/api/v1/server',
     {
@@ -42,6 +45,8 @@ export function addUiRoutes(app: App, parts: UiDependencies): void {
       version,
       isSample,
       ...(caller?.namespaces === undefined && { review: 'archive' }),
+      ...(broker && { sendsEndLines: true }),
+      ...(answers && { keepsAnswers: true }),
       hasFlows: broker !== undefined,
       hasObjects: objects !== undefined,
       source: objects?.name ?? null,

@@ -29,9 +29,10 @@ export function addBrokerOptions(command: Command): Command {
 /** The response timeout, which allows for a busy broker. */
 const timeoutMs = 35_000
 
-export function openBrokerClient(flags: BrokerFlags): BrokerClient {
+/** `ownToken` is that of a broker which this process has started. */
+export function openBrokerClient(flags: BrokerFlags, ownToken?: string): BrokerClient {
   const base = parseBrokerUrl(flags.broker)
-  const givenToken = brokerToken(flags)
+  const givenToken = ownToken ?? brokerToken(flags)
   const send = async (path: string, accept: string): Promise<Response> => {
     const found = await discoverBroker(base)
     // Anyone who may create a Service can give it the chart's labels, so it never gets the user's own token.

@@ -12,6 +12,7 @@ import { PodOwnerRecord, ServiceOwnerRecord } from '#wire/owner-record'
 import { WorkloadList } from '#wire/workload-record'
 import { type BrokerClient, unlessOld } from './broker-client'
 import { createResponseParser } from './broker-response'
+import { readWholeLines } from './read-whole-lines'
 
 /** Limits a directory to the pods and Services that matter for these flows of one namespace. */
 export type DirectoryScope = { readonly namespace: string; readonly flows: readonly ObservedFlow[] }
@@ -87,12 +88,5 @@ export async function* readLines<Schema extends TSchema>(
   schema: Schema,
 ): AsyncGenerator<Static<Schema>> {
   const read = createResponseParser(`${client.url}${path}`, schema)
-  const decoder = new TextDecoder()
-  let rest = ''
-  for await (const chunk of await client.getStream(path, 'application/x-ndjson')) {
-    const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n')
-    rest = lines.pop() ?? ''
-    for (const line of lines) if (line !== '') yield read(line)
-  }
-  if (rest.trim() !== '') yield read(rest)
+  for await (const lines of readWholeLines(client, path)) yield* lines.map(read)
 }

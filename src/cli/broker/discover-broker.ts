@@ -1,4 +1,7 @@
-/** Leads the default URL to the broker of the kubeconfig's cluster, if no broker answers on this machine. */
+/**
+ * Leads the default URL to the broker of the kubeconfig's cluster. A broker on this machine comes first, unless the user has
+ * named a cluster: that port can be forwarded to any other.
+ */
 
 import { connect } from 'node:net'
 import { Failure } from '#base/failure'
@@ -8,7 +11,9 @@ import type { ClusterOptions } from '#sources/cluster/kubeconfig'
 import type { ForwardedBroker } from '#sources/pods/forward-broker'
 import { type Io, sayTo } from '../io'
 
-type Discovery = { readonly find: () => Promise<ForwardedBroker | undefined>; isFound: boolean }
+type Discovery = { readonly find: () => Promise<ForwardedBroker | undefined>; found?: FoundBroker | undefined }
+
+type FoundBroker = ForwardedBroker & { readonly context: string }
 
 /** A process runs one command line, and the commands that it runs for an assistant use the same broker. */
 let current: Discovery | undefined
@@ -19,9 +24,8 @@ let current: Discovery | undefined
  */
 export function allowDiscovery(io: Io, flags: ClusterOptions): () => void {
   const cleanups: (() => void)[] = []
-  let search: Promise<ForwardedBroker | undefined> | undefined
+  let search: Promise<FoundBroker | undefined> | undefined
   const discovery: Discovery = {
-    isFound: false,
     async find() {
       search ??= searchCluster(io, flags, cleanups)
       const found = await search.catch((error: unknown) => {
@@ -29,7 +33,7 @@ export function allowDiscovery(io: Io, flags: ClusterOptions): () => void {
         search = undefined
         throw error
       })
-      discovery.isFound = found !== undefined
+      discovery.found = found
       return found
     },
   }
@@ -46,7 +50,13 @@ export async function discoverBroker(url: string): Promise<ForwardedBroker | und
 }
 
 export function isDiscovered(url: string): boolean {
-  return url === localBroker && current?.isFound === true
+  return url === localBroker && current?.found !== undefined
+}
+
+/** Names the broker that answers for this URL, once a request has been sent to it. */
+export function nameOfBroker(url: string): string {
+  const found = url === localBroker ? current?.found : undefined
+  return found === undefined ? url : `${found.service} of context ${found.context}`
 }
 
 /** The option that gives a later command the same broker. */
@@ -58,8 +68,9 @@ async function searchCluster(
   io: Io,
   flags: ClusterOptions,
   cleanups: (() => void)[],
-): Promise<ForwardedBroker | undefined> {
-  if (!(await isRefused(new URL(localBroker)))) return undefined
+): Promise<FoundBroker | undefined> {
+  const hasLocalBroker = !(await isRefused(new URL(localBroker)))
+  if (hasLocalBroker && (flags.context ?? flags.kubeconfig) === undefined) return undefined
   const { chooseCluster } = await import('#sources/cluster/kubeconfig')
   const absent = `no broker answers at ${localBroker}`
   try {
@@ -80,10 +91,12 @@ async function searchCluster(
       )
     cleanups.unshift(found.close)
     io.err(`note: using the broker ${found.service} of context ${chosen.context}\n`)
-    return found
+    return { ...found, context: chosen.context }
   } catch (error) {
     if (!(error instanceof Failure)) throw error
-    throw new Failure('broker.unreachable', `${absent}, and ${error.message}`, error)
+    if (!hasLocalBroker) throw new Failure('broker.unreachable', `${absent}, and ${error.message}`, error)
+    io.err(`note: using the broker at ${localBroker}, which can be that of another cluster, because ${error.message}\n`)
+    return undefined
   }
 }
 

@@ -68,7 +68,7 @@ type Parts = { readonly store: Store; readonly clock: PlayedClock }
 
 export function startDemoBrokerOn(
   io: Io,
-  parts: Pick<BrokerOptions, 'store' | 'clock' | 'objects' | 'isSample' | 'sampleUpload'>,
+  parts: Pick<BrokerOptions, 'store' | 'clock' | 'objects' | 'isSample' | 'defaultUpload'>,
   { listen, mayMove }: DemoBrokerOptions,
 ): Promise<RunningBroker> {
   const start = (port: number): Promise<RunningBroker> =>

@@ -50,8 +50,8 @@ export async function runLiveDemo(io: Io, options: LiveOptions, interrupted: Pro
     const traffic = await (large ? replayLargeCluster(store, directory, large) : replaySample(store, directory, now))
     cleanups.push(traffic.stop)
     if (agentsStart !== undefined) await reportAt(store, cluster, systemClock.now(), agentsStart)
-    const sampleUpload = large ? undefined : { directory: 'policies', files: readSampleFiles(), start: ['all'] }
-    const parts = { store, clock: systemClock, objects, isSample: true, sampleUpload }
+    const defaultUpload = large ? undefined : { directory: 'policies', files: readSampleFiles(), start: ['all'] }
+    const parts = { store, clock: systemClock, objects, isSample: true, defaultUpload }
     const broker = await startDemoBrokerOn(io, parts, options)
     // The broker closes the store when it stops, so the traffic must end before.
     cleanups.push(broker.stop, traffic.stop, (await runDemoAgents(broker.url, cluster, agentsStart)).stop)

@@ -10,15 +10,20 @@ import { type Directory, directoryOfMemory, joinDirectories } from '#flows/direc
 import { flowsFileReader } from '#flows/file/read-flows-file'
 import { maxSumsPerRequest } from '#flows/flow-sum'
 import type { ObservedFlow } from '#flows/observed-flow'
+import type { RecordOrigin } from '#flows/record-origin'
 import { progressFromOptions } from '#sources/read-text'
 import { AgentList, type AgentRecord } from '#wire/agent-report'
 import { parseFlowQuery, type QueryParameters } from '#wire/flow-query'
 import { MemoryRecord } from '#wire/workload-record'
 import { type BrokerClient, isRefusedWith, openBrokerClient, unlessOld } from '../broker/broker-client'
 import { readBrokerDirectory } from '../broker/broker-directory'
+import { nameOfBroker } from '../broker/discover-broker'
+import { readWholeLines } from '../broker/read-whole-lines'
 import type { Io } from '../io'
 
 export type FlowSource = {
+  /** Absent for plain files of flows. */
+  readonly origin?: RecordOrigin
   /** The pods and Services that the broker knows. Empty for files. */
   readonly directory: Directory
   /** The broker's time. Absent for files, and for brokers before 0.6.0. */
@@ -60,6 +65,7 @@ export async function openBrokerFlows(
   const remembered = directoryOfMemory(hasMemory ? memory.pods : [], memory?.history)
   const path = isAddedUp === true || hasMemory ? 'connections' : 'flows'
   const sourceOf = (directory: Directory, read: FlowSource['read']): FlowSource => ({
+    origin: { kind: 'broker', name: nameOfBroker(client.url), pods: directory.pods, services: [] },
     directory: joinDirectories(directory, remembered),
     now: memory?.now,
     async read(take) {
@@ -161,8 +167,6 @@ function queryOf({ since, until }: TimeRange, namespace: string | undefined): UR
   return new URLSearchParams(Object.entries(query).map(([name, value]): [string, string] => [name, String(value)]))
 }
 
-const lines = 'application/x-ndjson'
-
 type QueryScope = {
   readonly path: 'flows' | 'connections'
   readonly shouldStop?: () => boolean
@@ -209,10 +213,9 @@ async function readRows(
   onProgress: (count: number) => void,
 ): Promise<readonly Finding[]> {
   const reader = flowsFileReader(client.url)
-  const decoder = new TextDecoder()
   let count = 0
-  for await (const chunk of await client.getStream(`/api/v1/${path}?${query}`, lines)) {
-    const flows = reader.add(decoder.decode(chunk, { stream: true }))
+  for await (const lines of readWholeLines(client, `/api/v1/${path}?${query}`)) {
+    const flows = lines.length === 0 ? [] : reader.add(`${lines.join('\n')}\n`)
     count += flows.length
     take(flows)
     if (shouldStop?.()) return []

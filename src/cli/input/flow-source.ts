@@ -62,8 +62,8 @@ export async function openFlowSource(
     refuseBoth(flags, wanted.objects)
     const saved = findSavedRecord(files)
     if (saved !== undefined) {
-      const { readRecordIndex, sourceOfSavedRecord } = await import('./saved-record')
-      return sourceOfSavedRecord(readRecordIndex(saved), wanted, (take) => readFiles(io, files, {}, take))
+      const { openSavedRecord } = await import('./saved-record')
+      return openSavedRecord(saved, wanted, (take) => readFiles(io, files, {}, take))
     }
     return { directory: emptyDirectory, read: (take) => readFiles(io, files, wanted, take) }
   }

@@ -3,7 +3,8 @@
  * review gets only from a broker: the pods, their starts and the gaps.
  */
 
-import { createWriteStream, readFileSync, writeFileSync } from 'node:fs'
+import { createHash } from 'node:crypto'
+import { createReadStream, createWriteStream, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { pipeline } from 'node:stream/promises'
 import Type, { type Static } from 'typebox'
 import { errorMessageOf, Failure } from '#base/failure'
@@ -19,6 +20,7 @@ import { MemoryRecord, WorkloadList } from '#wire/workload-record'
 import type { BrokerClient } from '../broker/broker-client'
 import { readLines } from '../broker/broker-directory'
 import { createResponseParser } from '../broker/broker-response'
+import { readWholeLines } from '../broker/read-whole-lines'
 import type { FlowScope, FlowSource } from './broker-flows'
 import { recordIndexName } from './find-saved-record'
 
@@ -28,6 +30,8 @@ const RecordIndex = Type.Object({
   ownUids: Type.Array(Type.String()),
   /** Set if a pod's service account chose the cluster, which no `--context` can name. */
   isInCluster: Type.Boolean(),
+  /** The SHA-256 of the file of flows. Release 0.12.0 stored none. */
+  flowsDigest: Type.Optional(Type.String()),
   memory: MemoryRecord,
   agents: AgentList,
   pods: Type.Array(PodOwnerRecord),
@@ -37,6 +41,9 @@ const RecordIndex = Type.Object({
 })
 export type RecordIndex = Static<typeof RecordIndex>
 
+const flowsName = 'flows.jsonl'
+
+/** The files get their names last, so that a directory with half a record has neither flows nor an index. */
 export async function saveRecord(
   broker: BrokerClient,
   directory: string,
@@ -45,11 +52,15 @@ export async function saveRecord(
   // This comes first, so that the record claims no time for which the flows were not read.
   const memory = await broker.getJson('/api/v1/memory', MemoryRecord)
   const agents = await broker.getJson('/api/v1/agents', AgentList)
-  const flows = await broker.getStream('/api/v1/connections?remembered=true', 'application/x-ndjson')
-  await pipeline(flows, createWriteStream(join(directory, 'flows.jsonl')))
+  const draftOf = (name: string): string => join(directory, `${name}.partial`)
+  await pipeline(
+    printLines(readWholeLines(broker, '/api/v1/connections?remembered=true')),
+    createWriteStream(draftOf(flowsName)),
+  )
   const index: RecordIndex = {
     format: 1,
     ...origin,
+    flowsDigest: await digestOfFile(draftOf(flowsName)),
     memory,
     agents,
     pods: await collect(readLines(broker, '/api/v1/pods', PodOwnerRecord)),
@@ -57,7 +68,18 @@ export async function saveRecord(
     workloads: await broker.getJson('/api/v1/workloads', WorkloadList),
     namespaces: await broker.getJson('/api/v1/namespaces', NamespaceList),
   }
-  writeFileSync(join(directory, recordIndexName), JSON.stringify(index))
+  writeFileSync(draftOf(recordIndexName), JSON.stringify(index))
+  for (const name of [recordIndexName, flowsName]) renameSync(draftOf(name), join(directory, name))
+}
+
+async function* printLines(chunks: AsyncIterable<readonly string[]>): AsyncGenerator<string> {
+  for await (const lines of chunks) yield lines.map((line) => `${line}\n`).join('')
+}
+
+async function digestOfFile(path: string): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const chunk of createReadStream(path)) hash.update(chunk)
+  return hash.digest('hex')
 }
 
 async function collect<Item>(items: AsyncIterable<Item>): Promise<Item[]> {
@@ -77,11 +99,19 @@ export function readRecordIndex(directory: string): RecordIndex {
 }
 
 /** `readFlows` reads the flows of the directory. */
-export function sourceOfSavedRecord(
-  { memory, agents, pods, services, workloads, namespaces }: RecordIndex,
+export async function openSavedRecord(
+  directory: string,
   { namespace }: FlowScope,
   readFlows: FlowSource['read'],
-): FlowSource {
+): Promise<FlowSource> {
+  const { memory, agents, pods, services, workloads, namespaces, flowsDigest } = readRecordIndex(directory)
+  const path = join(directory, flowsName)
+  const incomplete = (problem: string): Failure =>
+    new Failure('input.unreadable', `${path} ${problem}, so the record is incomplete; copy it again, or record again`)
+  const digest = await digestOfFile(path).catch((error: unknown) => {
+    throw incomplete(`cannot be read (${errorMessageOf(error)})`)
+  })
+  if (digest !== (flowsDigest ?? digest)) throw incomplete('was cut short or changed after it was saved')
   const known = {
     pods: pods.map(toKnownPod),
     services: services.map(toKnownService),
@@ -91,9 +121,15 @@ export function sourceOfSavedRecord(
   }
   const inScope = known.pods.filter((pod) => namespace === undefined || pod.namespace === namespace)
   return {
+    origin: { kind: 'saved', name: directory, pods: known.pods, services: known.services },
     directory: joinDirectories(known, directoryOfMemory(memory.pods, memory.history)),
     now: memory.now,
-    read: async (take) => [...(await readFlows(take)), ...captureGaps(memory.history?.agents ?? agents.items, inScope)],
+    async read(take) {
+      const findings = await readFlows(take)
+      if (findings.some(({ code }) => code === 'flows.cut-short' || code === 'flows.not-json'))
+        throw incomplete('ends inside a flow')
+      return [...findings, ...captureGaps(memory.history?.agents ?? agents.items, inScope)]
+    },
   }
 }
 

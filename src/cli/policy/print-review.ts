@@ -1,6 +1,7 @@
 /** Prints a review or the review of a change in the chosen format, and returns its exit status. */
 
 import type { Finding } from '#base/finding'
+import { shellCommand } from '#base/shell-command'
 import type { Status } from '#diagnosis/context/report'
 import type { Cluster } from '#objects/model/cluster'
 import { gapMayHideKinds } from '#objects/model/gap'
@@ -102,6 +103,7 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
       written: distinctPaths(changes.filter(({ after }) => after !== null)),
       deleted: distinctPaths(changes.filter(({ after }) => after === null)),
       apply: planned?.plan,
+      recordCommand: files && printRecordCommand(review, files.directory),
       report: output === 'markdown' ? readReportFacts(setting) : undefined,
       closedSiblings:
         files && !isUnrecorded && !setting.flags.like ? closedSiblingsOf(files.store.repository) : undefined,
@@ -114,6 +116,11 @@ export function printReview(io: Io, decided: ClusterReview, setting: PrintSettin
   return printReport(io, { result, findings, status: statuses[review.status] }, output, () =>
     write(withClusterList(layOut(), clusters, files?.directory)),
   )
+}
+
+function printRecordCommand({ isCluster, reports, clusterFlags }: Review, directory: string): string {
+  const scope = isCluster ? '' : ` -n ${reports[0]?.namespace}`
+  return `${shellCommand`portolan record ${directory}`}${scope}${clusterFlags}`
 }
 
 function readReportFacts({ origin, files }: PrintSetting): ReportFacts {

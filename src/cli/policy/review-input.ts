@@ -103,7 +103,12 @@ export async function openRecord(
   const request = { namespace, start, direction, failOn, owner, ownerLabel, objectFiles, clusterFlags, ...times }
   return {
     source: limitingHeapGrowth(source),
-    request: { ...request, isUnrecorded: !namesRecord(flags), listsUnjudged: isDataFormat(output) },
+    request: {
+      ...request,
+      origin: source.origin,
+      isUnrecorded: !namesRecord(flags),
+      listsUnjudged: isDataFormat(output),
+    },
   }
 }
 

@@ -5,6 +5,7 @@ import { escapeControlCharacters } from '#base/text'
 import { createBrokerPoster } from '#sources/broker-post'
 import type { RecorderHooks } from '#sources/recording/recorder'
 import type { AgentReport } from '#wire/agent-report'
+import type { LocalBroker } from './local-broker'
 
 export type NodeProgress = {
   readonly hasCaptured: boolean
@@ -15,6 +16,8 @@ export type NodeProgress = {
   readonly lastReportAt: number
   readonly isInterrupted: boolean
   readonly problems: readonly string[]
+  /** Set if no conntrack table has the connections that were open before the recording. */
+  readonly lacksOpenConnections: boolean
 }
 
 export type ReportFollower = RecorderHooks & {
@@ -22,7 +25,10 @@ export type ReportFollower = RecorderHooks & {
   readonly flowCount: () => number
 }
 
-export function followReports(brokerUrl: string, warn: (message: string) => void): ReportFollower {
+export function followReports(
+  broker: Pick<LocalBroker, 'url' | 'ingestToken'>,
+  warn: (message: string) => void,
+): ReportFollower {
   const nodes = new Map<string, NodeProgress>()
   let flowCount = 0
 
@@ -50,8 +56,10 @@ export function followReports(brokerUrl: string, warn: (message: string) => void
     nodes.set(node, {
       hasCaptured: isCapturing || before?.hasCaptured === true,
       failure: state.source === 'none' ? problems.join('; ') : undefined,
-      recordedThrough: isCapturing ? through : (before?.recordedThrough ?? 0),
+      // A large conntrack table takes several reports.
+      recordedThrough: isCapturing && state.openConnections !== 'reading' ? through : (before?.recordedThrough ?? 0),
       lastReportAt: Date.now(),
+      lacksOpenConnections: state.openConnections === 'missing',
       isInterrupted: !isCapturing && before?.isInterrupted === true,
       // The problems of the first report are printed with the second, if they last.
       problems: isCapturing && !before?.hasCaptured ? [] : problems,
@@ -65,7 +73,7 @@ export function followReports(brokerUrl: string, warn: (message: string) => void
     interrupted,
     warn,
     createPoster() {
-      const post = createBrokerPoster(brokerUrl, () => undefined)
+      const post = createBrokerPoster(broker.url, () => broker.ingestToken)
       return async (path, body, signal) => {
         const result = await post(path, body, signal)
         const sent = typeof body === 'string' ? parseJsonOrUndefined(body) : body

@@ -1,8 +1,7 @@
 /** The recording of `portolan record`: from the confirmation to the saved record and the deleted Jobs. */
 
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, rmSync } from 'node:fs'
-import { tmpdir } from 'node:os'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { groupBy } from '#base/group-by'
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, pluralize } from '#base/text'
@@ -12,13 +11,9 @@ import { ownContext } from '#sources/cluster/kubeconfig'
 import { readAgentFiles } from '#sources/recording/agent-files'
 import { agentCapabilities } from '#sources/recording/agent-job'
 import type { JobPlan } from '#sources/recording/plan-jobs'
-import { planRecording, type RelayPlan } from '#sources/recording/plan-recording'
+import { planRecording, type RecordingPlan } from '#sources/recording/plan-recording'
 import type { Recorder, RecorderHooks } from '#sources/recording/recorder'
 import { runAgentJobs } from '#sources/recording/run-agent-jobs'
-import { join, withSlashes } from '#system/paths'
-import { openBrokerClient } from '../broker/broker-client'
-import { recordIndexName } from '../input/find-saved-record'
-import { saveRecord } from '../input/saved-record'
 import type { Io } from '../io'
 import {
   confirmCreation,
@@ -31,7 +26,9 @@ import {
 import { version } from '../version'
 import { type Interrupts, watchInterrupts } from '../watch-interrupts'
 import { followReports } from './follow-reports'
-import { startLocalBroker } from './local-broker'
+import { type BrowserReview, startLocalBroker } from './local-broker'
+import { offerLeftovers } from './offer-leftovers'
+import { createRecordDirectory } from './record-directory'
 import { type CommandEnd, runTestCommand } from './run-test-command'
 import { followLateNodes, type Recording, waitForCapture, waitForLastReports } from './wait-for-nodes'
 
@@ -42,15 +39,20 @@ export type RecordSetting = OwnPodFlags & {
   /** Empty if the user makes the traffic. */
   readonly command: readonly string[]
   readonly output: string
+  readonly browser: BrowserReview
+  /** The command that reviews the record in this directory, without any decision. */
+  readonly reviewWords: (directory: string) => readonly string[]
 }
 
 export type MadeRecord = {
   /** What `--flows` reads. */
   readonly directory: string
   readonly commandEnd: CommandEnd | undefined
+  /** Set after a hangup, SIGTERM or a second Ctrl-C. No review follows. */
+  readonly isInterrupted: boolean
 }
 
-/** Returns undefined if the user has ended the recording without a review. */
+/** Returns undefined if the user has ended the command before the recording started. */
 export async function makeRecord(
   io: Io,
   cluster: OpenCluster,
@@ -58,20 +60,19 @@ export async function makeRecord(
 ): Promise<MadeRecord | undefined> {
   const { client } = cluster
   const { image, nodes: nodeSelector, agentNamespace: namespace = client.namespace } = setting
+  await offerLeftovers(io)
   const plan = await planRecording(client, { namespace, image, nodeSelector, clusterFlags: clusterOptions(setting) })
   const startRecorder = await prepareRecorder(io, cluster, plan, setting)
-  const directory = withSlashes(mkdtempSync(join(tmpdir(), 'portolan-record-')))
+  const directory = createRecordDirectory(client.context, setting.reviewWords)
   const interrupts = watchInterrupts()
-  const cleanups: (() => unknown)[] = [
-    interrupts.close,
-    () => existsSync(join(directory, recordIndexName)) || rmSync(directory, { recursive: true, force: true }),
-  ]
+  const cleanups: (() => unknown)[] = []
+  let commandEnd: CommandEnd | undefined
   try {
-    const broker = await startLocalBroker(io, client, join(directory, 'database'))
+    const broker = await startLocalBroker(io, client, directory.database, setting.browser)
     cleanups.push(broker.stop)
-    printFields(io, [['Live map', `${broker.url}/`]])
+    printFields(io, [['Live map', broker.mapUrl]])
     if (interrupts.first.aborted) return undefined
-    const reports = followReports(broker.url, (message) => printFields(io, [['Warning', message]]))
+    const reports = followReports(broker, (message) => printFields(io, [['Warning', message]]))
     const recorder = await startRecorder(reports)
     cleanups.push(recorder.stop)
     const recording = { recorder, reports }
@@ -79,19 +80,28 @@ export async function makeRecord(
     const skipped = await waitForCapture(recording, { ...startLimits[plan.kind], signal: interrupts.first, say })
     if (interrupts.first.aborted) return undefined
     cleanups.push(followLateNodes(recording, skipped, (field) => printFields(io, [field])))
-    const commandEnd = await recordTraffic(io, recording, setting, interrupts)
-    if (interrupts.second.aborted) return undefined
+    directory.noteStart()
+    commandEnd = await recordTraffic(io, recording, setting, interrupts)
     printFields(io, [['Finishing', 'Waiting for the last flows.']])
-    await waitForLastReports(recording, interrupts.second)
-    if (interrupts.second.aborted) return undefined
-    await broker.resolveLatePeers()
-    const origin = { ownUids: [...recorder.ownUids], isInCluster: client.context === ownContext }
-    await saveRecord(openBrokerClient({ broker: broker.url }), directory, origin)
-    printFields(io, [['Saved', `${pluralize(reports.flowCount(), 'flow')} in ${directory}`]])
-    return { directory, commandEnd }
+    await Promise.all([waitForPresent(recording), waitForLastReports(recording, interrupts.second)])
+    await broker.save(directory.path, { ownUids: [...recorder.ownUids], isInCluster: client.context === ownContext })
+    printFields(io, [['Saved', `${pluralize(reports.flowCount(), 'flow')} in ${directory.path}`]])
   } finally {
     for (const cleanup of cleanups.reverse()) await cleanup()
+    directory.close(!interrupts.second.aborted)
+    interrupts.close()
   }
+  return { directory: directory.path, commandEnd, isInterrupted: interrupts.second.aborted }
+}
+
+/** An agent reports at least this often. */
+const reportIntervalMs = 3000
+
+/** Waits briefly for the flows up to now. Unlike `waitForLastReports`, no signal cuts this short. */
+async function waitForPresent({ recorder, reports }: Recording): Promise<void> {
+  const endedAt = Date.now()
+  const hasReported = (node: string): boolean => (reports.nodes.get(node)?.recordedThrough ?? 0) >= endedAt
+  while (Date.now() < endedAt + reportIntervalMs && !recorder.nodes().every(hasReported)) await sleep(100)
 }
 
 const startLimits = {
@@ -111,7 +121,7 @@ const startLimits = {
 async function prepareRecorder(
   io: Io,
   cluster: OpenCluster,
-  plan: JobPlan | RelayPlan,
+  plan: RecordingPlan,
   flags: OwnPodFlags,
 ): Promise<(hooks: RecorderHooks) => Promise<Recorder>> {
   const { client } = cluster
@@ -122,7 +132,13 @@ async function prepareRecorder(
     return (hooks) => recordFromRelay(cluster, plan, hooks)
   }
   const files = readAgentFiles()
-  await confirmCreation(io, flags, [contextField(client), ...describeJobs(plan)])
+  const ignored = plan.ignoredRelays.map(
+    (name): Field => [
+      'Note',
+      `Service ${name} is not used as Hubble Relay, because Cilium's agent does not run in its namespace.`,
+    ],
+  )
+  await confirmCreation(io, flags, [contextField(client), ...ignored, ...describeJobs(plan)])
   return async (hooks) => {
     await Promise.all(plan.expiredJobs.map(client.remove))
     return runAgentJobs({ ...hooks, ...cluster, ...plan, version, files })
@@ -186,7 +202,7 @@ async function recordTraffic(
     ['Recording', `${pluralize(captured.length, 'node')}, until ${limits.join(', or ')}. The review follows.`],
     [
       'Limits',
-      'An idle connection that was opened earlier is invisible. Restart the workloads to record it.',
+      wordEarlierCalls(captured.filter((node) => reports.nodes.get(node)?.lacksOpenConnections)),
       'Requests through kubectl port-forward leave no flow.',
       'A pod that runs tests gets rules like any other client.',
     ],
@@ -207,6 +223,13 @@ async function recordTraffic(
     clearTimeout(timer)
     clearInterval(progress)
   }
+}
+
+function wordEarlierCalls(nodesWithoutTable: readonly string[]): string {
+  if (nodesWithoutTable.length === 0)
+    return 'Open connections are included. To record the calls that a pod makes only at its start, restart it.'
+  const nodes = joinWithLimit(nodesWithoutTable, 5)
+  return `Idle connections that were opened earlier are missing on ${nodes}, because no conntrack table has them. Restart the workloads now to record them.`
 }
 
 function printDuration(ms: number): string {

@@ -3,7 +3,6 @@
 import { statSync } from 'node:fs'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { badArgument, undefinedOnError } from '#base/failure'
-import { shellCommand } from '#base/shell-command'
 import { ownContext } from '#sources/cluster/kubeconfig'
 import { findProgram } from '#system/programs'
 import type { CommandContext, ExitCode } from '../command'
@@ -12,8 +11,10 @@ import { asNamespace, asPeriodMs } from '../options'
 import { addOwnPodOptions, openCluster, printFields } from '../own-pod-options'
 import { addPolicyReview } from '../policy/policy-review'
 import type { MadeRecord, RecordSetting } from './make-record'
+import { printReviewCommand } from './print-review-command'
 
-type RecordFlags = Omit<RecordSetting, 'command'> & {
+type RecordFlags = Omit<RecordSetting, 'command' | 'browser' | 'reviewWords'> & {
+  readonly direction?: 'ingress' | 'egress'
   readonly namespace?: string
   readonly allNamespaces?: true
   readonly start?: readonly string[]
@@ -83,29 +84,48 @@ async function runRecord(
 ): Promise<ExitCode> {
   rejectMisuse(io, directory, flags, commandWords)
   const cluster = await openCluster(io, flags)
-  const { makeRecord } = await import('./make-record')
-  const record = await makeRecord(io, cluster, { ...flags, command: commandWords }).finally(cluster.client.close)
+  const [{ makeRecord }, { prepareBrowserReview }] = await Promise.all([
+    import('./make-record'),
+    import('./browser-review'),
+  ])
+  const { context } = cluster.client
+  const reading: readonly ReviewOption[] = options.filter(({ name }) => !writingOptions.includes(name))
+  const reviewWords = (saved: string, given = reading): readonly string[] => [
+    ...['policy', 'review', directory, ...scopeOf(flags), '--flows', saved],
+    ...(flags.context !== undefined || context === ownContext ? [] : ['--context', context]),
+    ...given.flatMap((option) => option.words),
+  ]
+  const browser = prepareBrowserReview(directory, {
+    ...flags,
+    start: flags.namespace ? undefined : (flags.start ?? ['all']),
+  })
+  const setting = { ...flags, command: commandWords, browser, reviewWords }
+  const record = await makeRecord(io, cluster, setting).finally(cluster.client.close)
   if (record === undefined) {
-    printFields(io, [['Stopped', 'The record was discarded, and no file was written.']])
+    printFields(io, [['Stopped', 'The recording had not started, and no file was written.']])
+    return 3
+  }
+  if (record.isInterrupted) {
+    printFields(io, [['Stopped', 'The record can lack calls, so no policy was written.']])
+    printReviewCommand(io, reviewWords(record.directory))
     return 3
   }
   const failure = failureOfCommand(record, flags)
-  const kept = failure === undefined ? options : options.filter(({ name }) => !writingOptions.includes(name))
-  const { context } = cluster.client
   const asks =
     failure === undefined &&
     canAsk(io, flags) &&
     options.every(({ name }) => !writingOptions.includes(name) && name !== 'owner')
-  const words = [
-    ...['policy', 'review', directory, ...scopeOf(flags), '--flows', record.directory],
-    ...(flags.context !== undefined || context === ownContext ? [] : ['--context', context]),
-    ...kept.flatMap((option) => option.words),
-    ...(asks ? ['-i'] : []),
-  ]
+  const words = [...reviewWords(record.directory, failure === undefined ? options : reading), ...(asks ? ['-i'] : [])]
   if (failure === undefined && record.commandEnd?.kind === 'stopped')
     printFields(io, [['Warning', `The command ${record.commandEnd.how}, so the record can lack calls.`]])
   io.err('\n')
   const status = await review(io, words, () => runOn(io, words), flags)
+  if (!asks && !flags.interactive && !flags.web && undefinedOnError(browser.answers.read)?.length)
+    printReviewCommand(
+      io,
+      [...reviewWords(record.directory), '-i'],
+      '\nAnswers from the browser are saved, and not written yet. To use them, run:',
+    )
   if (failure === undefined) return status
   io.err('\n')
   printFields(io, [['Failed', failure]])
@@ -146,10 +166,7 @@ async function review(
   run: () => Promise<ExitCode>,
   { web }: RecordFlags,
 ): Promise<ExitCode> {
-  const printRepeat = (): void => {
-    const line = ['portolan', ...words].map((word) => shellCommand`${word}`).join(' ')
-    io.err(`\nTo review the same record again, run:\n  ${line}\n`)
-  }
+  const printRepeat = (): void => printReviewCommand(io, words, '\nTo review the same record again, run:')
   const abort = (): void => {
     printRepeat()
     process.kill(process.pid, 'SIGINT')

@@ -41,6 +41,19 @@ function presentPassageOf({ nodes }: Context, evaluator: FlowEvaluator, flow: Ob
   })[0]
 }
 
+/** A connection that was open before its agent started shows nothing about the network plugin. */
+function wordDenial(target: string, wasOpen: boolean): { readonly message: string; readonly hint: string } {
+  return wasOpen
+    ? {
+        message: `an open connection to ${target} will fail when it reconnects, because network policy denies it`,
+        hint: 'if this connection is wanted, allow it before its pod restarts',
+      }
+    : {
+        message: `connections to ${target} succeed, although network policy denies them`,
+        hint: 'check that the network plugin enforces the policy; a connection that is older than the policy fails when it reconnects',
+      }
+}
+
 type Unenforced = { readonly finding: ExplainFinding; readonly services: readonly Service[] }
 
 /** Uses only the client's records of TCP connections, because only those prove a reply. */
@@ -68,11 +81,8 @@ export function unenforcedDenials(context: Context, flows: readonly ObservedFlow
         : 'so the policy is not enforced'
     const { verdict, reasons } = explainFlow({ context, directory, manifests: [] }, flow)
     if (verdict !== 'denied') continue
-    const finding = diagnosisFinding('flow.prediction-differs', {
-      object: client,
-      message: `connections to ${target} succeed, although network policy denies them`,
-      hint: 'check that the network plugin enforces the policy; a connection that is older than the policy fails when it reconnects',
-    })
+    const wording = wordDenial(target, flow.detail?.wasOpen === true)
+    const finding = diagnosisFinding('flow.prediction-differs', { object: client, ...wording })
     const lastSeen = printInstant(flow.lastSeen).replace(/\.\d+/, '')
     const services = servicesOfFailure(context, {
       destination: peerAddress ?? '',

@@ -16,6 +16,7 @@ import {
 } from '#flows/intern-endpoints'
 import { type ObservedFlow, timesOfPods } from '#flows/observed-flow'
 import { isTestNamespace } from '#flows/packet-test'
+import type { RecordOrigin } from '#flows/record-origin'
 import {
   createRecordedPeriod,
   describeOneDirection,
@@ -69,6 +70,7 @@ type EvidenceScope = TeamOptions & {
   readonly formerlyDeployed?: Deployed | undefined
   readonly isUnrecorded?: boolean | undefined
   readonly clusterFlags?: string | undefined
+  readonly origin?: RecordOrigin | undefined
   readonly since?: Instant | undefined
   readonly now?: Instant | undefined
   readonly clock?: Instant | undefined
@@ -85,6 +87,10 @@ export type Evidence = NeedEvidence &
     readonly isUnrecorded?: boolean | undefined
     /** The flags that selected the cluster, each after a space. A printed command for that cluster repeats them. */
     readonly clusterFlags: string
+    /** Absent for plain files of flows. */
+    readonly origin: RecordOrigin | undefined
+    /** Set if the whole record is shorter than a day, as that of `portolan record` usually is. */
+    readonly isBrief: boolean
     readonly ends: EndpointPool
     /** The present time, or else the end of the record. */
     readonly now: Instant
@@ -211,6 +217,8 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
         isFromCilium,
         isUnrecorded: scope.isUnrecorded,
         clusterFlags: scope.clusterFlags ?? '',
+        origin: scope.origin,
+        isBrief: until > 0 && now - from < dayMicros,
         inventory,
         ends,
         record,

@@ -16,6 +16,7 @@ import { namespaceOf } from '#policies/files/policy-manifest'
 import { type Need, subjectOf } from '#policies/needs/need'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
+import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import { directions, type Obstacle } from '#policies/standing/judge-need'
 import type { Judging } from '#policies/standing/judging'
 import type { ClusterAssessment } from './assess-cluster'
@@ -47,7 +48,7 @@ export type NamespacePolicies = Judging &
 /** What decides whose files a decision about a need may edit. */
 export type EditScope = Pick<
   ClusterAssessment,
-  'clusterNeeds' | 'namespaces' | 'judged' | 'workspace' | 'today' | 'verdictOf'
+  'clusterNeeds' | 'namespaces' | 'judged' | 'workspace' | 'today' | 'todayWithoutTrials' | 'verdictOf'
 > & {
   readonly namespace: string
 }
@@ -177,7 +178,7 @@ export function editableDirections(assessed: EditScope, need: Need): readonly Di
   const isRepairable = (namespace: string): boolean =>
     assessed.namespaces.has(namespace) &&
     !assessed.workspace.get(namespace)?.isOutside &&
-    blockedOf(assessed.today, need) !== undefined
+    (blockedOf(assessed.today, need) !== undefined || failsOnReconnect(assessed, need))
   return directions.filter((direction) => {
     const { namespace = '' } = subjectOf(need, direction).owner ?? {}
     return namespace === assessed.namespace || isHeld(assessed, namespace) || isRepairable(namespace)

@@ -16,6 +16,7 @@ import { printDecision } from '#policies/decisions/decisions-text'
 import { itemKinds } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { changedRejectedItems } from '#policies/items/codes/policy-rejected'
+import { foreignRecordItems } from '#policies/items/codes/record-foreign'
 import type { ListedItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { needTitle } from '#policies/needs/need'
@@ -94,6 +95,8 @@ export type ChangeSituation =
 /** The review of a change as one serializable value. */
 export type ChangeReview = {
   readonly status: ReviewStatus
+  /** The URL or the Service of the broker whose record was read. */
+  readonly broker?: string
   /** Set if no traffic was checked. */
   readonly isUnrecorded?: true
   readonly trials: readonly { readonly id: string; readonly subject: string | null; readonly until: string | null }[]
@@ -256,6 +259,7 @@ function judge(
     ...changedMeshItems(change),
     ...changedRejectedItems(change.after.lasting.context, change.policies, change.touched[0] ?? 'default'),
     ...notUnderstoodItems(change, account),
+    ...foreignRecordItems(change.after.lasting, change.touched),
     ...distinct,
   ]
   const items = (isUnrecorded ? itemsWithoutRecord<ChangeSituation>(change, all) : all).toSorted(
@@ -264,6 +268,7 @@ function judge(
   const meshObjects = meshEditsOf(change).map(({ object }) => object)
   const entrances = entranceEditsOf(change)
   const exposure = measureChange(change)
+  const { origin } = change.after.lasting
   const result: ChangeReview = {
     status: items.some(({ kind }) => kind !== 'unseen')
       ? 'not-ready'
@@ -271,6 +276,7 @@ function judge(
         ? 'unknown'
         : 'ready',
     ...(isUnrecorded && { isUnrecorded, rules: changedRules(change) }),
+    ...(origin?.kind === 'broker' && { broker: origin.name }),
     trials: newTrials(change).map(({ id, subject, untilMs }) => ({
       id,
       subject: subject === undefined ? null : printSubject(subject),

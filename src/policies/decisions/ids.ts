@@ -144,6 +144,11 @@ function idOfRange(need: Need, key: string): string {
   return itemId('denied', homeOf(need), `${key} of ${ownersOf(need).map((owner) => owner.key)}`)
 }
 
+/** The id under which a declared name without flows is stored as needing no rule. */
+export function idOfUnrecordedName(need: Need): string {
+  return idOfNeed(need, 'unseen', ' not recorded')
+}
+
 /** The id of the choice that allows the internet in place of an item's recorded addresses. */
 export function idOfInternetOffer(id: string): string {
   return itemId('denied', '', `internet ${id}`)

@@ -113,10 +113,16 @@ export const reviewFindings = {
     meaning: '--allow all added rules for connections that are new or rare, which an intruder can have made.',
     fix: 'Read them, and undo one with --deny ID.',
   },
+  'review.not-tested': {
+    severity: 'warning',
+    meaning:
+      'The run of --allow tested did not cover a workload, a declared name or a rule. That does not affect the status.',
+    fix: 'Add a test that makes the call. To delete a rule that no test needs, pass the id in its line to --remove.',
+  },
   'review.tested-allowed': {
     severity: 'warning',
     meaning:
-      '--allow tested allowed every recorded client and the declared entrances, and accepted a short record and its missing pod starts.',
+      '--allow tested allowed every recorded client and the declared entrances, and accepted a short record, its missing pod starts and the Services that no test called.',
     fix: 'Use it only for a test cluster. Undo one connection with --deny ID.',
   },
   'review.port-undeclared': {

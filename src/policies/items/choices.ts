@@ -37,6 +37,8 @@ export type Effect =
       readonly isNetwork?: true
     }
   | { readonly kind: 'allow-name' }
+  /** The declared name is this address, which gets a rule. The name gets none. */
+  | { readonly kind: 'same-server'; readonly address: string }
   /** `widerRule` names what the rule admits meanwhile, if no narrow one keeps the connection working. */
   | { readonly kind: 'ask-owner'; readonly owner: string; readonly days: number; readonly widerRule: string | null }
   /** One end of the rule, or both, has the labels of present and future pods. */

@@ -11,6 +11,7 @@ import { hasWorked, type Need, ownersOf, subjectOf } from '#policies/needs/need'
 import { printOwner } from '#policies/record/pod-owners'
 import { labelAdvice, selectionOf } from '#policies/record/select-pods'
 import { type Blocked, blockedOf } from '#policies/standing/blocked'
+import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import type { Obstacle } from '#policies/standing/judge-need'
 import { calicoAdvice } from './calico-advice'
 import type { BlockedFact, Caution, Fact } from './facts'
@@ -52,7 +53,8 @@ export function cautionsOf(
   const byRule = removableObstacles(assessed, need).filter(({ isByRule }) => isByRule)
   if (byRule.length > 0) cautions.push({ kind: 'deny-rule', policies: policiesOf(byRule) })
   const hasSucceeded = !isStandard && hasWorked(need)
-  if (hasSucceeded && isDeniedToday(assessed, need) && blockedOf(assessed.today, need) === undefined)
+  if (failsOnReconnect(assessed, need)) cautions.push({ kind: 'fails-on-reconnect' })
+  else if (hasSucceeded && isDeniedToday(assessed, need) && blockedOf(assessed.today, need) === undefined)
     cautions.push({ kind: 'denied-today' })
   return cautions
 }

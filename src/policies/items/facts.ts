@@ -17,6 +17,8 @@ export type RecordedTraffic = {
   readonly failed: number
   readonly bytes: number
   readonly days: readonly string[]
+  /** Set if the record last shows connections that were already open when the agent started. */
+  readonly wasOpen?: true
 }
 
 export type Fact =
@@ -71,6 +73,8 @@ export type Fact =
   /** No kind of policy in this cluster can allow the server by its name. */
   | { readonly kind: 'no-name-rules' }
   | { readonly kind: 'only-through-trial' }
+  /** Only another recording can show its calls. */
+  | { readonly kind: 'record-again' }
   /** `exception` is the narrower pattern that would allow the connection. */
   | { readonly kind: 'against-guarantee'; readonly guarantee: string; readonly exception: string | null }
   /** The connection is not forbidden, but its rule would also select a possible pod that is. */
@@ -129,6 +133,8 @@ export type Caution =
   | { readonly kind: 'deny-rule'; readonly policies: readonly string[] }
   /** The applied policies deny it too, and the record does not show it failing. */
   | { readonly kind: 'denied-today' }
+  /** The applied policies deny it, and it works only on a connection that was already open. */
+  | { readonly kind: 'fails-on-reconnect' }
 
 export function recordedTrafficOf(needs: readonly Need[]): RecordedTraffic | undefined {
   const use = countUse(needs)
@@ -138,6 +144,7 @@ export function recordedTrafficOf(needs: readonly Need[]): RecordedTraffic | und
     firstSeen: printInstant(use.firstSeen),
     lastSeen: printInstant(use.lastSeen),
     days: [...use.days].sort((a, b) => a - b).map((day) => printDay(day * dayMicros)),
+    ...(needs.every(({ facts }) => facts.every(({ wasOpen }) => wasOpen)) && { wasOpen: true }),
   }
 }
 

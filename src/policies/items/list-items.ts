@@ -30,6 +30,7 @@ import type { NamespaceOpen } from './codes/namespace-open'
 import { joinSharedServers, type OutsideServer } from './codes/outside-server'
 import { type PolicyRejected, rejectedPolicyItems } from './codes/policy-rejected'
 import { contradictionItems, type RecordContradicts } from './codes/record-contradicts'
+import { foreignRecordItems, type RecordForeign } from './codes/record-foreign'
 import { incompleteRecordItems, type RecordIncomplete } from './codes/record-incomplete'
 import { newReleaseItems, type ReleaseUnread } from './codes/release-unread'
 import { deniedRequestItems, type RequestDenied } from './codes/request-denied'
@@ -48,6 +49,8 @@ import type { Item, ListedItem } from './item'
 import { awaitedWorkload, needsWith, unseenOf } from './listing'
 import type { PatternSituation } from './pattern-items'
 import { keyOfPart } from './rule-parts'
+import { wasReviewedBefore } from './second-record'
+import { didNotRun } from './unseen-workloads'
 import { wideRulesOf } from './wide-rules'
 
 /** Every code that the review of a directory or of the applied policies lists. */
@@ -71,6 +74,7 @@ export type Situation =
   | RuleExceeds
   | RuleExcept
   | RecordContradicts
+  | RecordForeign
   | RecordIncomplete
   | ReleaseUnread
   | RuleFragile
@@ -126,6 +130,10 @@ export function listItems(assessment: ClusterAssessment, closed: ClosedDirection
     ...rejectedPolicyItems(views),
     ...forgottenTrialItems(views),
     ...contradictionItems(judged),
+    ...foreignRecordItems(
+      assessment,
+      (judged.length > 0 ? judged : views).map(({ namespace }) => namespace),
+    ),
     ...incompleteRecordItems(judged),
   ].sort(compareItems)
 }
@@ -134,9 +142,9 @@ function itemsOfNamespace(view: Assessed, closed: readonly Direction[]): readonl
   const isUndecided = ({ id, formerIds = [] }: Item): boolean =>
     ![id, ...formerIds].some((one) => view.decisions.byId.has(one))
   const byAwaited = groupBy(needsWith(view, 'denied'), (need) => awaitedWorkload(view, need))
-  const workloads = [...unseenOf(view)].map(([owner, why]) =>
-    workloadItem(view, owner, why, byAwaited.get(owner) ?? []),
-  )
+  const workloads = [...unseenOf(view)]
+    .filter(([owner, why]) => byAwaited.has(owner) || !didNotRun(view, owner, why) || !wasReviewedBefore(view, owner))
+    .map(([owner, why]) => workloadItem(view, owner, why, byAwaited.get(owner) ?? []))
   const undecided = undecidedItems(view)
   return [
     ...deniedItemsWithTrials(view, byAwaited.get(undefined) ?? []),

@@ -23,6 +23,7 @@ import {
 import type { PodOwner } from '#policies/record/pod-owners'
 import { ownerOfPod } from '#policies/record/pod-owners'
 import { blockedOf } from '#policies/standing/blocked'
+import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import type { Obstacle } from '#policies/standing/judge-need'
 import type { Standing } from '#policies/standing/standing'
 import { overridesNamespaces } from '#policies/trial/affected-policies'
@@ -66,7 +67,7 @@ function isListedWhileOpen(assessed: EditScope & Pick<Assessed, 'needs' | 'perio
     .verdictOf(need)
     .obstacles.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? [])
   if ((denying.find((name) => namespaces.has(name)) ?? namespace) !== namespace) return false
-  if (blockedOf(today, need) !== undefined) return true
+  if (blockedOf(today, need) !== undefined || failsOnReconnect(assessed, need)) return true
   if (today.verdictOf(need).kind !== 'denied') return !hasOnlyFailed(need)
   return isDeniedToday(assessed, need) && irregularityOf(assessed, need) === undefined
 }

@@ -5,6 +5,7 @@ import type { Period } from '#flows/directory'
 import { dnsPort } from '#flows/identify-peer'
 import { microsPerSecond, parseInstant, printDay } from '#flows/instant'
 import { lookupsOfSubject } from '#network/policy/evaluate/select-rules'
+import type { Meta } from '#objects/model/meta'
 import { platformObjectsOf } from '#objects/model/platform-object'
 import { hasRealPods, isFromManifest } from '#objects/model/pod'
 import { closedToday } from '#policies/assessment/denied-today'
@@ -21,6 +22,7 @@ import { type PodOwner, printOwner } from '#policies/record/pod-owners'
 import { dayMicros } from '#policies/record/traffic'
 import { refusedSearchesOfNeed } from '#policies/standing/judge-lookups'
 import { unseenOf } from './listing'
+import { isOlderThanPolicies, wasReviewedBefore } from './second-record'
 import { unreachedServices } from './unreached-services'
 
 /** Part of the ids, so they must never change. */
@@ -81,7 +83,9 @@ function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
   const present = [...coverage.workloads.keys()].filter(
     (owner) => owner.running.size > 0 || ((lastRecorded.get(owner) ?? -1) >= since && !isGone(assessed, owner)),
   )
-  const lasting = present.filter((owner) => !owner.isScheduled && owner.kind !== 'Pod' && !silent.has(owner))
+  const lasting = present.filter(
+    (owner) => !owner.isScheduled && owner.kind !== 'Pod' && !silent.has(owner) && !wasReviewedBefore(assessed, owner),
+  )
   // Without a broker, the evidence of a start goes away with the pods. Once the namespace is closed, that is no new risk.
   const isScaledDown = (owner: PodOwner): boolean =>
     coverage.workloads.get(owner)?.pods.every(isFromManifest) === true &&
@@ -110,17 +114,23 @@ function findLacks(assessed: Assessed, kind: LackKind): readonly Lack[] {
     case 'search':
       return refusedSearches(assessed)
     case 'service':
-      return unreachedServices(assessed).map(({ name, servers, formerCalls }) => ({
-        subject: `${assessed.namespace}/${name}`,
-        name,
-        details: [
-          ...formerCalls.slice(0, 3).map((need) => ({ kind: 'former-call', connection: needTitle(need) }) as const),
-          ...servers.map((server) => ({ kind: 'backend', service: name, server }) as const),
-        ],
-      }))
+      return unreachedServices(assessed)
+        .filter(({ name }) => !isOlderThanPolicies(assessed, serviceOf(assessed, name)))
+        .map(({ name, servers, formerCalls }) => ({
+          subject: `${assessed.namespace}/${name}`,
+          name,
+          details: [
+            ...formerCalls.slice(0, 3).map((need) => ({ kind: 'former-call', connection: needTitle(need) }) as const),
+            ...servers.map((server) => ({ kind: 'backend', service: name, server }) as const),
+          ],
+        }))
     default:
       return kind satisfies never
   }
+}
+
+function serviceOf({ context, namespace }: Assessed, name: string): Meta | undefined {
+  return context.cluster.services.get(`${namespace}/${name}`)?.meta
 }
 
 export const weekMicros = 7 * dayMicros
@@ -133,17 +143,22 @@ export function isShorterThanWeek({ from, until }: Period): boolean {
 /**
  * Reports a record that is shorter than a week.
  * An acceptance covers any record that is nearly as long as the accepted one, or longer.
+ * Less than a day has no nightly call either way, so accepting that covers any length.
  */
 function shortRecord({
   period,
   namespace,
   decisions,
-}: Pick<Assessed, 'decisions' | 'namespace' | 'period'>): readonly Lack[] {
+  origin,
+}: Pick<Assessed, 'decisions' | 'namespace' | 'origin' | 'period'>): readonly Lack[] {
   const lengthOf = ({ from, until }: Period): number => until - from
   if (period === undefined || !isShorterThanWeek(period)) return []
   const accepted = decisions.acceptances.get(idOfLack(namespace, 'length', { subject: namespace })) ?? []
-  if (accepted.some((one) => one.period === undefined || lengthOf(period) >= 0.9 * lengthOf(one.period))) return []
-  const details = [{ kind: 'week-complete', day: printDay(period.from + weekMicros) }] as const
+  const covers = ({ period: earlier }: Decision): boolean =>
+    earlier === undefined || lengthOf(earlier) < dayMicros || lengthOf(period) >= 0.9 * lengthOf(earlier)
+  if (accepted.some(covers)) return []
+  const weekComplete = { kind: 'week-complete', day: printDay(period.from + weekMicros) } as const
+  const details = origin?.kind === 'saved' ? [] : [weekComplete]
   return [{ subject: namespace, details, scopes: [{ period }] }]
 }
 

@@ -1,5 +1,6 @@
 /** Finds the workloads about which the record says too little. */
 
+import { isFromManifest, type Pod } from '#objects/model/pod'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { groupStandingFor, membersOfSet } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -21,6 +22,12 @@ export function unseenWorkloads(
     if (!isSeen && owner.running.size > 0 && !isLikeRecordedMember(inventory, owner)) unseen.set(owner, silence)
   }
   return unseen
+}
+
+/** True if an unseen workload had no pod that could send. Otherwise the recording has missed its pods. */
+export function didNotRun({ coverage }: Pick<Assessed, 'coverage'>, owner: PodOwner, why: Silence): boolean {
+  const isRunning = (pod: Pod): boolean => !isFromManifest(pod) && pod.phase === 'Running'
+  return why !== 'only-as-peer' && !coverage.workloads.get(owner)?.pods.some(isRunning)
 }
 
 /** True if the record of its stated group stands for a workload. A CronJob can need more. */

@@ -12,7 +12,7 @@ import { isAboutGoneEnd } from '#policies/items/codes/rule-unused'
 import { hasId, type ListedItem, verbsOf } from '#policies/items/item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
-import { callsMetadataServer, testedId, withAnyLength } from './allow-tested'
+import { asTested, callsMetadataServer, testedId } from './allow-tested'
 import { connectionsToDeny } from './denied-ranges'
 import { findAllowedItem, findDecidedItem, isDeniedGroup, type Listing, needOfId } from './find-item'
 import { isRewrite } from './rewrite-excepts'
@@ -76,7 +76,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const single = new Set(distinct.flatMap(({ item }) => (listed.has(item) ? [] : item.connections)))
   const reasons = reasonsOf(choices)
   const rest = (item: ListedItem, id: string): readonly ChosenItem[] =>
-    (item.members ?? [choices.testedIds?.has(id) ? withAnyLength(item) : item]).map((member) => ({
+    (item.members ?? [choices.testedIds?.has(id) ? asTested(item) : item]).map((member) => ({
       namespace: item.namespace,
       ...member,
       reason: reasons.get(id),

@@ -3,6 +3,7 @@
 import { memoize } from '#base/memoize'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Instant } from '#flows/instant'
+import type { RecordOrigin } from '#flows/record-origin'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { type Assessor, type ClusterAssessment, withStandings } from '#policies/assessment/assess-cluster'
 import { idOfBaseline, takenBaselines } from '#policies/assessment/baselines'
@@ -53,6 +54,7 @@ export type ReviewOptions = TeamOptions & {
   readonly failOn?: readonly ('unused' | 'unapplied' | 'new')[] | undefined
   /** The flags that selected the cluster, each after a space. */
   readonly clusterFlags?: string | undefined
+  readonly origin?: RecordOrigin | undefined
   /** The files that the user named as the cluster's objects. */
   readonly objectFiles?: readonly string[] | undefined
   /** Set if the user has named no record. Only what needs no traffic is then judged. */
@@ -260,9 +262,11 @@ function repeatableOf(review: Listing, { allow = [], ask = [], hasDecidedAhead }
 }
 
 function isRepair(review: Listing, choices: Choices): boolean {
+  const isBroken = (item: ListedItem | undefined): boolean =>
+    item?.section === 'blocked' || item?.facts.some(({ kind }) => kind === 'fails-on-reconnect') === true
   return choiceVerbs
     .flatMap((verb) => choices[verb] ?? [])
-    .every((id) => id !== 'all' && id !== 'usual' && findDecidedItem(review, id)?.section === 'blocked')
+    .every((id) => id !== 'all' && id !== 'usual' && isBroken(findDecidedItem(review, id)))
 }
 
 /**

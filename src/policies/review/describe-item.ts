@@ -116,19 +116,22 @@ export function describeItem<Situation extends AnySituation>(
       newTraffic: { bytes: newTraffic.bytes, rules: newTraffic.parts.map((part) => placeOf(view, part)) },
     }),
   }
-  return withAskingChoice(described)
+  return withAskingChoice(described, view.isBrief)
 }
 
 const statesGroup = ({ effect }: ReviewChoice): boolean => effect.kind === 'state-group'
 
-/** Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's. */
-function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described): Described {
+/**
+ * Adds the choice to ask the owner where the record cannot tell a wanted call from an intruder's.
+ * A record of less than a day can tell that of no call, and a wait for each of them would decide nothing.
+ */
+function withAskingChoice<Described extends ReviewItem<AnySituation>>(item: Described, isBrief: boolean): Described {
   const [, ...facts] = item.facts
   const why = facts.find((fact) => fact.kind === 'unusual')?.why
   const isDoubtful =
     item.section === 'question' &&
     item.code === 'connection-denied' &&
-    (why === 'new-client' || why === 'stopped' || why === 'short-record') &&
+    (why === 'new-client' || why === 'stopped' || (why === 'short-record' && !isBrief)) &&
     !facts.some(({ kind }) => kind === 'declared')
   const asking = item.section === 'suspicious' || isDoubtful ? askingChoiceOf(item) : undefined
   if (asking === undefined) return item

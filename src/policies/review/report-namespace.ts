@@ -22,8 +22,10 @@ import { trialsOf } from '#policies/items/codes/trial-forgotten'
 import { type Item, type ListedItem, namespacesOfItem } from '#policies/items/item'
 import type { Situation } from '#policies/items/list-items'
 import { awaitedWorkload, needsWith, trialOf, unseenIdOf } from '#policies/items/listing'
+import { wasReviewedBefore } from '#policies/items/second-record'
 import { isGone } from '#policies/needs/lifetime'
 import type { Need } from '#policies/needs/need'
+import type { PodOwner } from '#policies/record/pod-owners'
 import type { Standing } from '#policies/standing/standing'
 import { isBlocking } from '#wire/review-sections'
 import type { Outcome, ReviewOptions } from './close-namespaces'
@@ -209,8 +211,10 @@ function isSilenceAccepted(view: Assessed): boolean {
   const { inventory, namespace, decisions, until, since } = view
   // For one namespace, a broker sends no flows of the others.
   const isRecorded = (until > 0 && until >= since) || inventory.index.history?.agents !== undefined
+  const isDecided = (owner: PodOwner): boolean =>
+    decisions.byId.has(unseenIdOf(owner)) || wasReviewedBefore(view, owner)
   const present = (inventory.byLabel.get(namespace) ?? []).filter((owner) => !isGone(view, owner))
-  return isRecorded && present.length > 0 && present.every((owner) => decisions.byId.has(unseenIdOf(owner)))
+  return isRecorded && present.length > 0 && present.every(isDecided)
 }
 
 function unappliedOf(

@@ -24,17 +24,16 @@ test.each([
   expect(reports.some(({ namespace }) => namespace === 'lab')).toBe(isCounted)
 })
 
-test('on a short record, each undeclared call goes to its owner', () => {
+test.each([
+  ['two days', '2026-12-22T06:00:00', ['lab/tool → pay/db:5432', 'lab/tool → pay/web:8080', 'pay/web → pay/db:5432']],
+  ['two hours', '2026-12-20T08:00:00', []],
+])('the undeclared calls that go to their owners in a record of %s', (_length, time, titles) => {
   const declaring = payObjects.replace('image: settle', 'image: settle, env: [{name: DB_ADDR, value: "db:5432"}]')
   const { items } = reviewAll({
     objects: `${declaring}---\n${workload('lab/tool')}`,
-    flows: [...call('web', 'db', 5432), ...call('lab/tool', 'db', 5432), ...call('lab/tool', 'web', 8080)],
+    flows: [...call('web', 'db', 5432), ...call('lab/tool', 'db', 5432), ...call('lab/tool', 'web', 8080, { time })],
     start: ['pay'],
   }).find(({ namespace }) => namespace === 'pay')
   const asked = items.filter(({ choices }) => choices.some(({ verb, isSuggested }) => verb === 'ask' && isSuggested))
-  expect(asked.map(({ title }) => title)).toEqual([
-    'lab/tool → pay/db:5432',
-    'lab/tool → pay/web:8080',
-    'pay/web → pay/db:5432',
-  ])
+  expect(asked.map(({ title }) => title)).toEqual(titles)
 })

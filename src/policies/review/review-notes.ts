@@ -19,7 +19,7 @@ import { type Assessed, removableObstacles } from '#policies/assessment/namespac
 import { idOfNeed } from '#policies/decisions/ids'
 import { reviewFinding } from '#policies/findings/review-findings'
 import { openItems } from '#policies/items/codes/rule-open'
-import { ownPolicies, silentSubjectsOf } from '#policies/items/codes/rule-unused'
+import { ownPolicies, silentSubjectsOf } from '#policies/items/idle-parts'
 import { needsWith } from '#policies/items/listing'
 import { willOutgrowRule } from '#policies/items/outgrown-rules'
 import { weekMicros } from '#policies/items/record-lacks'
@@ -33,11 +33,13 @@ import { blockedOf } from '#policies/standing/blocked'
 import { failsAlthoughAllowed } from '#policies/standing/contradiction'
 import { auditModeNotes } from './audit-mode-notes'
 import type { Outcome, ReviewOptions } from './close-namespaces'
+import { idleConnectionNote } from './idle-connection-note'
 import { copyNotes } from './keep-copies-current'
 import { missingNamesNote } from './missing-names-note'
 import { oppositeAnswerNotes } from './opposite-answer-notes'
 import { passageNotes } from './passage-notes'
 import { pluginNotes } from './plugin-notes'
+import { testedNotes } from './tested-notes'
 import { undeclaredPortNotes } from './undeclared-port-notes'
 import { unreadNotes } from './unread-notes'
 import { unrecordedEventNotes } from './unrecorded-event-notes'
@@ -99,7 +101,7 @@ export function reviewNotes(
       own === namespace ? reviewFinding('review.left-out', { message }) : [],
     ),
     ...unusualAllowed(outcome, assessed),
-    ...allowedAsTested(outcome, assessed),
+    ...testedNotes(outcome, assessed),
     ...widerRuleNotes(assessed, outcome.allowedNow ?? []),
     ...undeclaredPortNotes(assessed, outcome.allowedNow ?? []),
     ...acceptedRules(assessed, outcome.closed.get(namespace) ?? []),
@@ -107,6 +109,7 @@ export function reviewNotes(
     ...(outcome.isUnrecorded ? [] : unrecordedEventNotes(assessed)),
     ...pluginNotes(assessed),
     ...missingNamesNote(assessed),
+    ...idleConnectionNote(assessed),
     ...auditModeNotes(assessed),
     ...enforcementWarnings(assessed.context),
     ...[...shortness(assessed, length), ...assessed.doubts].map((message) =>
@@ -195,25 +198,6 @@ function unusualAllowed(
   const names = unusual.map(({ id, title }) => `${title} (${id})`).join(', ')
   const message = `--allow ${tested ? 'tested' : 'all'} took ${pluralize(unusual.length, 'unusual item')}: ${names}`
   return [reviewFinding('review.unusual-allowed', { message, hint: 'undo one with --deny ID' })]
-}
-
-function allowedAsTested(
-  { tested, taken, closed }: Outcome,
-  { namespace }: Pick<Assessed, 'namespace'>,
-): readonly Finding[] {
-  if (tested === undefined || tested.length + taken.length === 0 || !closed.has(namespace)) return []
-  const warning = reviewFinding('review.tested-allowed', {
-    message: '--allow tested allows the calls of every recorded client, so it would admit an intruder too',
-    hint: 'use it only for a test cluster, and undo one connection with --deny ID',
-  })
-  const named = tested
-    .filter((item) => item.namespace === namespace)
-    .map(({ id, title, kind }) =>
-      reviewFinding('review.tested-allowed', {
-        message: `--allow tested ${kind === 'unseen' ? 'accepted' : 'allowed'} ${title} (${id})`,
-      }),
-    )
-  return [warning, ...named]
 }
 
 function acceptedRules(

@@ -9,6 +9,7 @@ import { type Isolation, listIsolations } from '#policies/deny/list-isolations'
 import { selectsPods } from '#policies/items/wide-rules'
 import { needTitle } from '#policies/needs/need'
 import { blockedOf } from '#policies/standing/blocked'
+import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import { isWorseVerdict } from '#policies/standing/judge-need'
 import { type AcceptedRisk, describeAcceptances } from './accepted-risks'
 import { type CheckedDenial, checkDenials } from './checked-denials'
@@ -35,6 +36,8 @@ export type Review = {
   readonly hasFiles: boolean
   /** The flags that selected the cluster, each after a space. */
   readonly clusterFlags: string
+  /** Set for the record of `portolan record`, after which nothing records. */
+  readonly isSavedRecord: boolean
   readonly reports: readonly NamespaceReport[]
   readonly exposure: { readonly applied: Exposure; readonly files: Exposure }
   readonly summary: Summary
@@ -46,9 +49,13 @@ export type Review = {
 }
 
 export type Summary = {
+  /** The URL or the Service of the broker whose record was read. */
+  readonly broker?: string
   readonly stopping: StoppingTraffic
   /** The connections that the files allow, and that the cluster blocks until they are applied. */
   readonly stillBlocked: readonly string[]
+  /** The open connections that the files allow, and that fail if they reconnect before the files are applied. */
+  readonly stillOpen?: readonly string[]
   /** Each denial of the user, with what the files do to its connection. */
   readonly denials: readonly CheckedDenial[]
   readonly wide: readonly WideAccess[]
@@ -66,7 +73,7 @@ export type Summary = {
 export function summarizeReview(review: ClusterReview): Review {
   const { reports, outcome, isCluster, isPartOfRepository, unusedRemoval } = review
   const { assessment } = outcome
-  const { today, clusterNeeds, standingOf } = assessment
+  const { today, clusterNeeds, standingOf, origin } = assessment
   const scope = isCluster && !isPartOfRepository ? undefined : new Set(reports.map(({ namespace }) => namespace))
   const closing = reports.filter(
     ({ namespace, isStarted }) => outcome.isUnrecorded || isStarted || assessment.judged.has(namespace),
@@ -75,11 +82,15 @@ export function summarizeReview(review: ClusterReview): Review {
   const decisions = [...new Map(views.map(({ input }) => [input.decisions.path, input.decisions])).values()]
   const files = measureExposure(assessment, scope)
   const effective = effectiveToday(assessment)
+  const stillOpen = [...clusterNeeds.all.values()]
+    .filter((need) => failsOnReconnect(assessment, need) && standingOf(need) === 'allowed')
+    .map(needTitle)
   return {
     status: statusOfCluster(reports, isCluster),
     isCluster,
     hasFiles: [...assessment.workspace.values()].some(({ isApplied }) => !isApplied),
     clusterFlags: assessment.clusterFlags,
+    isSavedRecord: origin?.kind === 'saved',
     reports,
     questions: listQuestions(outcome, shownReportsOf({ reports, isCluster })),
     waiting: listWaiting(assessment, outcome.items),
@@ -89,6 +100,8 @@ export function summarizeReview(review: ClusterReview): Review {
       files,
     },
     summary: {
+      ...(origin?.kind === 'broker' && { broker: origin.name }),
+      ...(stillOpen.length > 0 && { stillOpen }),
       stopping: findStoppingTraffic(
         assessment,
         (need) =>

@@ -68,10 +68,12 @@ const attachedNamespaces = memoize(
 )
 
 /** When a policy of either end was last written. It is zero if the objects do not say. */
-function lastChangeOf({ policyIndex }: Ledger, need: Need): Instant {
-  return Math.max(
-    ...['', ...namespacesOf(need)].map((namespace) => lastChanges(policyIndex.cluster).get(namespace) ?? 0),
-  )
+function lastChangeOf(applied: Ledger, need: Need): Instant {
+  return Math.max(...['', ...namespacesOf(need)].map((namespace) => lastChangeIn(applied, namespace)))
+}
+
+export function lastChangeIn({ policyIndex }: Ledger, namespace: string): Instant {
+  return lastChanges(policyIndex.cluster).get(namespace) ?? 0
 }
 
 const lastChanges = memoize((cluster: Cluster): ReadonlyMap<string, Instant> => {

@@ -1,9 +1,9 @@
 /** Gives each need its one standing. The status of a review follows from these, and items only present them. */
 
 import { isDecided } from '#policies/decisions/decided-needs'
-import { idsOfNeed } from '#policies/decisions/ids'
+import { idOfUnrecordedName, idsOfNeed } from '#policies/decisions/ids'
 import type { Deciding } from '#policies/decisions/stored-ends'
-import { hasOnlyFailed, isDeclared, type Need } from '#policies/needs/need'
+import { hasOnlyFailed, isDeclared, isGuessed, isRecorded, type Need } from '#policies/needs/need'
 import type { NeedVerdict } from './judge-need'
 import type { Ledger } from './ledger'
 
@@ -15,6 +15,7 @@ export function standingOf(sources: StandingSources, need: Need): Standing {
   const { kind, change, obstacles } = sources.verdictOf(need)
   if (kind === 'allowed' || kind === 'exempt') return kind
   if (isDecided(sources, need)) return 'decided'
+  if (isGuessed(need) && !isRecorded(need) && sources.decisions.byId.has(idOfUnrecordedName(need))) return 'decided'
   if (need.obsolete !== undefined || need.isAbandoned) return 'obsolete'
   if (kind === 'denied') return kind
   if (idsOfNeed(need, 'unseen', change, sources.namespaces).some((id) => sources.decisions.byId.has(id)))

@@ -6,12 +6,22 @@ import type { ApplyPlan, Deployment } from '#policies/review/apply-plan'
 import { layOutDenyApply } from './deny-words'
 import { type Block, field } from './layout'
 
-export function layOutApplyPlan(plan: ApplyPlan): readonly Block[] {
+/** A trial shows nothing unless something records it, so it is not offered `afterRecording`. */
+export function layOutApplyPlan(given: ApplyPlan, afterRecording = false): readonly Block[] {
+  const plan = afterRecording ? withoutTrial(given) : given
   const { due, endTrial } = plan
   const state = field('Cluster', [...wordDifferences(plan), ...wordDeployers(plan)])
   const drafts = due.flatMap(layOutDeployer)
   const steps = endTrial === undefined ? layOutCommands(plan) : layOutGitSteps(plan, endTrial)
   return [...state, ...layOutDenyApply(plan.denyPolicies), ...drafts, ...steps, ...field('Delete', wordDeletions(plan))]
+}
+
+/** A trial stays if the policies cannot be deployed in a safe order without one. */
+function withoutTrial(given: ApplyPlan): ApplyPlan {
+  if (given.due.some(({ apply, trial }) => apply.length === 0 && trial)) return given
+  const { endTrial: _, ...plan } = given
+  const hasShortTrial = plan.enforce.length > 0 && plan.due.some(({ trial }) => trial)
+  return { ...plan, watch: [], opens: hasShortTrial ? plan.opens : [] }
 }
 
 /** This comes last, because a connection can need such a policy until the cluster has the files. */

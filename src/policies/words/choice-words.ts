@@ -36,6 +36,8 @@ export function wordEffect({ effect, risks }: Pick<Choice, 'effect' | 'risks'>, 
       const rule = effect.widerRule === null ? '' : ` through a rule for ${effect.widerRule}`
       return `Ask team ${effect.owner}. It is allowed meanwhile${rule}, and the answer is due in ${effect.days} days.`
     }
+    case 'same-server':
+      return `It is the server at ${effect.address}, which the client called without a DNS lookup. Allow only that address.`
     case 'allow-name':
       return 'Add a rule for the name, which holds when its address changes.'
     case 'allow-family':

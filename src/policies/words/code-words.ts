@@ -14,7 +14,7 @@ import { wordRemovedDenyPolicies } from './deny-words'
 import { wordUnreadSource } from './download-words'
 import { note } from './fact-words'
 import { wordNewcomers, wordOfferedGroup, wordUndecidedGroups } from './group-words'
-import { wordLack } from './lack-words'
+import { wordForeignRecord, wordLack } from './lack-words'
 import type { FactLine } from './layout'
 import { wordAccessElsewhere } from './like-words'
 import { wordChangedEntrance, wordClosedPort, wordLimitedWorkload, wordLostDns, wordMovedPort } from './loss-words'
@@ -125,6 +125,7 @@ const wordings: Wordings = {
     ],
     accepting: 'Go on without a rule for it. It works only if an existing rule happens to admit it.',
   }),
+  'record-foreign': wordForeignRecord,
   'request-denied': wordDeniedRequests,
   'transfer-large': ({ day, bytes, earlierBytes }) => ({
     facts: [

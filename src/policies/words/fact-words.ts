@@ -2,9 +2,11 @@
 
 import { shellCommand } from '#base/shell-command'
 import { joinWithLimit, printBytes } from '#base/text'
+import type { Period } from '#flows/directory'
 import type { AppliedDifference } from '#policies/assessment/denied-today'
 import type { AddressesFact, BlockedFact, Fact, RecordedTraffic } from '#policies/items/facts'
 import type { Irregularity } from '#policies/needs/routine'
+import { dayMicros } from '#policies/record/traffic'
 import type { FactLine } from './layout'
 import { wordOtherAnswer } from './like-words'
 import { counted, dayOf, firstLines, minuteOf, printCount } from './phrases'
@@ -13,10 +15,11 @@ export function note(text: string): FactLine {
   return { label: 'Note', text }
 }
 
-export function wordFact(fact: Fact): readonly FactLine[] {
+/** `period` is that of the record. */
+export function wordFact(fact: Fact, period: Period | null = null): readonly FactLine[] {
   switch (fact.kind) {
     case 'traffic':
-      return [{ label: 'Seen', text: wordTraffic(fact) }]
+      return [{ label: 'Seen', text: wordTraffic(fact, period) }]
     case 'not-recorded':
       return [{ label: 'Seen', text: 'not recorded' }]
     case 'declared':
@@ -73,6 +76,10 @@ export function wordFact(fact: Fact): readonly FactLine[] {
         note('the applied policies deny it too'),
         note('if it still succeeds, the network plugin does not enforce them'),
       ]
+    case 'fails-on-reconnect':
+      return [{ label: 'Risk', text: 'it will fail when it reconnects, because the applied policies deny it' }]
+    case 'record-again':
+      return [{ label: 'Fix', text: 'run portolan record again, and start this workload meanwhile' }]
     case 'lookup-refused':
       return [note(`the DNS proxy refuses the lookup of ${fact.name}`)]
     case 'applied-policy':
@@ -190,7 +197,9 @@ const purposes = {
   'delete-policy': 'delete it from the cluster:',
 } as const
 
-export function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }: RecordedTraffic): string {
+/** In a record of less than a day, the days of a connection say nothing. */
+export function wordTraffic(traffic: RecordedTraffic, period: Period | null = null): string {
+  const { count, failed, bytes, days, firstSeen, lastSeen, wasOpen } = traffic
   const when =
     days.length === 1
       ? `on only one day, from ${minuteOf(firstSeen)}`
@@ -198,7 +207,9 @@ export function wordTraffic({ count, failed, bytes, days, firstSeen, lastSeen }:
   const amounts = [counted(count, 'connection')]
   if (failed > 0) amounts.push(failed >= count ? 'every attempt failed' : `${printCount(failed)} of them failed`)
   if (bytes > 0 && failed < count) amounts.push(printBytes(bytes))
-  return `${when}: ${amounts.join(', ')}`
+  if (wasOpen) amounts.push('already open when the recording began')
+  const isBrief = period !== null && period.until - period.from < dayMicros
+  return isBrief ? amounts.join(', ') : `${when}: ${amounts.join(', ')}`
 }
 
 function wordBlocked({

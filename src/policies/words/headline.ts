@@ -66,10 +66,13 @@ function wordOpening({ direction, subject, peers, ports }: AppliedOpening): stri
 function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit): readonly string[] {
   const { status, isCluster, reports, summary } = review
   const [only] = isCluster ? [] : reports
-  const outage =
-    summary.stillBlocked.length === 0
+  const { stillBlocked, stillOpen = [] } = summary
+  const outage = [
+    ...(stillBlocked.length === 0
       ? []
-      : [`The cluster blocks ${counted(summary.stillBlocked.length, 'connection')} that these files allow: apply them.`]
+      : [`The cluster blocks ${counted(stillBlocked.length, 'connection')} that these files allow: apply them.`]),
+    ...(stillOpen.length === 0 ? [] : [`${wordReconnecting(stillOpen.length)}, until you apply these files.`]),
+  ]
   const isClosed = reports.every(({ affectsStatus, enforced }) => !affectsStatus || enforced.length > 0)
   if (status === 'ready' && outage.length > 0 && isClosed) return outage
   if (status === 'ready')
@@ -89,6 +92,10 @@ function wordStatus(review: Review, items: readonly AnyItem[], unit: CountedUnit
   return only === undefined
     ? [...outage, first, ...others, wordProgress(reports)]
     : [...outage, `${scopeOf(only)}: ${first.charAt(0).toLowerCase()}${first.slice(1)}`, ...others]
+}
+
+function wordReconnecting(count: number): string {
+  return `${counted(count, 'open connection')} will fail when ${count === 1 ? 'it reconnects' : 'they reconnect'}`
 }
 
 function failsOnlyAsNew({ reports }: Review): boolean {
@@ -133,9 +140,12 @@ function countItems(review: Review, items: readonly AnyItem[], unit: CountedUnit
       situation.kind === 'record-contradicts' ? (situation.breaches ?? []).map(({ title }) => title) : [],
     ),
   )
+  const reconnecting = items.filter(({ facts }) => facts.some(({ kind }) => kind === 'fails-on-reconnect')).length
   const failures = [
+    ...(items.some(({ code }) => code === 'record-foreign') ? ['The record is from another cluster.'] : []),
     ...(breached.size > 0 ? [`${counted(breached.size, 'denied connection')} got through.`] : []),
     ...(blocked > 0 ? [`${counted(blocked, 'connection is', 'connections are')} blocked.`] : []),
+    ...(reconnecting > 0 ? [`${wordReconnecting(reconnecting)}.`] : []),
     ...(violated > 0 ? [`${counted(violated, 'guarantee is', 'guarantees are')} violated.`] : []),
   ]
   const open = review.questions.filter((question) => !isOptionalQuestion(question)).length

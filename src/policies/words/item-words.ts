@@ -25,7 +25,7 @@ export function wordItem(item: AnyItem, period: Period | null): ItemBlock {
   const places: readonly FactLine[] = rules.length === 0 ? [] : [{ label: 'Rule', text: wordPlaces(rules) }]
   const facts = [
     ...wordSituation(item.facts[0]).facts,
-    ...wordSharedFacts(item, days),
+    ...wordSharedFacts(item, period, days),
     ...places,
     ...wordLock(item.rules),
   ]
@@ -42,9 +42,13 @@ export function wordItem(item: AnyItem, period: Period | null): ItemBlock {
   }
 }
 
-function wordSharedFacts({ facts: [, ...facts] }: AnyItem, days: string | undefined): readonly FactLine[] {
+function wordSharedFacts(
+  { facts: [, ...facts] }: AnyItem,
+  period: Period | null,
+  days: string | undefined,
+): readonly FactLine[] {
   return facts.flatMap((fact) =>
-    wordFact(fact).map((line) => (fact.kind === 'traffic' && days ? { ...line, days } : line)),
+    wordFact(fact, period).map((line) => (fact.kind === 'traffic' && days ? { ...line, days } : line)),
   )
 }
 

@@ -1,6 +1,7 @@
 /** The words for what the record lacks: why that matters, how to record it, and what accepting it means. */
 
 import { shellCommand } from '#base/shell-command'
+import type { RecordForeign } from '#policies/items/codes/record-foreign'
 import type { RecordIncomplete } from '#policies/items/codes/record-incomplete'
 import { type LackDetail, type LackKind, solverLabel } from '#policies/items/record-lacks'
 import { note, patternLine } from './fact-words'
@@ -18,7 +19,13 @@ const fix = (text: string): FactLine => ({ label: 'Fix', text })
 const lackWords: Readonly<Record<LackKind, LackWords>> = {
   length: {
     risk: 'a nightly or weekly connection can be missing',
-    fix: () => fix('keep recording, and review again after a week'),
+    // Only a recording that goes on has a day on which its week is complete.
+    fix: ({ details }) =>
+      fix(
+        details.length > 0
+          ? 'keep recording, and review again after a week'
+          : 'for production, record with the Helm chart',
+      ),
     accepting: 'Go on with this record. A connection that it lacks will fail.',
   },
   gap: {
@@ -146,5 +153,20 @@ function withRestart(advice: string, { subjects, clusterFlags = '' }: RecordInco
   return {
     ...fix(`${advice}:`),
     command: `${shellCommand`kubectl -n ${first.namespace} rollout restart`} ${targets.join(' ')}${clusterFlags}`,
+  }
+}
+
+export function wordForeignRecord({ source, podCount, examples }: RecordForeign): ReturnType<typeof wordLack> {
+  const pods = `${counted(podCount, 'running pod')}, such as ${examples.join(', ')}`
+  return {
+    facts: [
+      { label: 'Why', text: `the cluster has none of its ${pods}` },
+      fix(
+        source === 'broker'
+          ? "pass --broker without a URL and --context NAME, or the URL of this cluster's broker; with --from, export the objects again"
+          : 'pass the --context in which it was recorded, or record this cluster',
+      ),
+    ],
+    accepting: 'Go on with this record. A call that only this cluster makes will fail.',
   }
 }

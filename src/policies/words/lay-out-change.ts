@@ -88,6 +88,7 @@ export function layOutChange(given: ChangeReview, layout: ChangeLayout): readonl
     ...layOutAccess(access, layout.isWide || layout.isBrief === true, !isUnrecorded),
     ...(layout.isWide ? layOutAccount(change.account) : []),
     gap,
+    ...field('Recorded', change.broker === undefined ? [] : [`by the broker ${change.broker}`]),
     ...field('Rendered', wordRenderScope(change.renderScope)),
     ...findings.flatMap((finding) => field('Warning', wordFinding(finding))),
     ...layOutDownload(`${layout.command}${shellCommand` --base ${layout.base}`}`, layout.unreadHosts ?? []),

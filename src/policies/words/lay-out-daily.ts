@@ -42,11 +42,11 @@ const dueSoonDays = 7
 
 /** `optional` are the items that the review leaves out, and `warnings` counts the standing ones. */
 export function layOutDailySummary(review: Review, optional: readonly AnyItem[], warnings: number): readonly Block[] {
-  const { stillBlocked, stopping } = review.summary
+  const { stopping } = review.summary
   const stops = stopping.decided.length + stopping.undecided.length > 0
   return [
     ...field('Recorded', wordRecord(review)),
-    ...field('Blocked', wordStillBlocked(stillBlocked, maxLines)),
+    ...field('Blocked', wordStillBlocked(review.summary, maxLines)),
     ...field('Will stop', stops ? wordStopping(review, maxLines) : []),
     ...layOutDailyNews(review),
     ...layOutStanding(review, optional, warnings),

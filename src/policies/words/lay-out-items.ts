@@ -150,7 +150,7 @@ function wordSelectors(items: readonly AnyItem[]): readonly string[] {
   const facts = items
     .flatMap(({ facts: [, ...shared] }) => shared)
     .filter((fact) => fact.kind === 'selected-by' && !fact.selector.includes(fact.workload))
-  return firstLines([...new Set(facts.flatMap(wordFact).map(({ text }) => text))], 5)
+  return firstLines([...new Set(facts.flatMap((fact) => wordFact(fact)).map(({ text }) => text))], 5)
 }
 
 function rowOfUsual(item: AnyItem): { readonly id: string; readonly text: string } {

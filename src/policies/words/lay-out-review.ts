@@ -45,6 +45,8 @@ export type ReviewLayout = ItemOptions &
     readonly report?: ReportFacts | undefined
     /** Absent without files. */
     readonly apply?: ApplyPlan | undefined
+    /** Records the same scope again, and reviews the same directory. */
+    readonly recordCommand?: string | undefined
     /** Replaces the next decision if nothing was recorded. */
     readonly recordingAdvice?: string | undefined
     /** Set if a template that was not read has policies. */
@@ -89,9 +91,10 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(review.status === 'not-started' && !layout.recordingAdvice
       ? field('Next', ['To close a namespace, review a directory with --start NAMESPACE or --start all.'])
       : []),
-    ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply)),
+    ...(layout.apply === undefined ? [] : layOutApplyPlan(layout.apply, review.isSavedRecord)),
+    ...layOutSecondRecord(review, layout),
     ...(layout.report === undefined ? layOutVerification(review) : []),
-    ...layOutTrialWarning(review.summary, layout.apply?.watch ?? []),
+    ...layOutTrialWarning(review.summary, review.isSavedRecord ? [] : (layout.apply?.watch ?? [])),
     ...layOutTrials([...trials.values()], review.clusterFlags),
   ]
 }
@@ -111,14 +114,27 @@ function countStandingWarnings(review: Review): number {
   return Math.max(all - shown, 0)
 }
 
+/** After `portolan record`, only another recording shows what the applied policies block. */
+function layOutSecondRecord(
+  { isSavedRecord, status, clusterFlags }: Review,
+  { apply, recordCommand }: ReviewLayout,
+): readonly Block[] {
+  if (!isSavedRecord || status !== 'ready' || !apply?.due.length || recordCommand === undefined) return []
+  const intro = 'Record again while the applications run. That lists each call that the policies block:'
+  return [{ kind: 'commands', label: 'Then', intro, commands: [recordCommand] }, verificationBlock(clusterFlags)]
+}
+
+function verificationBlock(clusterFlags: string): Block {
+  const intro = 'Test each node with real packets:'
+  return { kind: 'commands', label: 'Verify', intro, commands: [`portolan policy verify${clusterFlags}`] }
+}
+
 /** Once the cluster has the policies, only packets can show that each node enforces them. */
 function layOutVerification({ status, reports, clusterFlags }: Review): readonly Block[] {
   const isApplied =
     reports.some(({ enforced }) => enforced.length > 0) &&
     reports.every(({ affectsStatus, unapplied }) => !affectsStatus || !unapplied?.length)
-  if (status !== 'ready' || !isApplied) return []
-  const intro = 'Test each node with real packets:'
-  return [{ kind: 'commands', label: 'Verify', intro, commands: [`portolan policy verify${clusterFlags}`] }]
+  return status === 'ready' && isApplied ? [verificationBlock(clusterFlags)] : []
 }
 
 function isOpenConnection({ kind, section }: PlacedItem['item']): boolean {

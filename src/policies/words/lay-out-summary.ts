@@ -6,7 +6,7 @@ import type { Period } from '#flows/directory'
 import { printCoveredPeriod } from '#policies/coverage/covered-time'
 import { dayMicros } from '#policies/record/traffic'
 import { rowOfWaiting } from '#policies/review/list-waiting'
-import type { Review } from '#policies/review/summarize-review'
+import type { Review, Summary } from '#policies/review/summarize-review'
 import { isBlocking } from '#wire/review-sections'
 import { layOutDenials } from './denial-words'
 import { layOutDenyPolicies, layOutIsolations } from './deny-words'
@@ -43,7 +43,7 @@ export function layOutSummaryFields(
   const wide = [...wordWideAccess(summary.wide, maxNames), ...wordBaselines(summary.baselines)]
   return [
     ...field('Recorded', wordRecord(review)),
-    ...field('Blocked', wordStillBlocked(summary.stillBlocked, maxLines)),
+    ...field('Blocked', wordStillBlocked(summary, maxLines)),
     ...field('Will stop', compares ? wordStopping(review, maxLines) : []),
     ...layOutDenials(summary.denials, maxLines),
     ...field('Waiting', wordWaits(review, maxLines, namesFlags)),
@@ -60,8 +60,11 @@ export function layOutSummaryFields(
   ]
 }
 
-export function wordStillBlocked(titles: readonly string[], maxLines: number): readonly string[] {
-  return firstLines(titles, maxLines).map((title) => `${title}, until the files are applied`)
+export function wordStillBlocked({ stillBlocked, stillOpen = [] }: Summary, maxLines: number): readonly string[] {
+  return [
+    ...firstLines(stillBlocked, maxLines).map((title) => `${title}, until the files are applied`),
+    ...firstLines(stillOpen, maxLines).map((title) => `${title} when it reconnects, until the files are applied`),
+  ]
 }
 
 function wordWaits({ waiting }: Review, maxLines: number, namesFlags: boolean): readonly string[] {
@@ -71,7 +74,12 @@ function wordWaits({ waiting }: Review, maxLines: number, namesFlags: boolean): 
   return [...firstLines(rows.map(wordWaiting), maxLines), ...(namesFlags && rows.length > 0 ? [advice] : [])]
 }
 
-export function wordRecord({ reports, isCluster }: Review): readonly string[] {
+export function wordRecord(review: Review): readonly string[] {
+  const { broker } = review.summary
+  return [...wordPeriod(review), ...(broker === undefined ? [] : [`by the broker ${broker}`])]
+}
+
+function wordPeriod({ reports, isCluster }: Review): readonly string[] {
   const recorded = reports.flatMap(({ period, covered }) => (period === null ? [] : { period, covered }))
   const [first] = recorded
   if (first === undefined) return ['no flows']

@@ -40,7 +40,7 @@ export function wordRow({ period, topic }: Question, row: QuestionRow): RowWords
   return {
     title: titleOfRow(row.items),
     days: (recorded && period && markDays(recorded, period)) ?? null,
-    seen: recorded === undefined ? null : wordTraffic(recorded),
+    seen: recorded === undefined ? null : wordTraffic(recorded, period),
     notes: row.isNeighbor
       ? ['an established call, listed here because its rule would also let an unexplained one through']
       : topic === 'usual'
@@ -82,6 +82,7 @@ const notedFacts: ReadonlySet<string> = new Set([
   'new-pod-against-guarantee',
   'pod-without-owner',
   'denied-today',
+  'fails-on-reconnect',
   'workload-gone',
   'other-cluster',
 ])
@@ -92,10 +93,12 @@ function notesOfRow({ items, signs }: QuestionRow): readonly string[] {
   const isOnlyDeclared = second === undefined && item.recorded === undefined
   const lines = [
     ...(situation.kind === 'entrance-declared' ? [] : wordSituation(situation).facts.slice(0, 1)),
-    ...facts.filter(({ kind }) => notedFacts.has(kind) || (isOnlyDeclared && kind === 'declared')).flatMap(wordFact),
+    ...facts
+      .filter(({ kind }) => notedFacts.has(kind) || (isOnlyDeclared && kind === 'declared'))
+      .flatMap((fact) => wordFact(fact)),
   ]
   const addresses = addressesOfRow({ items })
-    .flatMap(wordFact)
+    .flatMap((fact) => wordFact(fact))
     .map(({ text }) => text)
   return [...lines.map(({ text }) => text), ...firstLines(addresses, maxServers), ...wordSigns(signs)]
 }

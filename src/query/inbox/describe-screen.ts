@@ -89,8 +89,8 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
     summary: layOutSummaryFields(review, { isWide: true, namesFlags: false }),
     warnings: [...findings.flatMap((one) => field('Input', wordFinding(one))), ...layOutFindings(review, false)],
     apply: [
-      ...(plan === undefined ? [] : layOutApplyPlan(plan)),
-      ...layOutTrialWarning(summary, plan?.watch ?? []),
+      ...(plan === undefined ? [] : layOutApplyPlan(plan, review.isSavedRecord)),
+      ...layOutTrialWarning(summary, review.isSavedRecord ? [] : (plan?.watch ?? [])),
       ...layOutTrials([...trials.values()], review.clusterFlags),
     ],
     isolations: layOutIsolations(summary.isolations),

@@ -129,7 +129,7 @@ export function listCards(decided: ClusterReview, review: Review, listsUsual: bo
       client: client ? { workload: client.key, releases: releaseDaysOf(inventory.index.pods, client) } : null,
       otherCalls: otherCalls.map(({ server, recorded }) => ({
         server,
-        seen: wordTraffic(recorded),
+        seen: wordTraffic(recorded, period),
         days: recorded.days,
       })),
       connections: connections.length > maxConnections ? [] : connections,

@@ -18,6 +18,7 @@ import type { NamespaceReport } from '#policies/review/report-namespace'
 import type { ClusterReview } from '#policies/review/review-cluster'
 import { isOnlyAddition, keepsAllAccess } from '#policies/review/rollout'
 import { blockedOf } from '#policies/standing/blocked'
+import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import type { OpenedNamespace, PolicyStore } from '../policies/open-policies'
 import { isWithin } from '../repository/boundary'
 import { filenameOption } from './apply-commands'
@@ -108,9 +109,11 @@ const awaitingRepair = memoize(({ outcome, reports }: ClusterReview): ReadonlySe
   const { clusterNeeds, standingOf, today, workspace } = outcome.assessment
   const needs = new Set(reports.flatMap(({ namespace }) => clusterNeeds.byNamespace.get(namespace) ?? []))
   const blocking = [...needs].flatMap((need) => {
-    const blocked = blockedOf(today, need)
-    if (blocked === undefined || standingOf(need) !== 'allowed') return []
-    return blocked.denials.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? [])
+    const denials = failsOnReconnect(outcome.assessment, need)
+      ? today.verdictOf(need).obstacles
+      : blockedOf(today, need)?.denials
+    if (denials === undefined || standingOf(need) !== 'allowed') return []
+    return denials.flatMap(({ direction }) => subjectOf(need, direction).owner?.namespace ?? [])
   })
   return new Set(blocking.filter((name) => workspace.has(name) && !workspace.get(name)?.isApplied))
 })

@@ -120,7 +120,8 @@ async function readConfig(path: string): Promise<ConfigFile> {
   if (!isRecord(fields)) {
     throw badConfig(path, `it contains ${describeKind(fields)} instead of a map`)
   }
-  if (fields.kind !== undefined && fields.kind !== 'Config') {
+  // Oracle Kubernetes Engine writes an empty kind, which kubectl reads too.
+  if (fields.kind && fields.kind !== 'Config') {
     throw badConfig(path, `it is a ${escapeControlCharacters(String(fields.kind))}, not a kubeconfig (kind: Config)`)
   }
   return { path, fields }

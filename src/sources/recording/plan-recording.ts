@@ -6,12 +6,15 @@ import { joinWithLimit } from '#base/text'
 import { type RelayValues, relayValuesOf } from '#diagnosis/context/platform/recording-advice'
 import type { ClusterClient } from '../cluster/client'
 import { findBrokerServices } from '../cluster/find-brokers'
-import { type ApiObject, listObjects, objectKey } from '../cluster/informer'
+import { type ApiObject, objectKey } from '../cluster/informer'
 import { type Permission, requirePermissions } from '../own-pods/require-permissions'
-import { findBackend } from '../pods/forward-service'
+import { findRelays } from './find-relays'
 import { type JobPlan, planJobs, type RecordingRequest } from './plan-jobs'
 
 export type RelayPlan = RelayValues & { readonly kind: 'relay'; readonly service: ApiObject }
+
+/** `ignoredRelays` are the Services that have only the name of Hubble Relay. */
+export type RecordingPlan = RelayPlan | (JobPlan & { readonly ignoredRelays: readonly string[] })
 
 const watchedResources = [
   ...['pods', 'nodes', 'services', 'namespaces', 'networkpolicies.networking.k8s.io'],
@@ -24,20 +27,23 @@ const readPermissions: readonly Permission[] = [
 const purpose = 'portolan record'
 const askForThem = 'Ask an administrator for them, or use another context with --context.'
 
-export async function planRecording(client: ClusterClient, request: RecordingRequest): Promise<RelayPlan | JobPlan> {
+export async function planRecording(client: ClusterClient, request: RecordingRequest): Promise<RecordingPlan> {
   await requirePermissions(client, readPermissions, { purpose, remedy: askForThem })
   const [broker] = await findBrokerServices(client)
   if (broker !== undefined)
     throw badArgument(
       `the Helm chart already records context ${client.context}, with the broker ${objectKey(broker)}; review its record instead:\n  portolan policy review policies -A --start all --broker${request.clusterFlags}`,
     )
-  return (await planRelay(client, request)) ?? planJobs(client, request)
+  const { trusted, others } = await findRelays(client)
+  const relay = await planRelay(client, request, trusted)
+  return relay ?? { ...(await planJobs(client, request)), ignoredRelays: others.map(objectKey) }
 }
 
-async function planRelay(client: ClusterClient, request: RecordingRequest): Promise<RelayPlan | undefined> {
-  const list = await listObjects(client, { path: '/api/v1/services', fieldSelector: 'metadata.name=hubble-relay' })
-  const backends = await Promise.all((list?.items ?? []).map((service) => findBackend(client, service)))
-  const [service, ...others] = (list?.items ?? []).filter((_, at) => backends[at] !== undefined)
+async function planRelay(
+  client: ClusterClient,
+  request: RecordingRequest,
+  [service, ...others]: readonly ApiObject[],
+): Promise<RelayPlan | undefined> {
   if (service === undefined) return undefined
   if (others.length > 0)
     throw badArgument(

@@ -26,11 +26,12 @@ export function useSession(): readonly [BrowserSession, SessionStore] {
 
 /**
  * Returns the store that keeps the session in this tab.
- * The server of a checkout also saves the decisions. Those on a broker end with the tab, as its token and its loaded files do.
+ * The server of a checkout or of a recording also saves the decisions. Those on another broker end with the tab, as its token and its loaded files do.
  */
 function openStore(server: ServerRecord | undefined): SessionStore {
   const isCheckout = server?.review === 'checkout'
-  const key = `portolan-cluster-review:${isCheckout ? runId() : basePath}`
+  const savesOnServer = isCheckout || server?.keepsAnswers === true
+  const key = `portolan-cluster-review:${savesOnServer ? runId() : basePath}`
   const [filesKey, savedKey] = [`${key}:files`, `${key}:saved`]
   const listeners = new Set<() => void>()
   let session: BrowserSession = { ...emptySession, hasBegun: !isCheckout, ...read<BrowserSession>(key) }
@@ -43,11 +44,11 @@ function openStore(server: ServerRecord | undefined): SessionStore {
     const { decisions } = session
     session = change(session)
     save(key, session)
-    if (isCheckout && decisions !== session.decisions) saveOnServer(session.decisions)
+    if (savesOnServer && decisions !== session.decisions) saveOnServer(session.decisions)
     for (const listener of listeners) listener()
   }
   // A reload can interrupt a request.
-  if (isCheckout) saveOnServer(session.decisions)
+  if (savesOnServer) saveOnServer(session.decisions)
   return {
     session: () => session,
     update,

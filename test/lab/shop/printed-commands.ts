@@ -5,6 +5,7 @@ const openings = {
   watch: /^Apply +Watch for a week/m,
   enforce: /^ +Or enforce now/m,
   change: /^Apply +(?=kubectl|portolan)/m,
+  review: /^To review it, run:/m,
   endTrial: /^On trial +(?!\()/m,
 }
 

@@ -36,7 +36,7 @@ import type { ReviewSection } from '#wire/review-sections'
 import { blocking, type Choice, choice, type Risk } from '../choices'
 import { blockedFact, cautionsOf, obstacleFacts, otherEndFacts, sharedSettingFacts } from '../denial-facts'
 import { type Caution, declaredFacts, distinctValues, evidenceFacts, type Fact } from '../facts'
-import { type Grouped, groupNeeds } from '../group-needs'
+import { alone, type Grouped, groupNeeds } from '../group-needs'
 import { irregularityOf, isUnexplained } from '../irregularity'
 import { type Item, withOnlyId } from '../item'
 import { canBeAllowed } from '../listing'
@@ -45,6 +45,7 @@ import { type Network, networkChoiceOf, networkFor } from '../network-offer'
 import { idOfOffer } from '../offer'
 import { guaranteeAgainstRule, guaranteeFacts, offeredPatternFacts } from '../pattern-facts'
 import { allowingAddresses, everyAddressOffers, recordedOffers } from '../recorded-offer'
+import { sameServerOffers } from '../same-server-offer'
 import { nextRunRisks, selectorFacts } from '../selector-risks'
 import { addressFacts } from '../server-addresses'
 import {
@@ -72,6 +73,12 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
 }
 
 export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
+  const item = itemOfGroup(assessed, group)
+  const offers = sameServerOffers(assessed, item, (need) => itemOfGroup(assessed, alone(need)))
+  return offers.length === 0 ? item : { ...item, furtherOffers: [...offers, ...(item.furtherOffers ?? [])] }
+}
+
+function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
   const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
   const takenBy = group.needs.some((need) => isInDeniedNamespace(assessed, need))

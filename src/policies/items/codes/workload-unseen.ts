@@ -15,7 +15,7 @@ import { trialOf, unseenIdOf } from '../listing'
 import { predecessorOffers } from '../predecessor-offers'
 import { sideEffectsOf } from '../side-effects'
 import { trialLimitsOf } from '../trial-limits'
-import type { Silence } from '../unseen-workloads'
+import { didNotRun, type Silence } from '../unseen-workloads'
 
 export type WorkloadUnseen = {
   readonly kind: 'workload-unseen'
@@ -29,6 +29,8 @@ export type WorkloadUnseen = {
   readonly secrets: readonly string[]
   readonly isOnTrial: boolean
   readonly isClusterDns: boolean
+  /** Set if it has no running pod, so that the recording has not missed one. */
+  readonly didNotRun?: true
 }
 
 /** Returns the item for an unseen workload. `declared` are its needs that the files deny. */
@@ -55,6 +57,7 @@ export function workloadItem(
       secrets: secretSettingsOf(workloadOf(assessed, owner)),
       isOnTrial,
       isClusterDns: assessed.needs.some((need) => need.target.owner === owner && isDnsOfEveryone([need])),
+      ...(why !== 'new' && didNotRun(assessed, owner, why) && { didNotRun: true }),
     },
     facts: isOnTrial ? [] : trialFacts(assessed, owner),
     choices: [
@@ -100,9 +103,11 @@ function secretSettingsOf(workload: Workload | undefined): readonly string[] {
 }
 
 function trialFacts(
-  assessed: Judging & NamespaceFiles & Pick<Assessed, 'clusterFlags' | 'context' | 'decisions' | 'later'>,
+  assessed: Judging & NamespaceFiles & Pick<Assessed, 'clusterFlags' | 'context' | 'decisions' | 'later' | 'origin'>,
   owner: PodOwner,
 ): readonly Fact[] {
+  // Nothing would record the trial.
+  if (assessed.origin?.kind === 'saved') return [{ kind: 'record-again' }]
   const { except, broken } = trialLimitsOf(assessed, owner)
   if (broken.length > 0) return broken.map((guarantee) => ({ kind: 'trial-against-guarantee', guarantee }))
   return [{ kind: 'command', purpose: 'start-trial', command: trialCommand(assessed, owner, except) }]

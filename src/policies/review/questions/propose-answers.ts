@@ -49,7 +49,8 @@ export function lastingChoiceOf(item: QuestionItem): ReviewChoice | undefined {
     (choice) => !hasRisk(choice, 'admits-denied') && !hasRisk(choice, 'admits-any-namespace'),
   )
   const narrowest = safe.find(({ isSuggested }) => isSuggested) ?? outlastingChoiceOf(item) ?? safe[0] ?? allowing[0]
-  if (narrowest !== undefined && isNetworkChoice(narrowest)) return narrowest
+  if (narrowest !== undefined && (isNetworkChoice(narrowest) || narrowest.effect.kind === 'same-server'))
+    return narrowest
   if (item.section !== 'question' || followedAnswerOf(item)?.answer === 'allowed') return narrowest
   const isPublicName =
     item.connections.every(({ destinationKind }) => destinationKind === 'name') &&
