@@ -45,6 +45,7 @@ import { benchStore } from './bench-store'
 import { benchWeb } from './bench-web'
 import { bigCluster, type Size } from './big-cluster'
 import { benchCapture } from './capture/bench-capture'
+import { benchConntrack } from './capture/bench-conntrack'
 import { benchHubbleStream } from './hubble/bench-stream'
 import { printRows, skippedRow } from './print-rows'
 import { benchEmbeddedBaseline } from './scale/bench-embedded-baseline'
@@ -240,6 +241,7 @@ const benches = {
   agent: () => benchAgentHere(),
   enforcement: () => benchEnforcement(isQuick ? 20 : 200, say),
   capture: () => benchCapture(isQuick, say),
+  conntrack: () => benchConntrack(say),
   store: () => benchStore(storeSize, Math.min(rounds, 3), say),
   broker: () => benchBroker(storeSize, Math.min(rounds, 3), say),
   baseline: () => benchBaseline(storeSize, 3, say),
