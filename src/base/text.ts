@@ -40,6 +40,10 @@ export function printBytes(bytes: number): string {
 }
 
 /** Ends each line with a newline. */
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1)
+}
+
 export function printLines(lines: readonly string[]): string {
   return lines.map((line) => `${line}\n`).join('')
 }

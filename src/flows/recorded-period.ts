@@ -5,14 +5,22 @@ import type { Direction } from './flow'
 import { microsPerSecond, printWithoutZone } from './instant'
 import type { ObservedFlow } from './observed-flow'
 
-export type RecordedPeriod = { period: Period | undefined; readonly directions: Set<Direction> }
+export type RecordedPeriod = {
+  period: Period | undefined
+  readonly directions: Set<Direction>
+  /** Every flow is from Hubble and has the verdict AUDIT. */
+  hasOnlyAudits: boolean
+}
 
 export function createRecordedPeriod(): RecordedPeriod {
-  return { period: undefined, directions: new Set() }
+  return { period: undefined, directions: new Set(), hasOnlyAudits: false }
 }
 
 export function extendRecordedPeriod(recorded: RecordedPeriod, flows: readonly ObservedFlow[]): void {
   if (flows.length === 0) return
+  recorded.hasOnlyAudits =
+    (recorded.period === undefined || recorded.hasOnlyAudits) &&
+    flows.every(({ decision, isFromCilium }) => isFromCilium === true && decision === 'AUDIT')
   let { from, until } = recorded.period ?? { from: Number.POSITIVE_INFINITY, until: Number.NEGATIVE_INFINITY }
   for (const { firstSeen, lastSeen, direction } of flows) {
     from = Math.min(from, firstSeen)

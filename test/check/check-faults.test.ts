@@ -186,9 +186,13 @@ test('a finding names the workload of a manifest, not a generated pod name', asy
   expect(findings.find(({ code }) => code === 'policy.peer-matches-nothing')?.message).toContain('Deployment shop/web')
 })
 
+test('an external host that the egress policy leaves out is denied', async () => {
+  const found = problems(await check('--from', shopWith('@db:', '@db.example.com:')))
+  expect(found).toEqual(['error check.dependency-blocked'])
+})
+
 test.each([
   ['a dependency on a Service that is not in the repository', '@db:', '@warehouse:'],
-  ['an external host', '@db:', '@db.example.com:'],
   [
     'an undeclared port that an argument names',
     'ports: [{containerPort: 5432}]',
@@ -333,7 +337,7 @@ test('a policy that allows egress only to the API server is not reported as bloc
   expect(problems(await check('--from', writeTree({ 'a.yaml': controller + rule })))).toEqual([])
 })
 
-test('a single file with a policy and no pods gives only one finding', async () => {
+test('a single file with a policy and no pods is not a problem', async () => {
   const rule = policy('web', `{podSelector: {matchLabels: {app: store}}, ingress: [{${webPeer}}]}`)
-  expect(problems(await check('--from', join(writeTree({ 'a.yaml': rule }), 'a.yaml')))).toHaveLength(1)
+  expect(problems(await check('--from', join(writeTree({ 'a.yaml': rule }), 'a.yaml')))).toEqual([])
 })

@@ -52,12 +52,15 @@ describe('check, for a host that a setting names', () => {
     expect(text).not.toContain('whether Deployment store/till needs')
   })
 
+  test('passes if the DNS rule passes it', async () => {
+    expect((await check([dnsFor('*'), toRates])).code).toBe(0)
+  })
+
   test.each([
-    ['the DNS rule passes it', [dnsFor('*'), toRates]],
     ['no rule is meant to allow it', [onlyServices]],
     ['the DNS rules are the list of allowed names', [onlyServices, { toFQDNs: [{ matchPattern: '*' }] }]],
-  ])('passes if %s', async (_, egress) => {
-    expect((await check(egress)).code).toBe(0)
+  ])('fails if %s', async (_, egress) => {
+    expect((await check(egress)).code).toBe(1)
   })
 })
 

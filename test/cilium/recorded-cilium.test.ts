@@ -7,6 +7,8 @@ import { gunzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
 import { readFlowsFile } from '#flows/file/read-flows-file'
 import { analyze, parseInputs } from '#query/analyze'
+import { answerQuestion } from '#query/dependency/answer-question'
+import { parseQuestion } from '#query/dependency/parse-question'
 import { queryMapsDiff } from '#query/node/cilium-maps'
 import { replayFlows } from '#query/path/replay-flows'
 
@@ -98,7 +100,8 @@ test('the computed path of every recorded connection has its real outcome and so
       return kind !== 'allowed' || (protocol !== 'icmp' && seen !== client.split(':')[0])
     }
     // Nothing outside the cluster answers on 192.0.2.0/24.
-    const leftCluster = kind === 'allowed' && request.steps.at(-1)?.packet.destination.startsWith('192.0.2.')
+    const hasLeft = kind === 'allowed' || request.verdict.because[0].code === 'cilium.beyond-cluster'
+    const leftCluster = hasLeft && request.steps.at(-1)?.packet.destination.startsWith('192.0.2.')
     if (outcome !== 'timeout') return kind !== 'rejected'
     // A client that timed out does not know its backend, so a drop on the way to any of them agrees.
     const isDropped = ({ address: backend }: (typeof request.targets)[number]) =>
@@ -106,6 +109,22 @@ test('the computed path of every recorded connection has its real outcome and so
     return kind !== 'dropped' && !leftCluster && !(request.targets.length > 1 && request.targets.some(isDropped))
   })
   expect([rows.length, wrong]).toEqual([1310, []])
+}, 120_000)
+
+test('policy eval and explain find no fault in a recorded call to a translated address that worked', () => {
+  const rows = read('connections.tsv')
+    .trim()
+    .split('\n')
+    .map((row) => row.split('\t'))
+  const worked = rows.filter(
+    ([, , , , , target = '', outcome]) => outcome === 'ok' && /^(?:nodeport|lb|hostport)\b/.test(target),
+  )
+  const wrong = worked.filter(([source = '', name, , to = '', port]) => {
+    const question = { source, to, port, protocol: name === 'udp' ? 'UDP' : 'TCP' } as const
+    const { status } = answerQuestion(context, parseQuestion(context, question)).answer
+    return analysis.evaluate(question).allowed !== true || status === 'failed' || status === 'unknown'
+  })
+  expect([worked.length, wrong]).toEqual([205, []])
 }, 120_000)
 
 test('a default-deny verdict names only the policies that enable default deny', () => {

@@ -1,6 +1,7 @@
 /** Reads error text or a whole log from standard input, as a stream. */
 
 import { errorCodeOf, Failure } from '#base/failure'
+import { compactLineOf } from '#flows/hubble/compact-line'
 import { describeCutLines } from '#objects/reports/log-reader'
 import type { Symptom } from '#objects/reports/symptom'
 import { createSymptomCounter } from '#objects/reports/symptom-counter'
@@ -12,7 +13,7 @@ const patienceMs = 2000
 
 /** A log can have a few bytes that are not text, such as a scanner's request, so only its start must be text. */
 export async function readSymptoms(io: Io): Promise<readonly Symptom[]> {
-  const counter = createSymptomCounter()
+  const counter = createSymptomCounter(compactLineOf)
   let isEmpty = true
   try {
     for await (const text of decodeLog(unpack(untilInterrupt(io)))) {

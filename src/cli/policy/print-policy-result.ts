@@ -66,11 +66,13 @@ function label(text: string): string {
 }
 
 function printDirection(title: string, answer: DirectionResult, printing: ResultPrintOptions): readonly string[] {
-  const { decision, because, rules, tiers, others, changes } = answer
+  const { decision, because, rules, tiers, others, changes, closestRule } = answer
   const reasons = because.map((reason, index) => `${index === 0 ? `${decision}: ` : ''}${printReason(reason)}`)
+  const corrections = closestRule === undefined || changes.length === 0 ? [] : [closestRule.fix]
   const summary = [
     ...printLabeledField(printing, label(title), reasons, tones[decision]),
-    ...printLabeledField(printing, label('Fix'), decision === 'allowed' ? [] : changes),
+    ...printLabeledField(printing, label('Rule'), closestRule ? [printReason(closestRule)] : []),
+    ...printLabeledField(printing, label('Fix'), decision === 'allowed' ? [] : [...corrections, ...changes]),
   ]
   if (!printing.isWide) return summary
   const cited = new Set(because.map(({ object, path }) => `${JSON.stringify(object)} ${path}`))
@@ -89,7 +91,7 @@ function printDirection(title: string, answer: DirectionResult, printing: Result
   ]
 }
 
-function printReason({ sentence, origin }: PolicyReason): string {
+function printReason({ sentence, origin }: Pick<PolicyReason, 'sentence' | 'origin'>): string {
   return origin === undefined ? sentence : `${sentence} (${printOrigin(origin)})`
 }
 

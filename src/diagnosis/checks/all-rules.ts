@@ -10,6 +10,7 @@ import { addressesRule } from './rules/addresses'
 import { apiCallsRule } from './rules/api-calls'
 import { ciliumRoutingRule } from './rules/cilium-routing'
 import { deadEndpointsRule } from './rules/dead-endpoints'
+import { deniedCallsRule } from './rules/denied-calls'
 import { failingPodsRule } from './rules/failing-pods'
 import { inputRule } from './rules/input'
 import { listenPortsRule } from './rules/listen-ports'
@@ -60,6 +61,7 @@ export const allRules: readonly Rule[] = [
   apiCallsRule,
   reportedFailuresRule,
   monitorsRule,
+  deniedCallsRule,
   wrongWorkloadRule,
   missingServicesRule,
   platformRule,

@@ -1,6 +1,7 @@
 /** States which connections a fault breaks. */
 
 import { type ObjectRef, printRef } from '#base/finding'
+import { printEntrance } from '#diagnosis/context/entrances/evaluate-entrance'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { type PodSet, podSetsOf } from '#diagnosis/dependencies/pod-sets'
 import type { ServiceName } from '#objects/model/cause'
@@ -24,9 +25,14 @@ const nameOf = ({ namespace, name }: ServiceName): ServiceName => ({ namespace, 
 /** The connections of one dependency. */
 export function connectionsOf(resolution: Resolution, stage: StageName = resolution.stage): Connections {
   const { dependency, name } = resolution
-  const { client, from, path, target, port } = dependency
+  const { client, from, path, target, port, entrance } = dependency
   const destination = name === undefined ? { host: String(target) } : { service: nameOf(name) }
-  return { stage, client: refOf(client.kind === 'workload' ? client.workload.meta : from), path, ...destination, port }
+  const caller = refOf(client.kind === 'workload' ? client.workload.meta : from)
+  // The policies see other ends at another address of the same Service.
+  const through = (stage === 'policy' || entrance !== undefined) && {
+    entrance: entrance ? printEntrance(entrance) : null,
+  }
+  return { stage, client: caller, path, ...destination, port, ...through }
 }
 
 export function connectionsTo({ meta }: Service, stage: StageName, rest: Partial<Connections> = {}): Connections {

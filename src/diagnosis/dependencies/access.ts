@@ -18,7 +18,7 @@ import { describeWorkloadOf, podSetOfPod } from './pod-sets'
 
 export type AccessTarget = { readonly endpoint: Endpoint; readonly protocol: Protocol; readonly port: number } & Pick<
   EndpointConnection,
-  'service' | 'servicePort' | 'isThroughService' | 'http'
+  'service' | 'servicePort' | 'isThroughService' | 'http' | 'entrance'
 >
 
 /** The connection is denied only if it is for every source. */
@@ -30,6 +30,7 @@ export function accessOfAny(
     service,
     servicePort,
     http,
+    entrance,
     isThroughService = service !== undefined && !isHeadless(service),
     ...at
   }: AccessTarget,
@@ -37,7 +38,7 @@ export function accessOfAny(
   const { policyIndex } = preparedPoliciesOf(context)
   let first: (PolicyResult & { readonly connection: EndpointConnection }) | undefined
   for (const source of sources) {
-    const family = familyOf(source, target)
+    const family = entrance?.ip.family ?? familyOf(source, target)
     const connection = {
       source,
       target,
@@ -46,12 +47,15 @@ export function accessOfAny(
       service,
       servicePort,
       http,
+      ...(entrance && { entrance }),
       ...(family && { family }),
     }
     const ends = { source: classOf(policyIndex, source, family).id, target: classOf(policyIndex, target, family).id }
     // Decisions are cached by class, so the reasons are computed only for a denial.
     // A node's class does not show from which of its addresses it sends.
     const isDecided =
+      entrance === undefined &&
+      (http === undefined || policyIndex.semantics.evaluateRequest === undefined) &&
       !isOnHost(source) &&
       !context.evaluatesMesh &&
       !seenDestination(policyIndex.semantics.view, calledServiceOf(connection, family))
@@ -61,13 +65,17 @@ export function accessOfAny(
     if (answer.allowed === null) {
       const { because, changes } = answer.egress.decision === 'unknown' ? answer.egress : answer.ingress
       const [{ code, sentence }] = because
-      return { kind: 'unknown', reason: sentence, ...(code === 'mesh.unknown' && changes[0] && { fix: changes[0] }) }
+      return {
+        kind: 'unknown',
+        reason: sentence,
+        ...((code === 'mesh.unknown' || code === 'cilium.request-unknown') && changes[0] && { fix: changes[0] }),
+      }
     }
     first ??= { ...answer, connection }
   }
   if (first === undefined) return undefined
   const direction = first.egress.decision === 'denied' ? 'egress' : 'ingress'
-  const { because, changes } = first[direction]
+  const { because, changes, closestRule } = first[direction]
   const [source] = sources
   const peer = direction === 'ingress' ? source : target
   const named = (text: string): string =>
@@ -78,9 +86,11 @@ export function accessOfAny(
     direction,
     connection: first.connection,
     policy: because.findLast(({ object }) => object !== undefined)?.object,
-    reason: named((because.at(-1) ?? because[0]).sentence),
+    reason: named((entrance ? because[0] : (because.at(-1) ?? because[0])).sentence),
     fix: changes[0] && named(because[0].code === 'mesh.denied' ? changes[0] : withLabels(changes[0], peer)),
+    ...(closestRule && because[0].code !== 'mesh.denied' && { closestRule }),
     ...(because[0].code === 'mesh.denied' && { mesh: true }),
+    ...(because[0].code === 'cilium.request-denied' && { isOfRequest: true }),
     ...(because[0].code === 'cilium.lookup-refused' && { isOfLookup: true }),
     // A DNS rule does not help against a deny rule, which has another drop reason.
     ...(unlearned && because[0].code === 'cilium.drop-133' && { lacksDnsRule: unlearned }),

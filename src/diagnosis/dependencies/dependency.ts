@@ -1,7 +1,8 @@
 /** A connection that someone needs, and how far it gets. */
 
 import type { ObjectRef } from '#base/finding'
-import type { Endpoint, EndpointConnection } from '#network/policy/evaluate/endpoint'
+import type { Endpoint, EndpointConnection, Entrance } from '#network/policy/evaluate/endpoint'
+import type { ClosestRule } from '#network/policy/evaluate/result'
 import type { EntryPoint } from '#network/routes/entry-point'
 import type { HttpRequest } from '#network/routes/http-request'
 import type { ServiceName } from '#objects/model/cause'
@@ -50,6 +51,8 @@ export type Dependency = {
   readonly proxyVariable?: string
   /** The pods, nodes or addresses that the client connects to without a Service. */
   readonly direct?: readonly Endpoint[] | undefined
+  /** Set if the client calls a node port, an external IP, a load balancer or a host port. */
+  readonly entrance?: Entrance | undefined
   /** The address that the client got for an external name, if the user's text has it. */
   readonly address?: string | undefined
   /** Several workloads import or mount the whole ConfigMap or Secret, so the address does not show which of them calls it. */
@@ -72,6 +75,11 @@ export type Denial = {
   readonly mesh?: true
   /** One connection that is denied, if the input shows both of its ends. */
   readonly connection?: EndpointConnection
+  /** Set if the connection opens, and Cilium's proxy responds to the request with 403. */
+  readonly isOfRequest?: true
+  readonly closestRule?: ClosestRule | undefined
+  /** A rule is meant for the name, and Cilium stores its addresses under a longer one. */
+  readonly isOfAutopath?: true
   /** Set if a DNS proxy refuses the name. */
   readonly isOfLookup?: true
   /** The policy whose toFQDNs rule would allow it, if a DNS rule sent the client's lookups through the proxy. */
@@ -95,6 +103,8 @@ export type DependencyFault =
   | { readonly kind: 'unresolved'; readonly reason: string; readonly fix: string }
   | { readonly kind: 'not-permitted' }
   | { readonly kind: 'no-port' }
+  /** The node that gets a call to `entrance` sends it to no backend. */
+  | { readonly kind: 'not-forwarded'; readonly reason: string }
   /** The client's sidecar answers with `status`, because of a VirtualService. */
   | { readonly kind: 'not-routed'; readonly route: Meta; readonly status: number; readonly reason: string }
   /** The client uses the port of a headless Service, and the pods listen on `targetPort`. */

@@ -1,7 +1,7 @@
 /** The one wording of each fault that the resolver finds. The rules put the setting that has the address before it. */
 
 import { printRef } from '#base/finding'
-import { joinWithLimit } from '#base/text'
+import { capitalize, joinWithLimit } from '#base/text'
 import type { Cause } from '#objects/model/cause'
 import { keyOf, refOf } from '#objects/model/meta'
 import type { Denial, DependencyFault, Resolution } from './dependency'
@@ -101,13 +101,20 @@ export function describeOutcome(resolution: Resolution, fault: DependencyFault):
     case 'denied':
       return {
         code: client.kind === 'proxy' ? 'route.request-denied' : 'check.dependency-blocked',
-        message: fault.reason,
-        hint: fault.fix ?? 'allow the connection',
+        message: fault.closestRule ? `${fault.reason}. ${capitalize(fault.closestRule.sentence)}` : fault.reason,
+        hint: fault.closestRule?.fix ?? fault.fix ?? 'allow the connection',
         // One policy that blocks egress is one cause, however many destinations it blocks.
         cause:
           fault.direction === 'egress' && fault.policy
             ? { kind: 'field', object: fault.policy, path: 'egress' }
             : { kind: 'denied', service: name },
+      }
+    case 'not-forwarded':
+      return {
+        code: 'explain.rules-stop-packets',
+        title: 'Closed to this client',
+        message: `${subject} gets no packets from this client at that address: ${fault.reason}`,
+        hint: `call the Service by its name, ${name.name}.${name.namespace}.svc; portolan path shows the rule`,
       }
     case 'no-route':
       return {

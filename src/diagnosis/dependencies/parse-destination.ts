@@ -7,6 +7,7 @@ import type { Context } from '#diagnosis/context/context'
 import { lookUpOrReportGap } from '#diagnosis/context/coverage/object-gaps'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest, QueryError } from '#diagnosis/context/query-error'
+import { type CalledEntrance, calledEntrances } from '#diagnosis/context/targets/called-entrance'
 import { serviceOfHost } from '#diagnosis/context/targets/other-names'
 import { type PolicyTarget, parseTarget } from '#diagnosis/context/targets/resolve-target'
 import { hostOfTarget, targetAndPort, withSlashes } from '#diagnosis/context/targets/target-syntax'
@@ -25,11 +26,12 @@ import { isHeadless, type Protocol, type Service } from '#objects/model/service'
 import type { Client, Dependency } from './dependency'
 import { type PodSet, podOfSet, podSetOfPod, podSetsByNamespace } from './pod-sets'
 import { resolutionsFrom } from './resolve-dependency'
+import { entranceSources } from './stages/entrance'
 
 /** `isByName` is set for a Service that the user did not give by its address. */
 export type Destination = Pick<
   Dependency,
-  'target' | 'port' | 'protocol' | 'scheme' | 'http' | 'direct' | 'address'
+  'target' | 'port' | 'protocol' | 'scheme' | 'http' | 'direct' | 'address' | 'entrance'
 > & {
   readonly isByName?: boolean
   /** Stands for an unknown client, if that is in another namespace than the default one. */
@@ -64,8 +66,11 @@ export function splitTarget(context: Context, request: QuestionRequest): SplitTa
   const http = isHttp ? parseRequest(to, request) : undefined
   if (typeof http === 'string') throw badRequest(http)
   const other = isUrl(to) && !isHttp ? hostOfTarget(to) : undefined
+  // A final dot turns the search list off.
+  const finalDot =
+    http && to.toLowerCase().includes(`//${http.host}.`) && /\/\/[^/?#]*\.(?::\d+)?(?:[/?#]|$)/.test(to) ? '.' : ''
   const { text, port } = http
-    ? { text: http.host.replaceAll(/[[\]]/g, ''), port: String(http.port) }
+    ? { text: http.host.replaceAll(/[[\]]/g, '') + finalDot, port: String(http.port) }
     : other
       ? { text: other.host, port: other.port ?? request.port }
       : targetAndPort(withSlashes(to), request.port)
@@ -120,8 +125,19 @@ function objectTarget(context: Context, asked: Asked, client: Client, prefersPod
     return podsTarget(context, workload, asked, client)
   // A pod can have the name of its Service.
   const service = absent && !prefersPod ? cluster.services.get(keyOf(absent)) : undefined
+  const sources = entranceSources(client)
+  const throughEntrance = (target: PolicyTarget): Target | undefined => {
+    const dependencies = calledEntrances(cluster, { ...asked, target, sources }).map(destinationThrough)
+    // Without a client or a port, the question is about the whole Service.
+    const isOfService = target.kind === 'service' && client.kind === 'any' && port === undefined
+    return dependencies.length === 0 || isOfService ? undefined : { dependencies }
+  }
   if (service !== undefined)
-    return { dependencies: [{ target: service.meta, port: servicePort(service, port), isByName: true }] }
+    return (
+      throughEntrance({ kind: 'service', name: text, service }) ?? {
+        dependencies: [{ target: service.meta, port: servicePort(service, port), isByName: true }],
+      }
+    )
   // A workload of the same name must not stand in for a Service that could not be parsed.
   const hides = (gap: Gap): boolean =>
     (gap.reason === 'unparsable' || gap.reason === 'invalid') &&
@@ -146,6 +162,8 @@ function objectTarget(context: Context, asked: Asked, client: Client, prefersPod
     if (!(error instanceof QueryError) || error.code !== 'usage.not-found' || absent === undefined) throw error
     return { dependencies: [{ target: absent, port: numberOf(port), isByName: true }] }
   }
+  const entered = throughEntrance(end)
+  if (entered !== undefined) return entered
   if (end.kind === 'service')
     return { dependencies: [{ target: end.service.meta, port: servicePort(end.service, port), isByName: !isAddress }] }
   const direct = end.endpoints.map(({ endpoint }) => endpoint)
@@ -154,13 +172,6 @@ function objectTarget(context: Context, asked: Asked, client: Client, prefersPod
   if (owner !== undefined && end.workload !== undefined) return podsTarget(context, { ...owner, pods }, asked, client)
   const number = numberOf(port) ?? (pods[0] && port !== undefined ? resolvePort(pods[0], port) : undefined)
   if (port !== undefined && number === undefined) throw badRequest(`${end.name} has no port named ${port}`)
-  const exposed =
-    direct[0]?.kind === 'node'
-      ? [...cluster.services.values()].flatMap(({ meta, ports }) =>
-          ports.flatMap((one) => (one.nodePort === number ? { target: meta, port: one.port } : [])),
-        )
-      : []
-  if (exposed.length > 0) return { dependencies: exposed }
   const destination = { target: isAddress && owner === undefined ? text : end.name, port: number, direct }
   if (owner === undefined) return { dependencies: [destination] }
   if (client.kind !== 'any') return { dependencies: [onDeclaredPort(destination, pods[0], asked)] }
@@ -170,6 +181,16 @@ function objectTarget(context: Context, asked: Asked, client: Client, prefersPod
     title: `Pod ${end.name}`,
     dependencies: dependencies.map((one) => ({ ...one, isByName: !isAddress })),
   }
+}
+
+export function destinationThrough(called: CalledEntrance): Destination {
+  const { entrance } = called
+  if (called.kind === 'service') {
+    const { port, protocol } = called.servicePort
+    return { target: called.service.meta, port, protocol, entrance }
+  }
+  const { pod, port, protocol } = called
+  return { target: keyOf(pod.meta), port, protocol, direct: [{ kind: 'pod', pod }], entrance }
 }
 
 /** The map names a call through a Service by the workload and the port behind it. */

@@ -12,6 +12,7 @@ import type { Dependency, Progress, Resolution } from './dependency'
 import { listDependencies } from './list-dependencies'
 import type { PodSet } from './pod-sets'
 import { resolveBackends } from './stages/backends'
+import { resolveEntrance } from './stages/entrance'
 import { resolveMeshRoute } from './stages/mesh-route'
 import { resolveTargetName } from './stages/name'
 import { resolvePolicy } from './stages/policy'
@@ -24,6 +25,7 @@ const stages: readonly (readonly [StageName, (context: Context, progress: Progre
   ['route', resolveMeshRoute],
   ['service', resolveServicePort],
   ['service', resolveEndpoints],
+  ['service', resolveEntrance],
   ['policy', resolvePolicy],
   ['pods', resolveBackends],
 ]

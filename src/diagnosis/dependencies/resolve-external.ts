@@ -24,8 +24,10 @@ import { proxyServiceOf } from '#network/routes/listeners'
 import type { Cluster } from '#objects/model/cluster'
 import { keyOf } from '#objects/model/meta'
 import { serviceAddresses } from '#objects/model/service'
-import type { Denial, Dependency, Resolution } from './dependency'
+import { autopathFix, describeAutopath, storedNameOf } from './autopath'
+import type { Backend, Denial, Dependency, Resolution } from './dependency'
 import { queriedName } from './look-up'
+import { namesOwnRoute } from './own-service'
 import { podOfSet } from './pod-sets'
 import { lookupsOfPod } from './proxied-lookups'
 import { resolveDependency } from './resolve-dependency'
@@ -37,13 +39,16 @@ export function withEgress(context: Context, resolution: Resolution): Resolution
   return isPublic ? withPublicAddress(context, dependency) : resolution
 }
 
-/** The denial of a declared call that a toFQDNs rule is meant to allow, and that fails only for want of a DNS rule. */
-export function missingDnsRuleOf(context: Context, resolution: Resolution): Denial | undefined {
+/** The denial of a declared call to a name outside the cluster. A blocked lookup is a fault of its own. */
+export function externalDenialOf(context: Context, resolution: Resolution): Denial | undefined {
   const { client } = resolution.dependency
   if (resolution.outcome.kind !== 'external' || client.kind !== 'workload' || resolution.blockedQuery) return undefined
-  if (!lookupsOfPod(context, podOfSet(client.workload))?.isNamed(queriedName(context, resolution))) return undefined
+  const { policyIndex } = preparedPoliciesOf(context)
+  if (policyIndex.policies.length === 0 || namesOwnRoute(context.cluster, resolution)) return undefined
+  const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
+  if (policiesSelecting(policyIndex, 'egress', subject).policies.length === 0) return undefined
   const { outcome } = withEgress(context, resolution)
-  return outcome.kind === 'denied' && (outcome.isOfLookup || outcome.lacksDnsRule) ? outcome : undefined
+  return outcome.kind === 'denied' ? outcome : undefined
 }
 
 /** Uses the addresses that traffic shows for the name. Without one, only a result that holds for any public address counts. */
@@ -77,7 +82,13 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
     const reason = `${outcome.reason} (${host} is assumed to have the address of Service ${keyOf(call.service.meta)})`
     return { ...own, outcome: { ...outcome, reason }, stage: 'policy' }
   }
-  const dnsName = canonicalIp(String(target)) === undefined ? queriedName(context, resolution) : undefined
+  const written = canonicalIp(String(target)) === undefined ? queriedName(context, resolution) : undefined
+  const pod = podOfSet(client.workload)
+  const dns = { ...client.workload.template.spec, namespace: pod.meta.namespace }
+  const lookups = lookupsOfPod(context, pod)
+  const longer =
+    written && resolution.name === undefined ? storedNameOf(context, dns, String(target), lookups) : undefined
+  const dnsName = longer ?? written
   const direct = (seen.length > 0 ? [...new Set(seen)] : internetAddresses.server.slice(0, 1)).flatMap(
     (text): readonly Endpoint[] => {
       const ip = parseIp(text)
@@ -108,7 +119,7 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
   if (outcome?.kind !== 'denied') return own
   // The mesh decides by the name, and a range that is allowed on this port can contain this host.
   const { policyIndex } = preparedPoliciesOf(context)
-  const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
+  const subject = classOf(policyIndex, { kind: 'pod', pod })
   const { policies } = policiesSelecting(policyIndex, 'egress', subject)
   // Cilium also has a range for each address of the API server, which no name outside the cluster has.
   const apiServers = apiServersOf(context.cluster)
@@ -133,6 +144,17 @@ export function withPublicAddress(given: Context, dependency: Dependency): Resol
       policyDoubtFix: `look up ${host}, and explain the connection to its address`,
     }
   if (outcome.isOfLookup) return { ...own, outcome, stage: 'policy' }
+  if (written !== undefined && longer !== undefined && lookups?.isNamed(written) && !lookups.isNamed(longer)) {
+    const policy = policies.find((one) => policyIndex.semantics.lookupsOf?.([one], subject).isNamed(written))?.source
+      .object
+    const words = { reason: describeAutopath(written, longer, policy), fix: autopathFix(written, longer) }
+    return {
+      ...own,
+      outcome: { ...outcome, ...words, policy, closestRule: undefined, isOfAutopath: true },
+      stage: 'policy',
+      results: results.map(asAutopathDenial),
+    }
+  }
   if (outcome.lacksDnsRule !== undefined && dnsName !== undefined) {
     const reason = `no DNS rule sends the pod’s lookup through Cilium’s DNS proxy, so Cilium never learns the addresses of ${dnsName}, which ${printRef(outcome.lacksDnsRule)} allows with toFQDNs`
     const fix = `add rules.dns with a matchPattern to the egress rule for the pod’s DNS server`
@@ -164,6 +186,10 @@ export function ownProxyCall(
     return resolveDependency(context, { ...dependency, target: { namespace, name }, port: proxy.port })
   }
   return undefined
+}
+
+function asAutopathDenial(backend: Backend): Backend {
+  return backend.access?.kind === 'denied' ? { ...backend, access: { ...backend.access, isOfAutopath: true } } : backend
 }
 
 const withoutMesh = memoizePerObjects(({ evaluatesMesh: _, ...context }): Context => context)

@@ -13,7 +13,7 @@ import { podOfSet, podSetOfPod } from './pod-sets'
 import { ownProxyCall } from './resolve-external'
 import { scrapeConnections } from './scrape-connections'
 
-/** Includes IP addresses and scrape annotations, which are reason enough to ask for a rule, but not to fail `check`. */
+/** Includes IP addresses and scrape annotations. */
 export const seenConnectionsOf = memoizePerObjects((context): readonly DeclaredConnection[] =>
   declaredConnectionsOf(context)
     .flatMap((connection) => {

@@ -1,22 +1,15 @@
 /** Prepares the detected datapath to follow packets. */
 
 import type { Finding } from '#base/finding'
-import { type Context, memoizePerContext } from '#diagnosis/context/context'
-import { slicesOf } from '#diagnosis/context/environment/endpoint-slices'
-import {
-  ciliumOptions,
-  proxySettings,
-  unusedCiliumOptions,
-  unusedOptions,
-} from '#diagnosis/context/environment/engine-settings'
+import type { Context } from '#diagnosis/context/context'
+import { ciliumNetworkOf, kubeProxySettings, sharedCiliumNetwork } from '#diagnosis/context/entrances/computed-datapath'
+import { unusedCiliumOptions, unusedOptions } from '#diagnosis/context/environment/engine-settings'
 import { policyEngines } from '#diagnosis/context/environment/policy-engines'
 import { sourceOfNode } from '#diagnosis/context/platform/node-source'
 import { sourceDoubt } from '#diagnosis/context/platform/real-source'
-import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { badRequest } from '#diagnosis/context/query-error'
 import { statusOf } from '#diagnosis/context/report'
 import type { NodeFinding } from '#diagnosis/node/findings'
-import { buildCiliumNetwork, type CiliumNetwork } from '#network/cilium/path/cilium-network'
 import { findCiliumPath } from '#network/cilium/path/find-path'
 import { readCiliumState } from '#network/cilium/path/read-state'
 import { createCiliumState } from '#network/cilium/path/state-tables'
@@ -44,16 +37,6 @@ export type PathFinder = {
   readonly findings: readonly Finding[]
 }
 
-function prepareNet(context: Context, devices?: PathFinderRequest['devices']): CiliumNetwork {
-  return buildCiliumNetwork(context.cluster, {
-    slices: slicesOf(context).value,
-    cilium: ciliumOptions(context),
-    ...(devices && { devices }),
-  })
-}
-
-const sharedNet = memoizePerContext(prepareNet)
-
 export function ciliumPathFinder(context: Context, { state: given = [], devices }: PathFinderRequest): PathFinder {
   const { environment, options, rules } = context
   if (rules.length > 0) {
@@ -63,7 +46,7 @@ export function ciliumPathFinder(context: Context, { state: given = [], devices 
   }
   if (options.semantics !== undefined && !policyEngines[options.semantics].usesCiliumSettings)
     throw badRequest('the Cilium datapath always uses Cilium policy semantics; remove --semantics')
-  const net = devices === undefined ? sharedNet(context) : prepareNet(context, devices)
+  const net = devices === undefined ? sharedCiliumNetwork(context) : ciliumNetworkOf(context, devices)
   return {
     walk: (question) => {
       const state = createCiliumState(environment.ciliumVersion.value)
@@ -90,17 +73,12 @@ export function kubeProxyPathFinder(
   { state = [], devices }: PathFinderRequest,
   datapath: 'iptables' | 'nftables',
 ): PathFinder {
-  const { cluster, environment, options, rules } = context
+  const { cluster, options, rules } = context
   const { findings, ...tables } = parseKubeProxyState(cluster, state)
   const drifts: NodeFinding[] = []
   const doubts: NodeSource[] = []
   const pathContext = createPathContext({
-    cluster,
-    slices: slicesOf(context).value,
-    datapath,
-    settings: proxySettings(context),
-    layout: environment.nftablesLayout.value,
-    serviceCidrs: environment.serviceCidrs.value,
+    ...kubeProxySettings(context, datapath),
     ...nodeStateSettings(context),
     otherAddresses: otherNodeAddresses(context),
     sourceOf(node, destination, peer) {
@@ -109,9 +87,7 @@ export function kubeProxyPathFinder(
       return source
     },
     policyAgent: policyAgentView(context, (finding) => drifts.push(finding)) ?? unknownAgentView(context),
-    policies: preparedPoliciesOf(context).base,
     ...tables,
-    seed: 1,
   })
   const unused = {
     '--device': devices,

@@ -19,11 +19,13 @@ import { pathNotes } from '../platform/path-notes'
 import { dropForStrayPod } from '../platform/stray-pods'
 import { withAddressDoubt, withDoubtedFailure } from './assumed-address'
 import { createPathFinder, datapathTable } from './datapaths'
+import { followWorstEntry } from './failing-entry'
 import { followWithIpvs } from './ipvs-path'
 import { followWithMesh } from './mesh-path'
 import { packetTargetOf } from './packet-target'
 import type { PathFinder, PathFinderRequest } from './path-finder'
 import { applyGapsToPath } from './path-gaps'
+import { withRequestRules } from './request-path'
 
 export type PathRequest = PathFinderRequest & {
   readonly source: string
@@ -74,8 +76,11 @@ export function queryPath(given: Context, request: PathRequest): PathReport {
       ...(about !== undefined && { about }),
     }),
   )
-  const meshed = followWithMesh(context, question, (one) => followWithIpvs(context, pathFinder, one), http)
-  const traced = withAddressDoubt(context.cluster, question, dropForStrayPod(context, meshed.path), {
+  const follow = (own: PathQuery): PacketPath =>
+    followWorstEntry(context, own, (one) => followWithIpvs(context, pathFinder, one))
+  const meshed = followWithMesh(context, question, follow, http)
+  const served = withRequestRules(context, question, meshed.path, http)
+  const traced = withAddressDoubt(context.cluster, question, dropForStrayPod(context, served), {
     target: to,
     isRouted: to !== request.to,
   })

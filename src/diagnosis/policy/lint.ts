@@ -10,14 +10,21 @@ import { policyFindings, preparedPoliciesOf } from '#diagnosis/context/policies'
 import type { Report } from '#diagnosis/context/report'
 import { requireNamespace } from '#diagnosis/context/targets/require-node'
 import { lintTrafficPolicies } from '#enforce/bpf/traffic-policy/lint-traffic-policies'
+import { lintFindings } from '#network/policy/findings'
 import { lintPolicies } from '#network/policy/lint/lint-policies'
+import type { Cluster } from '#objects/model/cluster'
 import { trafficPolicyGapKind } from '#objects/model/traffic-policy/pod-attachment'
 import { sharedChainFindings } from './check-chain-sharing'
+import { lintAutopath } from './lint-autopath'
 
-/** With `namespace`, the result covers the policies of that namespace and the cluster-wide ones. */
+/**
+ * With `namespace`, the result covers the policies of that namespace and the cluster-wide ones.
+ * With `keepsUnmatched`, the caller decides what a selector without pods proves.
+ */
 export function queryLint(
   context: Context,
   namespace?: string,
+  { keepsUnmatched = false } = {},
 ): Report<readonly Finding[]> & { readonly policyCount: number } {
   const { cluster } = context
   requireNamespace(cluster, namespace)
@@ -28,12 +35,14 @@ export function queryLint(
   const isRefuted = ({ code, object }: Finding): boolean =>
     code === 'policy.isolates-by-accident' &&
     shared.some((one) => one.object?.namespace === object?.namespace && one.object?.name === object?.name)
-  const problems = [
+  const found = [
     ...shared,
     ...findings.filter(isAboutPolicies),
     ...lintPolicies(preparedPoliciesOf(context).base),
+    ...lintAutopath(context),
     ...lintTrafficPolicies(cluster),
   ].filter((one) => isInScope(one.object?.namespace) && !isAboutHostNetworkPeer(cluster, one) && !isRefuted(one))
+  const problems = keepsUnmatched ? found : withoutAbsentPods(cluster, found)
   // An invalid policy is already among the problems, and TrafficPolicy has its own lint.
   const gaps = context.gaps.filter(
     (gap) =>
@@ -53,6 +62,23 @@ export function queryLint(
       cluster.trafficPolicies,
     ].flatMap((policies) => [...policies.values()].filter(({ meta }) => isInScope(meta.namespace))).length,
   }
+}
+
+const selectorCodes = ['policy.selects-nothing', 'policy.peer-matches-nothing', 'policy.namespace-unlabelled']
+
+/** If the input has no workload, one note replaces the findings about selectors. */
+export function withoutAbsentPods(
+  { pods, workloads, nodes }: Cluster,
+  findings: readonly Finding[],
+): readonly Finding[] {
+  if (pods.size + workloads.size > 0) return findings
+  const isAboutPods = ({ code, path = '' }: Finding): boolean =>
+    selectorCodes.includes(code) && !(nodes.size > 0 && path.includes('nodeSelector'))
+  if (!findings.some(isAboutPods)) return findings
+  const code = 'policy.no-pods'
+  const message = 'the input has no workloads, so the selectors of its policies are not checked'
+  const note = { code, severity: lintFindings[code].severity, message, hint: 'add the workloads to the input' }
+  return [...findings.filter((finding) => !isAboutPods(finding)), note]
 }
 
 const policyKinds =

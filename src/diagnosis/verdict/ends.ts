@@ -4,6 +4,7 @@ import type { ObjectRef } from '#base/finding'
 import { canonicalIp, parseIp, printIp } from '#base/ip'
 import { containsIp, parsePrefixOrIp } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
+import { printEntrance } from '#diagnosis/context/entrances/evaluate-entrance'
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { isHostAlias, isLookedUp } from '#diagnosis/dependencies/stages/dns-query'
 import { protocolOf } from '#diagnosis/dependencies/stages/port'
@@ -100,6 +101,12 @@ function isClient(cluster: Cluster, { resolution, clients, owners }: Ends, conne
   if (connections.isOfTls && resolution.dependency.http?.isTls !== true) return false
   if (caller.kind === 'any') return client === undefined || (service ?? host ?? address) !== undefined
   if (isOfSomeClients || (isFromOutside && caller.kind !== 'outside')) return false
+  const isExternal = caller.kind === 'outside' && caller.endpoints.every(({ kind }) => kind === 'address')
+  const { entrance } = resolution.dependency
+  if (connections.isToClusterIp && (isExternal || entrance !== undefined)) return false
+  if (connections.isUntraced && entrance !== undefined && resolution.results?.some(({ access }) => access)) return false
+  if (connections.entrance !== undefined && connections.entrance !== (entrance ? printEntrance(entrance) : null))
+    return false
   if (clientNode !== undefined && clients.length > 0 && !clients.some(({ nodeName }) => nodeName === clientNode))
     return false
   if (path !== undefined && field !== '' && path !== field) return false

@@ -109,11 +109,12 @@ function inboundCauses(assessment: Assessment, { packet, url, asked }: Question)
       )
 }
 
-/** A policy sees the node's address in place of an external client's, so the trace can pass where the client itself is denied. */
+/** The input does not show at which address an external client calls the Service, and a node can replace the client's own. */
 function withMasquerade(assessment: Assessment, { packet, url }: Question, verdict: Verdict): Verdict {
   const isDenial = ({ stage, status }: VerdictCause): boolean => stage === 'policy' && status === 'failed'
-  const { service, outcome } = verdict.ends.resolution
+  const { service, outcome, dependency } = verdict.ends.resolution
   if (packet === undefined || url !== undefined || service === undefined || !isExposed(service)) return verdict
+  if (dependency.entrance !== undefined) return verdict
   if (
     (outcome.kind === 'denied' && outcome.mesh) ||
     !verdict.causes.some(isDenial) ||

@@ -36,7 +36,7 @@ test('a rule for paths behind a rewrite is unknown, and the fix asks for no more
 })
 
 test.each([
-  ['Cluster', 'warning'],
+  ['Cluster', 'failed'],
   ['Local', 'failed'],
 ])('a denied external client with externalTrafficPolicy %s is %s', (externalTrafficPolicy, status) => {
   const exposed = {

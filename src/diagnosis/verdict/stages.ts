@@ -145,9 +145,10 @@ function policyStage(context: Context, resolution: Resolution, callers: readonly
       .flatMap(({ connection, policy }) => policy ?? (connection ? allowingPolicies(context, connection) : []))
       .map((policy) => printRef(policy))
     if (names.length === 0) return ok('no policy restricts it')
-    const isProxied = requestRulePolicies(preparedPoliciesOf(context).base.policies).some((one) =>
-      names.includes(printRef(one)),
-    )
+    const isEvaluated = dependency.http !== undefined && dependency.http.isSample !== true
+    const isProxied =
+      !isEvaluated &&
+      requestRulePolicies(preparedPoliciesOf(context).base.policies).some((one) => names.includes(printRef(one)))
     return ok(
       `allowed by ${joinWithLimit([...new Set(names)], 3)}${isProxied ? '; HTTP and other request rules were not evaluated' : ''}`,
     )
@@ -158,6 +159,8 @@ function policyStage(context: Context, resolution: Resolution, callers: readonly
   if (results.length === 0) return undefined
   if (results.every(({ port }) => port === undefined))
     return { status: 'skipped', text: 'not checked, because no port is given' }
+  if (dependency.entrance !== undefined && dependency.client.kind !== 'any')
+    return { status: 'skipped', text: 'not reached' }
   const reasons: Partial<Record<Client['kind'], string>> = {
     any: 'no client is known; name a source to check one',
     proxy: 'the input does not show the pods of the proxy',

@@ -109,6 +109,7 @@ export function httpStatusOf(
   if (stage === 'pods' || (stage === 'route' && isSubset)) return statuses?.['no-backends']
   if (stage === 'listener') return statuses?.refused
   if (stage !== 'policy') return undefined
+  if (outcome.kind === 'denied' && outcome.isOfRequest) return 403
   if (outcome.kind !== 'denied' || outcome.mesh === undefined) return statuses?.timeout
   return outcome.policy?.kind === 'AuthorizationPolicy' ? 403 : statuses?.refused
 }

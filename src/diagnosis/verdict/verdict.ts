@@ -8,6 +8,7 @@ import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { idOfCause } from '#objects/model/cause'
 import type { Cluster } from '#objects/model/cluster'
 import type { ExplainFinding } from '#objects/model/explanation'
+import { keyOf } from '#objects/model/meta'
 import { type StageName, stageNames } from '#objects/model/stage'
 import type { Observation } from '#objects/reports/observation'
 import type { Assessment, Broken } from './assessment'
@@ -100,6 +101,7 @@ export function verdictOf(assessment: Assessment, resolution: Resolution, isAske
   const hasServiceFault = found.some(({ stage, status }) => stage === 'service' && status === 'failed')
   const causes = resolverFaults(assessment.scope, resolution, { isAsked, observations, hasServiceFault })
     .reduce(withFault, found)
+    .concat(isAsked ? faultsOfOtherClients(assessment, ends, near) : [])
     .map((cause) => (isAsked ? withOwnDenial(resolution, cause) : cause))
     .toSorted(byGravity)
     .filter(
@@ -112,6 +114,27 @@ export function verdictOf(assessment: Assessment, resolution: Resolution, isAske
     causes,
     observations,
   }
+}
+
+/** A fault at another address or node of the Service is only a note for a client whose call does not meet it. */
+function faultsOfOtherClients(
+  assessment: Assessment,
+  ends: Ends,
+  own: readonly { readonly broken: Broken }[],
+): readonly VerdictCause[] {
+  if (ends.resolution.dependency.entrance === undefined) return []
+  const isOfOthers = ({ connections: { isToClusterIp, isUntraced, service, stage }, group }: Broken): boolean =>
+    (isToClusterIp ?? isUntraced) === true &&
+    stage !== 'policy' &&
+    ends.services.some((key) => service && key === keyOf(service)) &&
+    !own.some(({ broken }) => broken.group === group)
+  return assessment
+    .brokenNear(ends)
+    .filter(isOfOthers)
+    .map((broken) => {
+      const root = { ...broken.member.finding, title: 'A fault of other clients' }
+      return { stage: broken.connections.stage, status: 'ok', finding: root, root }
+    })
 }
 
 const denialCodes = [

@@ -24,6 +24,17 @@ export const lintFindings = {
     meaning: 'One of two compared inputs has no workloads, so every connection differs.',
     fix: 'Add the same workloads to both inputs.',
   },
+  'policy.no-pods': {
+    severity: 'info',
+    meaning: 'The input has policies and no workload, so their selectors are not checked.',
+    fix: 'Add the workloads to the input, or check the cluster.',
+  },
+  'policy.autopath-hides-name': {
+    severity: 'warning',
+    meaning:
+      'CoreDNS has autopath, so Cilium stores the addresses of a name under a longer name that toFQDNs does not match.',
+    fix: 'Call the name with a trailing dot, set ndots: 1, or add a rule for the longer name.',
+  },
   'policy.selects-nothing': {
     severity: 'warning',
     meaning: 'A policy selects no pod or node. A note if its pods use the host network or may be created later.',

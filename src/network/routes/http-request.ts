@@ -13,6 +13,8 @@ export type HttpRequest = {
   readonly headers: ReadonlyMap<string, string>
   /** The proxy changes the path, so `path` is not what the backend gets. */
   readonly isRewritten?: boolean
+  /** Portolan made the request up for a route, so no client is known to send it. */
+  readonly isSample?: boolean
   /** The pod whose proxy routes the request. */
   readonly client?: { readonly namespace: string; readonly labels: Labels } | undefined
 }

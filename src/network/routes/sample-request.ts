@@ -24,6 +24,7 @@ export function sampleRequest({ route, rule, host, listener }: Candidate, suffix
       ? (route.traefik?.isTls ?? route.ingress?.tlsHosts.includes(host) === true)
       : /^(?:https|tls)$/i.test(protocol)
   return {
+    isSample: true,
     isTls,
     host: own?.replace('*', 'any') || 'any-host',
     port: listener?.port ?? (isTls ? 443 : 80),

@@ -41,9 +41,19 @@ export type CiliumPort = {
 
 export type CiliumListener = { readonly name: string; readonly priority?: number }
 
-/** Records only which kinds of L7 rule exist, because the proxy evaluates their contents. */
+/** `method`, `urlPath` and `host` are regular expressions. */
+export type HttpRule = {
+  readonly method?: string | undefined
+  readonly urlPath?: string | undefined
+  readonly host?: string | undefined
+  /** The conditions are not read, because they can have a token. */
+  readonly hasHeaderConditions: boolean
+}
+
+/** The numbers count the rules of each kind. */
 export type L7Rules = {
   readonly http?: number
+  readonly httpRules?: readonly HttpRule[]
   readonly kafka?: number
   readonly dns?: readonly FqdnSelector[]
   readonly l7proto?: string

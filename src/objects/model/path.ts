@@ -34,6 +34,20 @@ export type PathQuery = {
   readonly isReplyWanted: boolean
   /** The packet that an ICMP error quotes. */
   readonly about?: IcmpInnerPacket
+  /** No policy is evaluated. Each step at which one applies has `seenPeer` instead, and the packet goes on. */
+  readonly passesPolicies?: boolean
+}
+
+/** The other end of a connection, as the policies of one direction see it. */
+export type SeenPeer = {
+  readonly direction: 'ingress' | 'egress'
+  readonly ip: Ip
+  /** The destination port. */
+  readonly port: number
+  /** The node that has the address. */
+  readonly node?: string | undefined
+  /** The packet carries Cilium's identity `world`, whoever has the address. */
+  readonly isWorld?: boolean
 }
 
 export type FiveTuple = {
@@ -43,6 +57,20 @@ export type FiveTuple = {
   readonly destination: Ip
   readonly port: number
 }
+
+/** What kube-proxy's rules do with a packet: one result for each backend. */
+export type HostTranslation =
+  | {
+      readonly kind: 'translated'
+      readonly ip: Ip
+      readonly port: number
+      readonly share: number
+      readonly isMasqueraded: boolean
+    }
+  | { readonly kind: 'stopped'; readonly verdict: Verdict }
+
+/** Returns no result if no rule matches the packet. */
+export type HostTranslator = (node: string, way: 'wire' | 'process', packet: FiveTuple) => readonly HostTranslation[]
 
 /** The packet quoted in an ICMP error, as the error's sender received it. An echo's identifier is its source port. */
 export type IcmpInnerPacket = FiveTuple
@@ -101,6 +129,7 @@ export type PolicyCheck = {
 export type PathStep = {
   readonly point?: ObservationPoint
   readonly policy?: PolicyCheck
+  readonly seenPeer?: SeenPeer
   readonly proxyPort?: number
   readonly at: PathLocation
   readonly did: string

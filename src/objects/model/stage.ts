@@ -28,6 +28,12 @@ export type Connections = {
   readonly path?: string | undefined
   /** Limits them to the clients outside the cluster. */
   readonly isFromOutside?: true | undefined
+  /** Limits them to those that go to a ClusterIP from inside the cluster. */
+  readonly isToClusterIp?: true | undefined
+  /** Leaves out a call that was traced through a node to a backend, for which the trace decides. */
+  readonly isUntraced?: true | undefined
+  /** For one client: the `ADDRESS:PORT` that it calls, if a node translates that. Otherwise it is null. */
+  readonly entrance?: string | null | undefined
   /** They are those of clients that are not named, so only a question about every client includes them. */
   readonly isOfSomeClients?: true | undefined
   /** Limits them to requests for an HTTPS URL. */

@@ -41,7 +41,10 @@ export function parseLog(text: string, near = 0): { readonly lines: readonly Log
   return { lines: batches.flat(), cutLines }
 }
 
-export function createLogReader(take: TakeBatch, near = 0): LogReader {
+/** Returns the plain line for a record of JSON in a format that another module decodes. */
+export type PlainLineOf = (json: string) => string | undefined
+
+export function createLogReader(take: TakeBatch, near = 0, plainLineOf?: PlainLineOf): LogReader {
   const year = new Date(near).getUTCFullYear()
   const partials = new Map<string | undefined, LogLine>()
   let batch: Entry[] = []
@@ -83,7 +86,7 @@ export function createLogReader(take: TakeBatch, near = 0): LogReader {
     batch.push(entry.text.includes('\u001b') ? { ...entry, text: withoutColors(entry.text) } : entry)
     batchLength += entry.text.length + 50
     if (batchLength > maxBatchLength) flush(false)
-  })
+  }, plainLineOf)
   return {
     add: splitter.add,
     finish() {
@@ -95,14 +98,18 @@ export function createLogReader(take: TakeBatch, near = 0): LogReader {
 }
 
 /** An entry is a line, a row of CSV, or a record of JSON. The last two can take several lines. */
-function createEntrySplitter(take: (entry: Entry) => void): Pick<LogReader, 'add'> & { readonly finish: () => void } {
+function createEntrySplitter(
+  take: (entry: Entry) => void,
+  plainLineOf?: PlainLineOf,
+): Pick<LogReader, 'add'> & { readonly finish: () => void } {
   let unfinished = ''
   let csv: { readonly header: string; readonly columns: readonly string[] } | undefined
   let isFirst = true
   let pending: string[] = []
   let [pendingLength, quotes] = [0, 0]
 
-  function takeText(text: string): void {
+  function takeText(given: string): void {
+    const text = (given.startsWith('{') && plainLineOf?.(given)) || given
     const entries = /^[[{]/.test(text) && mayWrap.test(text) ? entriesOfJson(parseJsonOrUndefined(text)) : []
     if (entries.length > 0) entries.forEach(take)
     else if (text.includes('\n')) text.split('\n').forEach(takeText)

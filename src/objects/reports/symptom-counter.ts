@@ -3,7 +3,7 @@
 import { addressIn, parseConnectionError } from './connection-error'
 import { isVague } from './guess-error'
 import type { LogLine } from './log-line'
-import { createLogReader } from './log-reader'
+import { createLogReader, type PlainLineOf } from './log-reader'
 import { parseFlowLine, parseSymptom, type Symptom } from './symptom'
 
 export type SymptomCounter = {
@@ -30,13 +30,13 @@ type Stream = { report: string[]; head: LogLine; end: number }
 /** `last` and `maxGap`, after which the error has stopped, count records, because many logs have no times. */
 type Kind = Symptom & { readonly places: Map<Stream, { readonly last: number; readonly maxGap: number }> }
 
-export function symptomsIn(text: string): readonly Symptom[] {
-  const counter = createSymptomCounter()
+export function symptomsIn(text: string, plainLineOf?: PlainLineOf): readonly Symptom[] {
+  const counter = createSymptomCounter(plainLineOf)
   counter.add(text)
   return counter.finish()
 }
 
-export function createSymptomCounter(): SymptomCounter {
+export function createSymptomCounter(plainLineOf?: PlainLineOf): SymptomCounter {
   const kinds = new Map<string, Kind>()
   const streams = new Map<string, Stream>()
   const firstLines: LogLine[] = []
@@ -57,11 +57,15 @@ export function createSymptomCounter(): SymptomCounter {
     // The innermost error is at the end.
     stream.report[Math.min(stream.report.length, maxReportLines - 1)] = line.text
   }
-  const reader = createLogReader((lines, isOlder) => {
-    if (isOlder) streams.forEach(endReport)
-    isPast = isOlder
-    lines.forEach(addLine)
-  })
+  const reader = createLogReader(
+    (lines, isOlder) => {
+      if (isOlder) streams.forEach(endReport)
+      isPast = isOlder
+      lines.forEach(addLine)
+    },
+    undefined,
+    plainLineOf,
+  )
   return {
     add: reader.add,
     cutLines: () => cutLines,

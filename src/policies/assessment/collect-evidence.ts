@@ -105,6 +105,8 @@ export type NamespaceRecord = {
   /** The times of the first and the last flow. A namespace without workloads has those of the whole record. */
   readonly period: Period | undefined
   readonly coverage: Coverage
+  /** The flows are probably an export that leaves out every connection that a rule allows. */
+  readonly hasOnlyAudits: boolean
   /** What the evidence cannot show. */
   readonly doubts: readonly string[]
 }
@@ -209,6 +211,7 @@ export function collectEvidence(context: Context, scope: EvidenceScope, known: D
           findings,
           silentDays,
         }),
+        hasOnlyAudits: timesOf(namespace).hasOnlyAudits,
         doubts: [...doubtsOf(context, inventory, timesOf(namespace)), ...describeLostEvents(findings)],
       })
       return {
@@ -334,6 +337,8 @@ function doubtsOf(context: Context, { index, mesh }: PodInventory, recorded: Rec
       context.gaps.some(isMeshGap) &&
       'a policy of the mesh can still deny a connection that the network policies allow',
     index.history === undefined && describeOneDirection(recorded),
+    recorded.hasOnlyAudits &&
+      'every flow has the verdict AUDIT, so the export is assumed to omit the allowed flows, and no rule is reported as unused',
   ].filter((text) => typeof text === 'string')
 }
 

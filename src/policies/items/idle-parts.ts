@@ -31,6 +31,8 @@ import { wideRulesOf } from './wide-rules'
 
 /** With `applied`, it has only the parts that the cluster has, because nothing can have used another. */
 export function idlePartsOf(view: Assessed, among: 'applied' | 'files'): readonly IdlePart[] {
+  // Such an export leaves out exactly the connections that a rule allows.
+  if (view.hasOnlyAudits) return []
   const usage = usageOf(view)
   const idle = ownPolicies(view)
     .filter((policy) => silentSubjectsOf(view, policy).length === 0)

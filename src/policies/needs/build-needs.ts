@@ -36,6 +36,7 @@ import {
 import { markObsoleteNeeds } from './obsolete-needs'
 import { findPodStarts } from './pod-starts'
 import { addProxyNeeds } from './proxy-needs'
+import { recordedEntranceTraffic } from './recorded-entrances'
 import { addRecordedNeeds, type NeedSources } from './recorded-needs'
 import { withoutScrapedPorts } from './scraped-ports'
 import { addServiceNeeds } from './service-needs'
@@ -66,7 +67,10 @@ export function buildNeeds(
   setEndedUsesApart([...found.values()], evidence)
   addPresentEndpoints(found.values(), sources)
   addServiceNeeds(found, sources)
-  addDeclaredNeeds(found, sources, withoutScrapedPorts(sources.inventory, found.values(), evidence.declared))
+  addDeclaredNeeds(found, sources, [
+    ...withoutScrapedPorts(sources.inventory, found.values(), evidence.declared),
+    ...recordedEntranceTraffic(withoutPolicies(context), found.values(), evidence.since),
+  ])
   addInheritedNeeds(found, sources, evidence)
   addDnsServerNeeds(found, sources)
   addProxyNeeds(found, sources)

@@ -27,6 +27,7 @@ import { isHeadless } from '#objects/model/service'
 import type { SelectedPod } from '#policies/record/pod-owners'
 import type { DeclaredEnd, DeclaredTraffic } from '#policies/rules/declared-rules'
 import { currentRules } from './current-rules'
+import { withEntranceTraffic } from './entrance-traffic'
 
 type Warning = NonNullable<DeclaredTraffic['warning']>
 
@@ -43,7 +44,7 @@ export function declaredTraffic(
 ): readonly DeclaredTraffic[] {
   const connections = seenConnectionsOf(context)
   return [
-    ...connections.flatMap((one) => trafficOfDeclared(context, one, usesFqdns)),
+    ...connections.flatMap((one) => withEntranceTraffic(context, one, trafficOfDeclared(context, one, usesFqdns))),
     ...apiTraffic(connections),
     ...(hasFlows ? [] : undeclaredServices(context, connections)),
   ]

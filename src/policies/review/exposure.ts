@@ -35,6 +35,11 @@ export function measureExposure(policies: Policies, namespaces?: ReadonlySet<str
   }
 }
 
+/** Without any workload, the figures are zero whatever the policies allow. */
+export function canMeasureExposure({ inventory }: Pick<Policies, 'inventory'>): boolean {
+  return countedOwners(inventory).length > 0
+}
+
 export type NamespaceExposure = Pick<Exposure, 'internetClients'> & {
   /** The workloads of other namespaces that can reach one of its workloads. */
   readonly callers: number

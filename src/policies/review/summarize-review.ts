@@ -13,7 +13,7 @@ import { failsOnReconnect } from '#policies/standing/fails-on-reconnect'
 import { isWorseVerdict } from '#policies/standing/judge-need'
 import { type AcceptedRisk, describeAcceptances } from './accepted-risks'
 import { type CheckedDenial, checkDenials } from './checked-denials'
-import { type Exposure, measureExposure } from './exposure'
+import { canMeasureExposure, type Exposure, measureExposure } from './exposure'
 import { listWaiting, type Waiting } from './list-waiting'
 import { type PatternSummary, summarizePatterns } from './pattern-summary'
 import { listQuestions } from './questions/list-questions'
@@ -40,6 +40,8 @@ export type Review = {
   readonly isSavedRecord: boolean
   readonly reports: readonly NamespaceReport[]
   readonly exposure: { readonly applied: Exposure; readonly files: Exposure }
+  /** Set if the input shows no running workload, so that `exposure` counts nothing. */
+  readonly lacksWorkloads?: true
   readonly summary: Summary
   /** Those with the topic `optional` do not affect the status. */
   readonly questions: readonly Question[]
@@ -99,6 +101,7 @@ export function summarizeReview(review: ClusterReview): Review {
       applied: effective.policyIndex === assessment.policyIndex ? files : measureExposure(effective, scope),
       files,
     },
+    ...(!canMeasureExposure(assessment) && { lacksWorkloads: true }),
     summary: {
       ...(origin?.kind === 'broker' && { broker: origin.name }),
       ...(stillOpen.length > 0 && { stillOpen }),

@@ -40,7 +40,7 @@ export function layOutAuditReport(review: Review, audit: Audit, facts?: ReportFa
       newTrafficOf(items).map((item) => [item.id, item.title, wordNewAmount(item), wordAdmittingRules(item)]),
     ),
     { kind: 'heading', text: 'Exposure' },
-    layOutExposure(review),
+    ...layOutExposure(review),
     ...layOutScope(review),
     ...layOutAttempts(audit),
     ...layOutDenied(review),

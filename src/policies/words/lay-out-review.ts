@@ -84,7 +84,7 @@ export function layOutReview(review: Review, layout: ReviewLayout): readonly Blo
     ...(countLines(details) > maxLinesBeforeSummary ? [verdict] : []),
     ...(isDaily
       ? layOutDailySummary(review, brief?.counted ?? [], countStandingWarnings(review))
-      : [layOutExposure(review), gap, ...layOutSummaryFields(review, { isWide: layout.isWide, namesFlags: true })]),
+      : [...layOutExposure(review), gap, ...layOutSummaryFields(review, { isWide: layout.isWide, namesFlags: true })]),
     gap,
     ...(layout.recordingAdvice ? field('Next', [layout.recordingAdvice]) : layOutNextStep(items, layout)),
     ...(items.some(isOpenConnection) ? layOutLikeAdvice(layout.closedSiblings ?? []) : []),

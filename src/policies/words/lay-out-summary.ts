@@ -20,11 +20,12 @@ function comparesFiles({ hasFiles, status, summary }: Review): boolean {
   return hasFiles && (status !== 'not-started' || summary.denyPolicies.length > 0)
 }
 
-export function layOutExposure(review: Review): Block {
+export function layOutExposure(review: Review): readonly Block[] {
+  if (review.lacksWorkloads) return []
   const { applied, files } = review.exposure
   const differs = applied.pairs !== files.pairs || applied.internetClients !== files.internetClients
   const heading = review.summary.stopping.undecided.length === 0 ? 'with these policies' : 'with the rules so far'
-  return exposureTable([['now', applied], ...(comparesFiles(review) && differs ? [[heading, files] as const] : [])])
+  return [exposureTable([['now', applied], ...(comparesFiles(review) && differs ? [[heading, files] as const] : [])])]
 }
 
 /** Lays out the summary of a review. Without `namesFlags`, the lines are for a reader who has no command line. */

@@ -52,7 +52,7 @@ export function layOutUnrecorded(review: Review, layout: ReviewLayout): readonly
     ...field('Deleted', layout.deleted),
     ...layOutItems(placed, layout),
     gap,
-    layOutExposure(review),
+    ...layOutExposure(review),
     gap,
     ...layOutDenials(summary.denials, maxLines),
     ...field('Open', wordOpenNamespaces(reports, limit)),

@@ -53,7 +53,9 @@ function findBlock(context: Context, connections: readonly EndpointConnection[])
 
 function deniedConnectionsOf({ results = [] }: Resolution): readonly EndpointConnection[] {
   return servingBackends(results).flatMap(
-    ({ access }) => (access?.kind === 'denied' && !access.mesh && access.connection) || [],
+    ({ access }) =>
+      (access?.kind === 'denied' && !access.mesh && !access.isOfRequest && !access.isOfAutopath && access.connection) ||
+      [],
   )
 }
 
@@ -140,8 +142,12 @@ function fixOf(
       ? `. Also allow the port that it calls on ${dependency.target}`
       : ''
   const caution = mayBeIntended(context, connections) ? `${unknownIntent}. If it is not, ` : ''
+  const corrections = servingBackends(resolution.results ?? []).flatMap(
+    ({ access }) => (access?.kind === 'denied' && access.closestRule?.fix) || [],
+  )
+  const correction = corrections[0] === undefined || asker !== undefined ? '' : `${corrections[0]}. Or `
   return {
-    hint: `${caution}allow ${lacking.join(', and ')} with ${policies.length === 1 ? 'this policy' : 'these policies'}${rest}, then review the namespace:`,
+    hint: `${caution}${correction}allow ${lacking.join(', and ')} with ${policies.length === 1 ? 'this policy' : 'these policies'}${rest}, then review the namespace:`,
     policy: yaml,
     command: `portolan policy review DIR -n ${policies[0].owner.namespace} --broker URL`,
   }

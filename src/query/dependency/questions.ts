@@ -6,6 +6,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import { withSlashes } from '#diagnosis/context/targets/target-syntax'
 import type { QuestionRequest } from '#diagnosis/dependencies/parse-destination'
 import { hasSymptom, type Question, type SymptomQuestion } from '#diagnosis/verdict/question'
+import { compactLineOf } from '#flows/hubble/compact-line'
 import { minRepeats } from '#objects/reports/container-log'
 import { isVague } from '#objects/reports/guess-error'
 import type { Symptom } from '#objects/reports/symptom'
@@ -20,7 +21,7 @@ export function symptomsOfTarget(target: string): readonly Symptom[] | undefined
   const text = withSlashes(target.trim())
   if (/^https?:\/\/\S+$/i.test(text)) return undefined
   return /[\s"]|^(?:\w+::)?(?:[A-Z_]{6,}|[a-z]+_[a-z]+_\w+)$|^[45]\d\d$|^[\w.]+(?:Exception|Error)$/.test(text)
-    ? symptomsIn(target)
+    ? symptomsIn(target, compactLineOf)
     : undefined
 }
 

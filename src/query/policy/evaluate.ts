@@ -5,13 +5,20 @@ import { containsIp, parsePrefix } from '#base/prefix'
 import type { Context } from '#diagnosis/context/context'
 import { type Coverage, coverageOf, gapReason } from '#diagnosis/context/coverage/coverage'
 import { backendGaps, lookUpOrReportGap } from '#diagnosis/context/coverage/object-gaps'
+import { mayReachBackend, printEntrance, whyNotForwarded } from '#diagnosis/context/entrances/evaluate-entrance'
 import { slicesOf } from '#diagnosis/context/environment/endpoint-slices'
 import { isNodeLocalDns } from '#diagnosis/context/environment/engine-settings'
 import { contextWithMesh } from '#diagnosis/context/mesh'
 import { evaluateConnection, policyFindings } from '#diagnosis/context/policies'
 import { QueryError } from '#diagnosis/context/query-error'
 import type { Report } from '#diagnosis/context/report'
-import { type ConnectionRoutes, type RouteRequest, routesBetween } from '#diagnosis/context/targets/connections'
+import { type CalledEntrance, calledEntrances } from '#diagnosis/context/targets/called-entrance'
+import {
+  type ConnectionRoute,
+  type ConnectionRoutes,
+  type RouteRequest,
+  routesBetween,
+} from '#diagnosis/context/targets/connections'
 import {
   namespaceOfTarget,
   type PolicyTarget,
@@ -21,12 +28,13 @@ import {
 import { type ProtocolName, parseProtocol, splitPort, targetAndPort } from '#diagnosis/context/targets/target-syntax'
 import { packetTargetOf } from '#diagnosis/path/packet-target'
 import { ciliumSemantics } from '#network/cilium/policy/semantics'
-import { evaluatePolicies } from '#network/policy/evaluate/evaluate-policies'
+import type { Entrance } from '#network/policy/evaluate/endpoint'
+import { answerImpossible, evaluatePolicies } from '#network/policy/evaluate/evaluate-policies'
 import { preparePolicies } from '#network/policy/evaluate/prepare-policies'
 import type { PolicyResult } from '#network/policy/evaluate/result'
-import type { Cluster } from '#objects/model/cluster'
 import { type Gap, gapMayHideKinds } from '#objects/model/gap'
 import { keyOf } from '#objects/model/meta'
+import type { Protocol } from '#objects/model/service'
 import { blockFinderOf, type IntendedBlock } from '#policies/assessment/find-block'
 import { combinedPolicyResult, groupResults, type RouteResult, resultsJson } from './group-results'
 import { mayBeIntended, unknownIntent, wordBlock } from './intended-block'
@@ -60,9 +68,13 @@ export function queryEvaluate(given: Context, typed: EvaluateRequest): EvaluateR
   const { source, target } = requested
   const hidden = [...memberGaps(context, source), ...memberGaps(context, target)]
   const { routes, notes } = connectionsOf(context, requested, hidden)
-  const evaluated = routes.map((route) => ({
+  const entered = requested.entrance === undefined ? [] : throughEntrance(context, routes, requested.entrance)
+  const called: typeof entered = entered.length > 0 ? entered : routes
+  const evaluated = called.map(({ stoppedBy, ...route }) => ({
     route,
-    ...evaluateConnection(context, { ...route.connection, http, isByAddress }),
+    ...(stoppedBy === undefined
+      ? evaluateConnection(context, { ...route.connection, http, isByAddress })
+      : { answer: notForwarded(stoppedBy), gaps: [] }),
   }))
   // If one pair of pods is denied, the overall result is denied, even if other pods are missing from the input.
   const isDenied =
@@ -110,7 +122,9 @@ function noteIntent(
   return [...new Set(answers.flatMap(({ block, answer }) => (block ? wordBlock(block, answer.allowed === false) : [])))]
 }
 
-function resolveRequest(context: Context, request: EvaluateRequest): RouteRequest {
+type ResolvedRequest = RouteRequest & { readonly entrance?: Entrance }
+
+function resolveRequest(context: Context, request: EvaluateRequest): ResolvedRequest {
   const { cluster, namespace, environment } = context
   const setting = { cluster, namespace, semantics: environment.policyEngine.value }
   const { text, port } = targetAndPort(request.to, request.port)
@@ -118,9 +132,11 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
   const home = namespaceOfTarget(source)
   const target = parseTarget(text, { ...setting, flag: '--to', isTarget: true, ...(home !== undefined && { home }) })
   const protocol = parseProtocol(request.protocol)
-  const viaNodePort = nodePortOf(cluster, target, { protocol, port })
-  if (viaNodePort !== undefined)
-    return { source: restrictToFamilyOf(cluster, source, target), protocol, ...viaNodePort }
+  const client = restrictToFamilyOf(cluster, source, target)
+  const sources = client.kind === 'parties' ? client.endpoints.map(({ endpoint }) => endpoint) : []
+  const [called, another] = calledEntrances(cluster, { text, target, port, protocol, sources })
+  if (called !== undefined && (another === undefined || port !== undefined))
+    return { source: client, protocol, ...requestThrough(called) }
   const ip = target.kind === 'service' ? (parseIp(text) ?? parseIp(target.service.clusterIPs[0] ?? '')) : undefined
   if (
     ip === undefined ||
@@ -144,26 +160,46 @@ function resolveRequest(context: Context, request: EvaluateRequest): RouteReques
   }
 }
 
-/** A node translates its node ports before policies apply. */
-function nodePortOf(
-  { services }: Cluster,
-  end: PolicyTarget,
-  { protocol, port }: Pick<RouteRequest, 'protocol' | 'port'>,
-): Pick<RouteRequest, 'target' | 'port'> | undefined {
-  if (end.kind === 'service' || end.endpoints[0].endpoint.kind !== 'node') return undefined
-  const { family } = end.endpoints[0]
-  for (const service of services.values()) {
-    const own = service.ports.find(
-      (one) => one.nodePort !== 0 && String(one.nodePort) === port && one.protocol === protocol,
-    )
-    if (own === undefined) continue
-    const name = `Service ${keyOf(service.meta)}`
-    return {
-      target: { kind: 'service', name, service, note: `${port} is a node port of ${name}`, ...(family && { family }) },
-      port: String(own.port),
-    }
+/** The Service or the pod behind the address. */
+function requestThrough(called: CalledEntrance): Pick<ResolvedRequest, 'target' | 'port' | 'entrance'> {
+  const { entrance } = called
+  const { family } = entrance.ip
+  if (called.kind === 'pod') {
+    const name = keyOf(called.pod.meta)
+    const note = `${printEntrance(entrance)} is a host port of pod ${name}`
+    const endpoints = [{ name, endpoint: { kind: 'pod', pod: called.pod }, family }] as const
+    return { target: { kind: 'parties', name, endpoints, note }, port: String(called.port), entrance }
   }
-  return undefined
+  const { service, servicePort } = called
+  const name = `Service ${keyOf(service.meta)}`
+  const note =
+    entrance.port === servicePort.nodePort
+      ? `${entrance.port} is a node port of ${name}`
+      : `${printIp(entrance.ip)} is an address of ${name}`
+  return { target: { kind: 'service', name, service, note, family }, port: String(servicePort.port), entrance }
+}
+
+/** Leaves out the backends that the client's calls do not reach. If they reach none, no policy decides. */
+function throughEntrance(
+  context: Context,
+  routes: readonly ConnectionRoute[],
+  entrance: Entrance,
+): readonly (ConnectionRoute & { readonly stoppedBy?: string | undefined })[] {
+  return routes.flatMap((route) => {
+    const { source, target, protocol } = route.connection
+    const call = { source, entrance, protocol: protocol as Protocol }
+    const stoppedBy = whyNotForwarded(context, call)
+    if (stoppedBy === undefined && !mayReachBackend(context, call, target)) return []
+    return { ...route, connection: { ...route.connection, entrance }, stoppedBy }
+  })
+}
+
+function notForwarded(reason: string): PolicyResult {
+  const sentence = `the nodes do not forward the call, whatever the policies allow: ${reason}`
+  return answerImpossible(
+    { code: 'policy.not-forwarded', sentence },
+    'correct the Service; portolan path shows the rule',
+  )
 }
 
 function connectionsOf(context: Context, request: RouteRequest, [gap]: readonly Gap[]): ConnectionRoutes {
@@ -229,8 +265,8 @@ function noteOverlayAddress({ cluster }: Context, source: PolicyTarget): readonl
   return []
 }
 
-function noteSourceNat({ source, target }: RouteRequest): readonly string[] {
-  if (target.kind !== 'service' || addressOfEnd(source) === undefined) return []
+function noteSourceNat({ source, target, entrance }: ResolvedRequest): readonly string[] {
+  if (entrance !== undefined || target.kind !== 'service' || addressOfEnd(source) === undefined) return []
   const { type, externalTrafficPolicy } = target.service
   return type === 'ClusterIP' || externalTrafficPolicy === 'Local'
     ? []
@@ -255,6 +291,7 @@ function noteProxy({ cluster }: Context, target: PolicyTarget): readonly string[
 function noteOtherEngine({ cluster, environment }: Context, answers: readonly RouteResult[]): readonly string[] {
   const { allowed } = combinedPolicyResult(answers)
   if (environment.policyEngine.source !== 'default' || allowed === null) return []
+  if (answers.some(({ route }) => route.connection.entrance !== undefined)) return []
   const endpoints = answers.flatMap(({ route }) => [route.source.endpoint, route.target.endpoint])
   const pods = new Map(
     endpoints.flatMap((endpoint) =>

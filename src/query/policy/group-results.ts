@@ -31,7 +31,7 @@ export function combinedPolicyResult(answers: readonly RouteResult[]): PolicyRes
   return worst
 }
 
-type DirectionJson = Pick<DirectionResult, 'decision' | 'because'>
+type DirectionJson = Pick<DirectionResult, 'decision' | 'because' | 'closestRule'>
 
 export type ResultJson = {
   readonly allowed: boolean | null
@@ -57,6 +57,6 @@ function jsonOf({ allowed, ingress, egress }: PolicyResult): ResultJson {
   return { allowed, ingress: directionJson(ingress), egress: directionJson(egress) }
 }
 
-function directionJson({ decision, because }: DirectionResult): DirectionJson {
-  return { decision, because }
+function directionJson({ decision, because, closestRule }: DirectionResult): DirectionJson {
+  return { decision, because, ...(closestRule && { closestRule }) }
 }

@@ -11,6 +11,8 @@ import { realNodesOf } from '#diagnosis/context/platform/agents'
 import { contextWithEnforcedPolicies } from '#diagnosis/context/platform/enforcement'
 import { badRequest } from '#diagnosis/context/query-error'
 import type { Report, Status } from '#diagnosis/context/report'
+import { autopathFix, describeAutopath, unmatchedAutopathName } from '#diagnosis/dependencies/autopath'
+import { lookupsOfPod } from '#diagnosis/dependencies/proxied-lookups'
 import { buildDnsServer, type DnsServer } from '#network/dns/build-dns-server'
 import { chooseClusterDomain, defaultClusterDomain } from '#network/dns/cluster-domain'
 import { explainBadName, reverseName } from '#network/dns/domain-name'
@@ -20,7 +22,9 @@ import { type ClusterResolution, type ResolutionOutcome, resolveInCluster } from
 import { resolverFindings } from '#network/dns/resolver/note-resolver'
 import type { Libc } from '#network/dns/resolver/resolver-settings'
 import { isServiceName, suggestNames } from '#network/dns/zone/suggest-names'
+import { lintFindings } from '#network/policy/findings'
 import { type Gap, gapMayHideKinds } from '#objects/model/gap'
+import type { Pod } from '#objects/model/pod'
 import { isHeadless } from '#objects/model/service'
 import { dnsAccess } from './dns-access'
 import { refusalAssumptions, withDnsRules, withNodeSource } from './dns-rules'
@@ -101,11 +105,32 @@ export function queryDns(given: Context, request: DnsRequest): DnsReport {
   return {
     result: { ...resolutionJson(resolution, hints), coverage: coverageOf(context, gaps, assumptions) },
     status: statuses[resolution.outcome],
-    findings: [...findings, ...resolverFindings(resolved), ...typos, ...wildcardRisk(resolved)],
+    findings: [
+      ...findings,
+      ...resolverFindings(resolved),
+      ...typos,
+      ...wildcardRisk(resolved),
+      ...autopathRisk(context, asker.pod, name),
+    ],
     resolution,
     client: asker,
     hints,
   }
+}
+
+function autopathRisk(context: Context, pod: Pod | undefined, name: string): readonly Finding[] {
+  const longer =
+    pod && unmatchedAutopathName(context, { ...pod, namespace: pod.meta.namespace }, name, lookupsOfPod(context, pod))
+  if (longer === undefined) return []
+  const code = 'policy.autopath-hides-name'
+  return [
+    {
+      code,
+      severity: lintFindings[code].severity,
+      message: describeAutopath(name, longer),
+      hint: autopathFix(name, longer),
+    },
+  ]
 }
 
 function wildcardRisk({ attempts, lookup }: ClusterResolution): readonly Finding[] {

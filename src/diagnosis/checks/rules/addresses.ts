@@ -8,7 +8,7 @@ import { describeBlockedQuery, describeOutcome, type OutcomeText } from '#diagno
 import { isCallToReplica, namesOwnService } from '#diagnosis/dependencies/own-service'
 import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/dependencies/pod-sets'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
-import { missingDnsRuleOf } from '#diagnosis/dependencies/resolve-external'
+import { externalDenialOf } from '#diagnosis/dependencies/resolve-external'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
 import { policyClosedTo } from '#diagnosis/dependencies/unseen-pods'
 import { servicesSelecting } from '#objects/model/cluster-index'
@@ -21,7 +21,7 @@ import { defineRule } from '../rule'
 import { completenessIn, denialProof, type Scope } from '../scope'
 import { alternativesOf, weighAbsentService } from '../weigh-reference'
 
-const codes = {
+export const addressCodes = {
   'check.dependency-missing': {
     severity: 'info',
     meaning:
@@ -37,7 +37,7 @@ const codes = {
   'check.dependency-blocked': {
     severity: 'error',
     meaning:
-      'Network policy or the mesh denies the connection to a Service that a workload names in a variable or an argument, or to a name whose toFQDNs rule lacks a DNS rule.',
+      'Network policy or the mesh denies a declared call: to a Service, a name or an address in a variable or an argument of a workload, or a scrape by Prometheus.',
     fix: 'Allow the connection in both directions’ policies, or remove the setting.',
   },
   'check.dependency-unresolved': {
@@ -54,7 +54,7 @@ const codes = {
 } as const
 
 export const addressesRule = defineRule({
-  codes,
+  codes: addressCodes,
   kinds: [podConfigMaps],
   *run(scope) {
     for (const resolution of resolutionsOf(scope.context)) {
@@ -64,7 +64,7 @@ export const addressesRule = defineRule({
       yield* proxyNotes(resolution)
       const faults = [
         blockedQuery(scope, resolution),
-        missingDnsRule(scope, resolution),
+        deniedExternalCall(scope, resolution),
         faultOfAddress(scope, resolution, workload),
       ]
       for (const fault of faults) {
@@ -76,7 +76,7 @@ export const addressesRule = defineRule({
           ...placeOf(from, path),
           breaks: [connectionsOf(resolution)],
           ...fault,
-          code: fault.code as keyof typeof codes,
+          code: fault.code as keyof typeof addressCodes,
           ...((fault.object ?? from).kind === 'Pod' && { subject: describeWorkloadOf(workload.meta) }),
           proof,
           affects: (fault.object ?? from).kind === workload.meta.kind ? [] : [subject],
@@ -127,9 +127,8 @@ function blockedQuery(scope: Scope, resolution: Resolution): Fault | undefined {
   }
 }
 
-/** Both the setting and the policy name the host, so the call is meant to work. */
-function missingDnsRule({ context }: Scope, resolution: Resolution): Fault | undefined {
-  const denial = missingDnsRuleOf(context, resolution)
+function deniedExternalCall({ context }: Scope, resolution: Resolution): Fault | undefined {
+  const denial = externalDenialOf(context, resolution)
   if (denial === undefined) return undefined
   return {
     ...inSetting(resolution, describeOutcome(resolution, denial)),

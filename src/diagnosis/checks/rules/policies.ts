@@ -12,7 +12,7 @@ import type { Backend } from '#diagnosis/dependencies/dependency'
 import { listDependencies } from '#diagnosis/dependencies/list-dependencies'
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { resolvePolicy } from '#diagnosis/dependencies/stages/policy'
-import { queryLint } from '#diagnosis/policy/lint'
+import { queryLint, withoutAbsentPods } from '#diagnosis/policy/lint'
 import { trafficPolicyFindings } from '#enforce/bpf/traffic-policy/findings'
 import { lintFindings } from '#network/policy/findings'
 import { findingBlocksUdp } from '#network/policy/lint/lint-dns'
@@ -44,7 +44,9 @@ export const policiesRule: Rule = {
       ...unenforcedFindings(context),
       ...skippedPolicyFindings(context),
       ...policyLimitFindings(context),
-      ...unexplainedLint(context),
+      ...(scope.units.length > 0
+        ? unexplainedLint(context)
+        : withoutAbsentPods(context.cluster, unexplainedLint(context))),
     ])
       if (!stated.has(finding.message)) yield weigh(scope, finding)
   },
@@ -55,6 +57,8 @@ const unexplainedLint = memoizePerContext((context) => {
   const explained = new Set(peerMistakesOf(context.cluster).map(fieldOf))
   return queryLint(
     context.gaps.some(isMeshGap) ? { ...context, gaps: context.gaps.filter((gap) => !isMeshGap(gap)) } : context,
+    undefined,
+    { keepsUnmatched: true },
   ).result.filter((one) => !isUnmatchedPeer(one) || !explained.has(fieldOf(one)))
 })
 
@@ -92,6 +96,8 @@ function weigh(scope: Scope, finding: Finding): Fault {
             ...(fault.object && { cause: { kind: 'field', object: fault.object, path: 'egress' } }),
           }
         : fault
+    case 'policy.autopath-hides-name':
+      return { ...fault, ...(fault.object && { cause: { kind: 'field', object: fault.object, path: 'egress' } }) }
     case 'policy.selects-nothing':
     case 'policy.peer-matches-nothing':
       return weighUnmatchedSelector(scope, fault)

@@ -18,7 +18,7 @@ import { allowForAbsentPods, type Scope } from '../scope'
 import { usesLabelKey } from './service-without-pods'
 
 export function weighUnmatchedSelector(scope: Scope, fault: Fault): Fault {
-  const { context, units } = scope
+  const { context } = scope
   const { object, path = '' } = fault
   if (isLeftBehind(scope, fault)) return { ...fault, proof: 'possible' }
   const typo = findTypo(context, fault)
@@ -33,10 +33,6 @@ export function weighUnmatchedSelector(scope: Scope, fault: Fault): Fault {
         explains: denialsFrom(context, fault),
       }),
     }
-  }
-  if (units.length === 0 && fault.proof === 'likely' && context.cluster.pods.size === 0) {
-    const message = 'the input has no pods, so the selectors of its policies cannot be checked'
-    return { ...fault, message, hint: 'add the workloads to the input', cause: { kind: 'other', id: 'no pods' } }
   }
   return allowForAbsentPods(scope, fault, () => (mayBeElsewhere(scope, fault) ? 'possible' : undefined))
 }

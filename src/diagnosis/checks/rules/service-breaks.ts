@@ -55,13 +55,15 @@ function brokenBy(
     case 'explain.policy-backends-differ':
     case 'explain.policy-undecided':
       return [{ ...connections, isOfSomeClients: true }]
+    case 'explain.policy-denies-all':
+      return [{ ...connections, isUntraced: true }]
     case 'explain.no-local-endpoint': {
-      if (path === 'spec.externalTrafficPolicy') return [{ ...connections, isFromOutside: true }]
+      if (path === 'spec.externalTrafficPolicy') return [{ ...connections, isFromOutside: true, isUntraced: true }]
       const served = new Set(
         selectedPods(cluster, service).flatMap(({ isReady, nodeName }) => (isReady ? nodeName : [])),
       )
       return [...cluster.nodes.keys()].flatMap((clientNode) =>
-        served.has(clientNode) ? [] : { ...connections, clientNode },
+        served.has(clientNode) ? [] : { ...connections, clientNode, isToClusterIp: true },
       )
     }
     default:

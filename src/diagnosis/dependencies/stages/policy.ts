@@ -4,6 +4,7 @@ import type { ObjectRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import type { Context } from '#diagnosis/context/context'
 import { unreadIngressPolicy } from '#diagnosis/context/coverage/policy-gaps'
+import { mayReachBackend } from '#diagnosis/context/entrances/evaluate-entrance'
 import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { type AccessTarget, accessOfAny, accessOfHosts } from '#diagnosis/dependencies/access'
 import { apiServerSources } from '#diagnosis/dependencies/api-server-sources'
@@ -13,8 +14,10 @@ import { podOfSet } from '#diagnosis/dependencies/pod-sets'
 import { accessOfProxy } from '#diagnosis/dependencies/proxy-access'
 import { classOf } from '#network/policy/evaluate/classify'
 import { describeEndpoint } from '#network/policy/evaluate/describe-policy'
+import type { Entrance } from '#network/policy/evaluate/endpoint'
 import { refOf } from '#objects/model/meta'
 import { isHeadless } from '#objects/model/service'
+import { entranceSources } from './entrance'
 
 /** A dependency is denied if every port of every backend that gets traffic is. */
 export function resolvePolicy(context: Context, progress: Progress): Progress {
@@ -22,14 +25,17 @@ export function resolvePolicy(context: Context, progress: Progress): Progress {
   const isOpen = preparedPoliciesOf(context).base.policies.length + context.gaps.length === 0 && !context.evaluatesMesh
   const results = given.map((backend): Backend => {
     const { endpoint, protocol, port } = backend
-    if (isOpen) return { ...backend, access: { kind: 'ok' } }
+    if (isOpen && dependency.entrance === undefined) return { ...backend, access: { kind: 'ok' } }
     if (service !== undefined && endpoint.kind === 'entity')
       return { ...backend, access: accessOfNodeProxy(context, dependency.client, service) }
     const target =
       port === undefined
         ? undefined
         : { endpoint, protocol, port, service, servicePort: backend.servicePort?.port, http: dependency.http }
-    const access = target && accessOf(context, dependency.client, target)
+    const access =
+      target && dependency.entrance
+        ? accessThroughEntrance(context, dependency.client, { ...target, entrance: dependency.entrance }, backend)
+        : target && accessOf(context, dependency.client, target)
     // Without the client's pods, no evaluation has met the policies that could not be read.
     const isUnseen =
       ['any', 'proxy', 'outside'].includes(dependency.client.kind) &&
@@ -53,6 +59,22 @@ export function servingBackends(results: readonly Backend[]): readonly Backend[]
   return usable.some(({ isReady }) => isReady) ? usable.filter(({ isReady }) => isReady) : usable
 }
 
+/** A call fails if it does from any node of the client. Without a ready backend, nothing shows where it would go. */
+function accessThroughEntrance(
+  context: Context,
+  client: Client,
+  target: AccessTarget & { readonly entrance: Entrance },
+  { isReady }: Backend,
+): Access | undefined {
+  const { entrance, protocol, endpoint } = target
+  const accesses = (isReady ? entranceSources(client) : [])
+    .filter((source) => source.kind !== 'address' || source.ip.family === entrance.ip.family)
+    .filter((source) => mayReachBackend(context, { source, entrance, protocol }, endpoint))
+    .map((source) => accessOfAny(context, [source], target))
+  const withKind = (kind: Access['kind']): Access | undefined => accesses.find((access) => access?.kind === kind)
+  return withKind('denied') ?? withKind('unknown') ?? accesses[0]
+}
+
 export function accessOf(context: Context, client: Client, target: AccessTarget): Access | undefined {
   switch (client.kind) {
     case 'workload': {
@@ -71,8 +93,12 @@ export function accessOf(context: Context, client: Client, target: AccessTarget)
     case 'outside':
       return accessOfAny(context, client.endpoints, target)
     case 'proxy':
-      // A proxy chooses the backend itself.
-      return accessOfProxy(context, client, { ...target, isThroughService: false })
+      // A proxy ends the client's TLS, and chooses the backend itself.
+      return accessOfProxy(context, client, {
+        ...target,
+        http: target.http && { ...target.http, isTls: false },
+        isThroughService: false,
+      })
     default:
       return undefined
   }

@@ -234,6 +234,8 @@ function fitOnPath(context: Context, question: SymptomQuestion, { entry }: Exami
     return 'usual'
   if (selectsWrongPods(placed) && fitOf('listener', error) === 'usual') return 'usual'
   const resolution = verdict?.ends.resolution
+  if (cause.stage === 'policy' && resolution?.outcome.kind === 'denied' && resolution.outcome.isOfRequest)
+    return error.status === 403 ? 'usual' : undefined
   const hasProxy = !resolution || symptom.isOfReverseProxy || mayHaveProxy(resolution)
   const ofProbe = symptom.client === 'kubelet' ? effectsOnProbe[cause.root.code] : undefined
   if (ofProbe !== undefined) return fitOf(ofProbe, error)

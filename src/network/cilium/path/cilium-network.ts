@@ -16,6 +16,7 @@ import { chooseEntryNode } from '#network/netfilter/trace/hooks/local-entry'
 import type { Cluster } from '#objects/model/cluster'
 import type { EndpointSlice } from '#objects/model/endpoint-slice'
 import { keyOf } from '#objects/model/meta'
+import type { HostTranslator } from '#objects/model/path'
 import { assumeRouterAddresses } from './assumed-routers'
 import { pathFinding } from './findings'
 import { indexNodeMaps, type NodeTables } from './node-tables'
@@ -43,18 +44,21 @@ export type CiliumNetwork = {
   /** Describes a numeric identity: `world`, `business/a and 2 more`. */
   readonly identityName: (number: number) => string
   readonly findings: () => readonly Finding[]
+  readonly kubeProxy?: HostTranslator | undefined
 }
 
 export type NetworkOptions = {
   readonly slices: readonly EndpointSlice[]
   readonly cilium?: CiliumOptions
+  /** The rules that handle the Service addresses for which Cilium has no frontend. */
+  readonly kubeProxy?: HostTranslator
   /** Device addresses, keyed by node and then device name. */
   readonly devices?: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>
 }
 
 export function buildCiliumNetwork(
   cluster: Cluster,
-  { slices, cilium, devices = new Map() }: NetworkOptions,
+  { slices, cilium, kubeProxy, devices = new Map() }: NetworkOptions,
 ): CiliumNetwork {
   const { settings } = datapathSettings(cluster, cilium)
   const routers = assumeRouterAddresses(cluster)
@@ -88,6 +92,7 @@ export function buildCiliumNetwork(
     settings,
     path,
     nodeNames,
+    kubeProxy,
     node,
     isLoaded: (name) => known.has(name),
     nodeOfAddress: (ip) => owners.get(printIp(ip)) ?? gatewayOf(cluster, node, ip),

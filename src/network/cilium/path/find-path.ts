@@ -21,6 +21,7 @@ import { fromContainer } from './programs/from-container'
 import { fromHost, fromProcess } from './programs/from-host'
 import { fromNetdev, fromOverlay } from './programs/from-netdev'
 import { handleHairpin } from './programs/handle-hairpin'
+import { passToKubeProxy } from './programs/kube-proxy'
 import { encapsulate, leaveNode, sendToNextNode } from './programs/leave-node'
 import { endPath, type NextProgram } from './programs/next-program'
 import { balanceAtSocket } from './programs/socket-lb'
@@ -221,7 +222,7 @@ function runOne(draft: PathBuilder, next: Exclude<NextProgram, { readonly kind: 
     case 'encapsulate':
       return encapsulate(draft, next)
     case 'leave':
-      return leaveNode(draft, next)
+      return passToKubeProxy(draft, next.node, next.identity) ?? leaveNode(draft, next)
     case 'wire':
       return sendToNextNode(draft, next.from)
     case 'from-netdev':
@@ -237,7 +238,15 @@ function runOne(draft: PathBuilder, next: Exclude<NextProgram, { readonly kind: 
 function followReply(request: PathBuilder, { stop, verdict }: OneWayOutcome): OneWayPath | undefined {
   if (verdict.kind !== 'allowed' || stop.kind === 'nowhere' || !expectsReply(request.packet)) return undefined
   const { net, question, state } = request
-  const draft = newDraft(net, question, state, reversePacket(request.packet))
+  const draft = { ...newDraft(net, question, state, reversePacket(request.packet)), isReply: true }
+  if (request.isTranslatedByHost) {
+    const sentence =
+      'the kernel reverses kube-proxy’s translation; follow the reply with --datapath iptables or nftables'
+    return legOf(
+      draft,
+      endWithUnknown(draft, { hook: 'netfilter', program: 'kube-proxy' }, 'cilium.kube-proxy', sentence),
+    )
+  }
   return legOf(draft, run(draft, answerFrom(draft, stop)))
 }
 

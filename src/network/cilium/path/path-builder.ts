@@ -37,9 +37,12 @@ export type PathBuilder = {
   share: number
   /** The number of programs run so far, used to detect routing loops. */
   hops: number
+  readonly isReply?: boolean
+  /** kube-proxy has translated the destination. */
+  isTranslatedByHost?: boolean
 }
 
-export type StepDetails = Pick<PathStep, 'point' | 'policy' | 'proxyPort'> & {
+export type StepDetails = Pick<PathStep, 'point' | 'policy' | 'proxyPort' | 'seenPeer'> & {
   readonly lookups?: readonly MapLookup[]
   readonly changes?: readonly HeaderChange[]
   readonly source?: EntrySource
@@ -53,7 +56,7 @@ export function addStep(
   [did, because]: readonly [string, string],
   details: StepDetails = {},
 ): void {
-  const { lookups = [], changes = [], source, object, origin, point, policy, proxyPort } = details
+  const { lookups = [], changes = [], source, object, origin, point, policy, proxyPort, seenPeer } = details
   const place = source === undefined ? {} : lookupSourceOf(source)
   draft.steps.push({
     at,
@@ -62,6 +65,7 @@ export function addStep(
     packet: toPathPacket(draft.packet),
     ...(point !== undefined && { point }),
     ...(policy !== undefined && { policy }),
+    ...(seenPeer !== undefined && { seenPeer }),
     ...(proxyPort !== undefined && { proxyPort }),
     ...(lookups.length > 0 && { lookups }),
     ...(changes.length > 0 && { changes }),

@@ -1,4 +1,4 @@
-/** Finds the policies whose proxy decides about each request, which Portolan does not evaluate. */
+/** Finds the policies whose proxy decides about each request, which Portolan evaluates only for a URL. */
 import type { ObjectRef } from '#base/finding'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
 import { ciliumRuleDetailOf } from './compile/rule'

@@ -44,7 +44,9 @@ import {
 } from './direction-verdict'
 import { matchesFqdnSelector } from './dns-cache'
 import { allowsByName, lookupsByPolicies, type ProxiedLookups, refusedLookup } from './dns-lookup'
+import { evaluateRequest } from './evaluate-request'
 import { explainPeer, explainSubject } from './explain-match'
+import { failingPartOf } from './failing-part'
 import { ciliumConnectionNotes } from './notes'
 import { type CiliumOptions, type CiliumSettings, ciliumSettingsOf, unmodeledPolicyFeature } from './options'
 import type { PeerIdentity } from './peer-identities'
@@ -108,6 +110,8 @@ export function ciliumSemantics(cluster: Cluster, options: CiliumOptions = {}): 
     decide: (directionRules, _rules, at) => decided(directionRules)?.decision ?? decideAll(casesOf(directionRules), at),
     evaluator: (directionRules, _rules, at) =>
       decided(directionRules) ?? evaluator(directionRules, casesOf(directionRules), at),
+    evaluateRequest: (...request) => evaluateRequest(settings, ...request),
+    failingPartOf: (peer, of) => failingPartOf(peer, of, identities),
     explainSubject: (policy, of) => explainSubject(policy, of, settings),
     explainPeer: (peer, of) => explainPeer(peer, of, identities),
     notes: (source, target, at) => ciliumConnectionNotes(source, target, { at, settings }),

@@ -10,9 +10,28 @@ import type { PathContext } from './path-context'
 import { createVerdict } from './path-outcome'
 import type { PolicyCheckInput } from './policy-agent-view'
 
-export type PolicyStep = { readonly step: PathStep; readonly result: DirectionResult; readonly verdict?: Verdict }
+/** `result` is absent if the policies were not evaluated. */
+export type PolicyStep = { readonly step: PathStep; readonly result?: DirectionResult; readonly verdict?: Verdict }
 
-export function checkPolicy({ policies }: PathContext, ask: PolicyCheckInput): PolicyStep {
+/** States what the policies of one direction see, and lets the packet go on. */
+export function passPolicy(input: PolicyCheckInput): PolicyStep {
+  const { direction, source, target, packet, node, device } = input
+  const [peer, ip] = direction === 'egress' ? [target, packet.destination] : [source, packet.source]
+  const owner = peer.kind === 'node' ? peer.node.meta.name : undefined
+  const step: PathStep = {
+    at: { node, device, hook: `policy ${direction}` },
+    did: 'not evaluated',
+    because: `the policies see ${printIp(ip)}`,
+    packet: toPathPacket(packet),
+    seenPeer: { direction, ip, port: packet.port, node: owner },
+  }
+  return { step }
+}
+
+export function checkPolicy(
+  { policies }: PathContext,
+  ask: PolicyCheckInput,
+): PolicyStep & { result: DirectionResult } {
   const { direction, source, target, packet, node, device, sent } = ask
   const called = sent && policies.semantics.view?.seesClusterIps ? printIp(sent.destination) : undefined
   const answer = evaluatePolicies(policies, {

@@ -275,12 +275,16 @@ test('Cilium policies are not evaluated on kube-proxy paths, and that is reporte
   expect([request.verdict.kind, findings.map(({ code }) => code)]).toEqual(['allowed', ['path.cilium-policies']])
 })
 
-test('a hostPort is unknown, because the network plugin’s rules are not in the input', () => {
+test('a hostPort leads to its pod, and is unknown for a pod of another node, which the plugin may masquerade', () => {
   const one = pod('shop/h', { app: 'h' }, { ip: '10.244.1.40' })
   const containers = [{ name: 'main', image: 'h', ports: [{ containerPort: 80, hostPort: 8088 }] }]
   const held = { ...one, spec: { ...(one.spec as object), containers } }
-  const request = context({ objects: [web(), held] })
-  expect(walk(request, '198.51.100.7', '192.168.1.1:8088').request.verdict).toMatchObject({
+  const far = pod('shop/far', { app: 'far' }, { ip: '10.244.2.40', node: 'node-b' })
+  const request = context({ objects: [web(), held, far] })
+  expect(walk(request, '198.51.100.7', '192.168.1.1:8088').request.targets).toEqual([
+    { address: '10.244.1.40:80', share: 1 },
+  ])
+  expect(walk(request, '10.244.2.40', '192.168.1.1:8088').request.verdict).toMatchObject({
     kind: 'unknown',
     because: [{ code: 'path.host-port' }],
   })

@@ -27,6 +27,7 @@ export function findKubeProxyPath(context: PathContext, question: PathQuery): Pa
     context,
     state: indexConntrackEntries(given),
     remembered: context.setting.remembered ?? [],
+    passesPolicies: question.passesPolicies,
     ...(question.backend !== undefined && { backend: question.backend }),
   }
   const { source, destination } = question

@@ -10,8 +10,9 @@ import type { Pod } from '#objects/model/pod'
 import type { Verdict } from '#objects/model/trace'
 import { type AddressOwner, nodeAddress, ownerOfAddress } from './address-owners'
 import { affinityRows, affinityStateOf } from './affinity'
-import type { PolicyStep } from './check-policy'
+import { type PolicyStep, passPolicy } from './check-policy'
 import { type NodeTransit, traceThroughNode } from './cross-node'
+import { mapHostPort } from './map-host-port'
 import { afterDnat, netfilterSteps } from './netfilter-steps'
 import { type NodeConntrackEntry, type NodeConntrackState, newConntrackEntry } from './node-state'
 import {
@@ -34,6 +35,7 @@ export type PathProgress = {
   readonly remembered: readonly StateTableEntry[]
   /** The backend to follow when the Service has several. */
   readonly backend?: string
+  readonly passesPolicies?: boolean | undefined
 }
 
 /** A packet entering a node from a local pod, a local process or the network. */
@@ -111,13 +113,17 @@ function stop(
 
 type Crossed = { readonly crossing: NodeTransit; readonly isSplit: boolean }
 
-function afterNode(path: PathProgress, position: PathPosition, { crossing, isSplit }: Crossed): readonly PathOutcome[] {
+function afterNode(path: PathProgress, position: PathPosition, crossed: Crossed): readonly PathOutcome[] {
   const { context } = path
   const { node, packet } = position
+  const mapped = mapHostPort(context, { ...position, crossing: crossed.crossing })
+  const { crossing, isSplit } = { ...crossed, ...mapped }
   const share = position.share * crossing.share
   const mark = (steps: readonly PathStep[]): readonly PathStep[] =>
     isSplit || share < 1 - 1e-9 ? steps.map((step) => ({ ...step, share })) : steps
-  const hooks = netfilterSteps(context, node, { before: packet, crossing })
+  const hooks = mapped
+    ? { before: [mapped.step], after: [] }
+    : netfilterSteps(context, node, { before: packet, crossing })
   const moved = { ...position, share, steps: [...position.steps, ...mark(hooks.before)] }
   const isReplyTracked = crossing.tracked?.isReply === true || crossing.tracked?.isRelated === true
   const passage = { ...position, crossing }
@@ -128,7 +134,7 @@ function afterNode(path: PathProgress, position: PathPosition, { crossing, isSpl
   }
   const enforce = (check: typeof egressCheck): PolicyStep | undefined => {
     const input = isReplyTracked ? undefined : check(context, passage)
-    return input && applyPolicy(context, passage, input)
+    return input && (path.passesPolicies ? passPolicy(input) : applyPolicy(context, passage, input))
   }
   if (crossing.delivered === 'local') {
     const steps = [...moved.steps, ...mark(hooks.after)]
@@ -157,7 +163,7 @@ function afterNode(path: PathProgress, position: PathPosition, { crossing, isSpl
 }
 
 function isNotable(check: PolicyStep | undefined): check is PolicyStep {
-  return check !== undefined && check.result.decision !== 'allowed'
+  return check !== undefined && check.result?.decision !== 'allowed'
 }
 
 /** Records the new conntrack and affinity entries, once the packet has passed the node's rules. */

@@ -38,11 +38,18 @@ export function endpointAt({ policies, places, setting }: PathContext, ip: Ip): 
 export function egressCheck(context: PathContext, passage: Passage): PolicyCheckInput | undefined {
   const { node, way, sender, crossing } = passage
   if (sender === undefined && way !== 'process') return undefined
-  const packet = afterDnat(passage.packet, crossing.after)
+  const packet = isSeenBeforeDnat(context, passage) ? passage.packet : afterDnat(passage.packet, crossing.after)
   const source: Endpoint = sender === undefined ? endpointAt(context, packet.source) : { kind: 'pod', pod: sender }
   const device = sender === undefined ? `node ${node}` : keyOf(sender.meta)
   const target = endpointAt(context, packet.destination)
   return { direction: 'egress', source, target, packet, node, device, sent: passage.packet }
+}
+
+/** A plugin that filters on the pod's interface sees the address that the pod called. The evaluator does this for a ClusterIP. */
+function isSeenBeforeDnat({ policies, places }: PathContext, { sender, packet }: Passage): boolean {
+  if (sender === undefined || policies.semantics.view?.seesClusterIps !== true) return false
+  const owner = ownerOfAddress(places, packet.destination)
+  return owner.kind !== 'service' || !owner.isClusterIp
 }
 
 /** The ingress check of the pod or process that receives on this node. */

@@ -34,6 +34,25 @@ export function isShadowedPort(ports: readonly PortMapping[], called: number): b
   return ports.find(({ targetPort, protocol }) => targetPort === own?.targetPort && protocol === own.protocol) !== own
 }
 
+/** The address and port of a node port, an external IP, a load balancer or a host port. */
+export type Entrance = { readonly ip: Ip; readonly port: number }
+
+/** An HTTP request, as the policies of the plugin and of a mesh see it. */
+export type SentRequest = {
+  readonly host: string
+  readonly method: string
+  readonly path: string
+  readonly port?: number
+  readonly isTls?: boolean
+  readonly query?: ReadonlyMap<string, string>
+  /** By lowercase name. */
+  readonly headers?: ReadonlyMap<string, string>
+  /** A proxy changes the path, so `path` is not what the backend gets. */
+  readonly isRewritten?: boolean
+  /** Portolan made the request up for a route, so no client is known to send it. */
+  readonly isSample?: boolean
+}
+
 /** For ICMP, `port` is the type. `family` matters only if both endpoints are dual-stack. */
 export type EndpointConnection = {
   readonly source: Endpoint
@@ -46,12 +65,12 @@ export type EndpointConnection = {
   readonly isThroughService?: boolean
   /** The port that the source calls at `service`. By default, the first one that leads to `port`. */
   readonly servicePort?: number | undefined
+  /** Set if the source calls an address that a node translates, so that the policies can see other ends than these. */
+  readonly entrance?: Entrance | undefined
   /** For a mesh: the Service that the source addresses, or that it names the pod's IP, and its request. */
   readonly service?: Service | undefined
   readonly isByAddress?: boolean
-  readonly http?:
-    | { readonly host: string; readonly method: string; readonly path: string; readonly isRewritten?: boolean }
-    | undefined
+  readonly http?: SentRequest | undefined
 }
 
 /**

@@ -4,9 +4,10 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { resolvePort } from '#objects/model/pod'
 import { isHeadless, type ServicePort } from '#objects/model/service'
 import { classOf } from './classify'
+import { closestRuleOf } from './closest-rule'
 import { combineDirectionDecisions } from './connection-set'
 import { describeEndpoint, describePeer, describePolicy, describePorts, describeRule } from './describe-policy'
-import type { CalledService, Endpoint, EndpointClass, EndpointConnection } from './endpoint'
+import type { CalledService, Endpoint, EndpointClass, EndpointConnection, SentRequest } from './endpoint'
 import { isShadowedPort } from './endpoint'
 import {
   commonFamily,
@@ -48,8 +49,9 @@ export function evaluatePolicies(policyIndex: PolicyIndex, connection: EndpointC
   const from: EndpointClass = { ...classOf(policyIndex, source, family), endpoint: source }
   const to: EndpointClass = { ...classOf(policyIndex, target, family), endpoint: target }
   const hops = hopsOf(policyIndex, { source: from, target: to, locality, at, via: calledServiceOf(connection, family) })
-  const ingress = answerDirection(policyIndex, 'ingress', hops.ingress)
-  const egress = answerDirection(policyIndex, 'egress', hops.egress)
+  const request = connection.http?.isSample ? undefined : connection.http
+  const ingress = answerDirection(policyIndex, 'ingress', hops.ingress, request)
+  const egress = answerDirection(policyIndex, 'egress', hops.egress, request)
   const both = combineDirectionDecisions(ingress.decision, egress.decision)
   const { ends, at: seenAt } = hops.egress
   const seen =
@@ -87,11 +89,23 @@ function allowedOf(decision: Decision): boolean | null {
   return decision === 'unknown' ? null : decision === 'allowed'
 }
 
-function answerDirection(policyIndex: PolicyIndex, direction: Direction, { ends, at }: Hop): DirectionResult {
+function answerDirection(
+  policyIndex: PolicyIndex,
+  direction: Direction,
+  { ends, at }: Hop,
+  request: SentRequest | undefined,
+): DirectionResult {
   const { directionRules, rules, explained } = evaluateDirection(policyIndex, direction, { ends, at })
-  const { deciding, ...evaluated } = explained
+  const ofRequest =
+    request && explained.decision === 'allowed'
+      ? policyIndex.semantics.evaluateRequest?.(directionRules, rules, explained, request)
+      : undefined
+  const { deciding, ...evaluated } = ofRequest ?? explained
+  const closestRule =
+    explained.decision === 'denied' && rules.length === 0 ? closestRuleOf(policyIndex, directionRules, at) : undefined
   return {
     ...evaluated,
+    ...(closestRule && { closestRule }),
     rules: rules.map((rule) => reportRule(rule, deciding.has(rule.rule), direction)),
     others: explainUnmatchedPolicies(policyIndex, directionRules, { at, rules }),
   }
@@ -109,7 +123,7 @@ function answerApart(source: Endpoint, target: Endpoint): PolicyResult {
 }
 
 /** The result for a connection that cannot exist, regardless of policy. */
-function answerImpossible(reason: PolicyReason, change: string): PolicyResult {
+export function answerImpossible(reason: PolicyReason, change: string): PolicyResult {
   const because = [reason] as const
   const answer: DirectionResult = { decision: 'denied', because, rules: [], tiers: '', others: [], changes: [change] }
   return { allowed: false, ingress: answer, egress: answer, notes: [] }

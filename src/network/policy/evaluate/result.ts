@@ -29,6 +29,15 @@ export type UnmatchedPolicy = {
   readonly why: string
 }
 
+/** A rule that nearly allows a denied connection. `sentence` says which part fails, and `fix` how to correct it. */
+export type ClosestRule = {
+  readonly object: ObjectRef
+  readonly origin: Origin
+  readonly path: string
+  readonly sentence: string
+  readonly fix: string
+}
+
 export type DirectionResult = {
   readonly decision: Decision
   readonly because: readonly [PolicyReason, ...PolicyReason[]]
@@ -36,6 +45,8 @@ export type DirectionResult = {
   /** The tiers that the connection passed: `[ANP] Pass -> [NPv1] Dropped`. */
   readonly tiers: string
   readonly others: readonly UnmatchedPolicy[]
+  /** Set for a denial, if a rule fails in only one part. */
+  readonly closestRule?: ClosestRule
   /** Policy changes that would reverse the decision. */
   readonly changes: readonly string[]
 }

@@ -6,6 +6,7 @@ import type { Prefix } from '#base/prefix'
 import type {
   CompiledPolicy,
   Direction,
+  EngineMatch,
   MatchCertainty,
   PeerMatch,
   PolicyProtocol,
@@ -16,7 +17,7 @@ import type {
 import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import type { NamedPort } from '#objects/model/pod'
-import type { Endpoint, EndpointClass, Locality } from './endpoint'
+import type { Endpoint, EndpointClass, Locality, SentRequest } from './endpoint'
 import type { PluginView } from './plugin-view'
 import type { Decision, PolicyReason } from './result'
 
@@ -142,11 +143,27 @@ export type Semantics = {
     rules: readonly RuleAtPort[],
     at: ProtocolAndPort,
   ) => ExplainedDecision
+  /** For an engine with a proxy: the decision on one request of an allowed connection. Undefined if the request passes. */
+  readonly evaluateRequest?: (
+    directionRules: DirectionRules,
+    rules: readonly RuleAtPort[],
+    allowed: ExplainedDecision,
+    request: SentRequest,
+  ) => ExplainedDecision | undefined
+  /** The one part of an engine-specific peer that keeps it from matching. Undefined if several parts fail. */
+  readonly failingPartOf?: (peer: EngineMatch, of: EndpointClass) => FailingPart | undefined
   /** Explains why a policy does not select a subject. */
   readonly explainSubject: (policy: CompiledPolicy, of: EndpointClass) => string
   /** Why a peer of a rule does not match. */
   readonly explainPeer: (peer: PeerMatch, of: EndpointClass) => string
   readonly notes: (source: EndpointClass, target: EndpointClass, at: ProtocolAndPort) => readonly string[]
+}
+
+/** Why a rule that nearly matches does not, and how to correct it. `fix` continues "in the rule, …". */
+export type FailingPart = {
+  readonly part: 'ignored-label' | 'address-range' | 'namespace' | 'port' | 'label'
+  readonly why: string
+  readonly fix: string
 }
 
 export type Lookups = {

@@ -21,7 +21,7 @@ import { unmodeledPolicyFeature } from '#network/cilium/policy/options'
 import { type CiliumVersion, ciliumSupports } from '#objects/model/cilium-version'
 import type { MapLookup, PathLocation } from '#objects/model/path'
 import type { Reason } from '#objects/model/trace'
-import { lookupSourceOf, type NodeTables, type PolicyTable } from '../node-tables'
+import { lookupSourceOf, type NodeTables, type PolicyTable, worldIdentityOf } from '../node-tables'
 import { icmpCodeOf } from '../packet'
 import {
   addStep,
@@ -57,6 +57,7 @@ export function checkPolicy(
     const sentence = `pods may not send UDP to port ${packet.port}, the tunnel port`
     return { ending: endWithDrop(draft, at, 170, { sentence, ...endpointObjectRef(endpoint) }) }
   }
+  if (draft.question.passesPolicies) return passPolicy(draft, node, at, question)
   const table = node.policy(endpoint.id)
   if (table === undefined) {
     return { ending: endWithUnknown(draft, at, 'cilium.no-policy-map', `${endpointName(endpoint)} has no policy map`) }
@@ -112,6 +113,22 @@ export function checkPolicy(
     policy: { direction, decision: outcome === 'perhaps' ? 'unknown' : 'denied' },
   })
   return { ending: refuse(draft, at, { outcome, lookup, table, question, who }) }
+}
+
+/** States what the policies of one direction see, and lets the packet go on. */
+function passPolicy(
+  draft: PathBuilder,
+  node: NodeTables,
+  at: PathLocation,
+  { direction, identity }: PolicyCheckInput,
+): PolicyOutcome {
+  const { source, destination, port } = draft.packet
+  const ip = direction === 'egress' ? destination : source
+  const world = worldIdentityOf(node, ip)
+  const isWorld = identity === world && (node.ipcache(ip).row?.identity ?? world) !== world
+  const seenPeer = { direction, ip, port, node: draft.net.nodeOfAddress(ip), isWorld }
+  addStep(draft, at, ['not evaluated', `the policies see ${draft.net.identityName(identity)}`], { seenPeer })
+  return { proxyPort: 0 }
 }
 
 function isTunnelled(

@@ -32,6 +32,7 @@ import {
 } from '../state-tables'
 import { checkPolicy } from './check-policy'
 import { replyToQuotedPacket } from './icmp-error'
+import { passToKubeProxy } from './kube-proxy'
 import { type DeliverStep, endPath, type NextProgram } from './next-program'
 import { reverseNatById } from './reverse-nat'
 import { reverseNatAtSocket } from './socket-lb'
@@ -209,6 +210,8 @@ export function deliverToHost(draft: PathBuilder, node: NodeTables, identity: nu
     )
     return { kind: 'from-host', node, identity: worldIdentityOf(node, draft.packet.source) }
   }
+  const proxied = passToKubeProxy(draft, node, identity)
+  if (proxied !== undefined) return proxied
   const { source } = draft.packet
   if (identity !== reservedIdentityNumbers.host && isMartianSource(source)) {
     const sentence = `the kernel of ${node.name} drops packets from ${printIp(source)} as martians`

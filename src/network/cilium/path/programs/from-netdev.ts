@@ -11,6 +11,7 @@ import { addStep, deviceLocation, endpointName, endWithDrop, endWithUnknown, typ
 import { isForGateway } from './egress-gateway'
 import { decryptPacket } from './encrypt'
 import { isRemoteNode } from './find-service'
+import { passToKubeProxy } from './kube-proxy'
 import { endPath, type NextProgram } from './next-program'
 import { balanceAtNodePort, recordDsrConnection, reverseSourceNat } from './nodeport'
 import { isInLocalPodCidr } from './routes'
@@ -104,6 +105,8 @@ function goOn(draft: PathBuilder, node: NodeTables, { at, identity, isFromTunnel
     })
     return { kind: 'from-host', node, identity }
   }
+  const proxied = passToKubeProxy(draft, node, identity)
+  if (proxied !== undefined) return proxied
   const sentence = `${destinationText(draft.packet)} is not an address of ${node.name}: its routes decide, and they are not in the input`
   return endPath(endWithUnknown(draft, at, 'cilium.routes', sentence))
 }

@@ -27,6 +27,10 @@ export function handleUntranslatedService(draft: PathBuilder, ending: OneWayOutc
     const sentence = `${ip}:${port} belongs to Service ${name}; without kube-proxy-replacement, kube-proxy handles it: use --datapath iptables or nftables`
     return endWithUnknown(draft, at, 'cilium.kube-proxy', sentence)
   }
+  if (stop.kind === 'outside' && hasPort && service.externalIPs.includes(ip)) {
+    const sentence = `Cilium does not translate ${ip}, an external IP of Service ${name}, for a client in the cluster: the packet leaves, and the input does not show whether the network sends it back`
+    return endWithUnknown(draft, { hook: 'wire' }, 'cilium.beyond-cluster', sentence)
+  }
   if (stop.kind === 'host' || hasPort) return ending
   const lacks = isIcmp(protocol) ? 'which does not reply to ping' : `which has no port ${port}/${protocol}`
   const sentence = `${ip} is an address of Service ${name}, ${lacks}: no reply is expected`

@@ -56,7 +56,11 @@ function proxyGroup(
     path: rule.path,
     ports: rule.ports.flatMap(compilePortMatches),
     consequences: [...base.consequences, { kind: 'redirect', path: rule.path, sentence }],
-    detail: { ...base.detail, redirect, ...(redirect.parser === 'dns' && { dnsNames: rule.rules?.dns ?? [] }) },
+    detail: {
+      ...base.detail,
+      redirect,
+      ...(redirect.parser === 'dns' ? { dnsNames: rule.rules?.dns ?? [] } : { portRule: rule }),
+    },
   }
 }
 

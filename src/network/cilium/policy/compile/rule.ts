@@ -7,7 +7,7 @@ import {
   type SelectorRequirement,
 } from '#network/cilium/identities/endpoint-selector'
 import type { EngineMatch, PolicyRule, SubjectMatch } from '#network/policy/rules/policy-rule'
-import type { FqdnSelector } from '#objects/model/cilium-policy'
+import type { FqdnSelector, PortRule } from '#objects/model/cilium-policy'
 import { printFqdn } from '../dns-cache'
 import type { AuthRequirement, ProxyRedirect } from '../map/policy-entry'
 
@@ -39,6 +39,8 @@ export type CiliumRuleDetail = {
   readonly redirect?: ProxyRedirect
   readonly auth?: AuthRequirement
   readonly dnsNames?: readonly FqdnSelector[]
+  /** The entry of `toPorts` that causes the redirect. */
+  readonly portRule?: PortRule
 }
 
 export function ciliumSubjectMatch(path: string, subject: CiliumSubject): EngineMatch {

@@ -4,6 +4,7 @@ import {
   type CiliumListener,
   type CiliumPort,
   type FqdnSelector,
+  type HttpRule,
   type IcmpField,
   type IcmpRule,
   icmpNumber,
@@ -100,17 +101,31 @@ function l7RulesAt(entry: Fields): L7Rules | undefined {
     )
   if (present.length === 0) reportRejection(entry, 'rules', `it has none of ${l7Kinds.join(', ')}`)
   const rules: Writable<L7Rules> = {}
-  const http = countRules(fields, 'http', ['method', 'path', 'host', 'headers', 'headerMatches'])
+  const http = ciliumMapsAt(fields, 'http')?.map(httpRuleOf)
   const kafka = countRules(fields, 'kafka', ['role', 'apiKey', 'apiVersion', 'clientID', 'topic'])
   const dns = ciliumMapsAt(fields, 'dns')?.map(fqdnOf)
   const l7proto = ciliumTextAt(fields, 'l7proto')
   const l7 = ciliumItemsAt(fields, 'l7')?.length
-  if (http !== undefined) rules.http = http
+  if (http !== undefined) {
+    rules.http = http.length
+    rules.httpRules = http
+  }
   if (kafka !== undefined) rules.kafka = kafka
   if (dns !== undefined) rules.dns = dns
   if (l7proto !== undefined) rules.l7proto = l7proto
   if (l7 !== undefined) rules.l7 = l7
   return rules
+}
+
+function httpRuleOf(rule: Fields): HttpRule {
+  reportUnknownFields(rule, ['method', 'path', 'host', 'headers', 'headerMatches'])
+  const { headers, headerMatches } = rule.values
+  return {
+    method: ciliumTextAt(rule, 'method'),
+    urlPath: ciliumTextAt(rule, 'path'),
+    host: ciliumTextAt(rule, 'host'),
+    hasHeaderConditions: [headers, headerMatches].some((list) => Array.isArray(list) && list.length > 0),
+  }
 }
 
 /** Counts the L7 rules and reports their unknown fields, because the API server drops a misspelled field, which widens the rule. */

@@ -1,0 +1,115 @@
+/** Reports the denied calls that name no Service: those to an IP address in a setting, and the scrapes of Prometheus. */
+
+import { printRef } from '#base/finding'
+import { printIp } from '#base/ip'
+import { connectionsOf } from '#diagnosis/checks/breaks'
+import { printEntrance } from '#diagnosis/context/entrances/evaluate-entrance'
+import { contextWithMesh } from '#diagnosis/context/mesh'
+import { preparedPoliciesOf } from '#diagnosis/context/policies'
+import { accessOfAny } from '#diagnosis/dependencies/access'
+import { addressResolutionsOf } from '#diagnosis/dependencies/address-connections'
+import { type DeclaredConnection, declaredConnectionsOf } from '#diagnosis/dependencies/declared-connections'
+import type { Resolution } from '#diagnosis/dependencies/dependency'
+import { describeOutcome } from '#diagnosis/dependencies/describe-outcome'
+import { namesOwnService } from '#diagnosis/dependencies/own-service'
+import { describeWorkloadOf } from '#diagnosis/dependencies/pod-sets'
+import { scrapeConnections } from '#diagnosis/dependencies/scrape-connections'
+import { classifyAddress } from '#flows/address'
+import { keyOf, refOf } from '#objects/model/meta'
+import { platformObjectsOf } from '#objects/model/platform-object'
+import { type Fault, placeOf, withDoubt } from '../fault'
+import { defineRule, type Earlier } from '../rule'
+import { completenessIn, denialProof, isInScope, type Scope } from '../scope'
+import { addressCodes } from './addresses'
+
+const code = 'check.dependency-blocked'
+
+export const deniedCallsRule = defineRule({
+  codes: { [code]: addressCodes[code] },
+  kinds: [],
+  *run(scope, earlier) {
+    const { context } = scope
+    for (const resolution of addressResolutionsOf(context)) yield* deniedAddress(scope, resolution)
+    if (preparedPoliciesOf(context).base.policies.length === 0) return
+    const hasMonitors = platformObjectsOf(context.cluster, 'monitor').length > 0
+    for (const connection of [
+      ...(hasMonitors ? declaredConnectionsOf(context) : []),
+      ...scrapeConnections(context.cluster),
+    ])
+      yield* deniedScrape(scope, connection, earlier)
+  },
+})
+
+function deniedAddress(scope: Scope, resolution: Resolution): readonly Fault<typeof code>[] {
+  const { context } = scope
+  const { client, from, path, target, port, doubt, entrance, proxyVariable } = resolution.dependency
+  if (client.kind !== 'workload' || doubt !== undefined) return []
+  const { outcome, name } = resolution
+  // A workload can have the address of its own Service only to publish it.
+  if ((outcome.kind !== 'denied' && outcome.kind !== 'not-forwarded') || namesOwnService(context.cluster, resolution))
+    return []
+  const text = describeOutcome(resolution, outcome)
+  const address = entrance
+    ? printEntrance(entrance)
+    : name
+      ? `the address of Service ${keyOf(name)}`
+      : `${target}:${port}`
+  const { meta } = client.workload
+  const proof = outcome.kind === 'denied' ? denialProof(context).proof : 'certain'
+  return [
+    {
+      ...text,
+      code,
+      ...placeOf(from, path),
+      ...(from.kind === 'Pod' && { subject: describeWorkloadOf(meta) }),
+      message: `${path} refers to ${address}, but ${text.message}`,
+      proof: mayBeUnseenService(scope, resolution) ? 'possible' : withDoubt(proof, proxyVariable !== undefined),
+      affects: from.kind === meta.kind ? [] : [printRef(refOf(meta))],
+      breaks: [connectionsOf(resolution)],
+      seenIn: 'client',
+    },
+  ]
+}
+
+/** Manifests do not show which Service or pod has a private address, and a selector can allow that one. */
+function mayBeUnseenService(scope: Scope, { dependency: { direct = [] } }: Resolution): boolean {
+  const isPrivate = direct.some((end) => end.kind === 'address' && classifyAddress(printIp(end.ip)) === 'private')
+  return isPrivate && completenessIn(scope, 'Service', '') !== 'complete'
+}
+
+/** Prometheus connects to each pod. With several of them, the scrape is denied only if it is for all. */
+function deniedScrape(
+  scope: Scope,
+  { caller, callee, protocol, port, resolution }: DeclaredConnection,
+  earlier: readonly Earlier[],
+): readonly Fault<typeof code>[] {
+  if (caller.kind !== 'scraper' || callee.kind !== 'pod' || typeof port !== 'number') return []
+  if (!isInScope(scope, callee.pod.meta.namespace) || caller.pods.some(({ hostNetwork }) => hostNetwork)) return []
+  const { from, path } = resolution.dependency
+  const sources = caller.pods.map((pod) => ({ kind: 'pod', pod }) as const)
+  const denial = accessOfAny(contextWithMesh(scope.context), sources, { endpoint: callee, protocol, port })
+  // Prometheus can have the certificates of the mesh without a proxy of its own.
+  if (denial?.kind !== 'denied' || denial.mesh) return []
+  const lacksPort = earlier.some(
+    ({ finding }) =>
+      finding.code === 'check.monitor-port-missing' &&
+      finding.object &&
+      printRef(finding.object) === printRef(refOf(from)),
+  )
+  if (lacksPort) return []
+  const { message, hint, cause } = describeOutcome(resolution, denial)
+  const server = describeWorkloadOf(callee.pod.meta)
+  return [
+    {
+      code,
+      title: 'A policy denies a scrape',
+      ...placeOf(from, path),
+      ...(from.kind === 'Pod' && { subject: server }),
+      message: `Prometheus cannot scrape port ${port} of ${server}: ${message}`,
+      hint,
+      cause: denial.direction === 'egress' ? cause : { kind: 'other', id: `scrape of ${server}` },
+      ...denialProof(scope.context),
+      breaks: [],
+    },
+  ]
+}

@@ -1,0 +1,142 @@
+/** Evaluates the policies for a call to an address that a node translates, with the ends that they see. */
+import { groupBy } from '#base/group-by'
+import { printEndpoint, printIp } from '#base/ip'
+import { capitalize } from '#base/text'
+import { classOf } from '#network/policy/evaluate/classify'
+import { combineDirectionDecisions } from '#network/policy/evaluate/connection-set'
+import { describeEndpoint } from '#network/policy/evaluate/describe-policy'
+import type { Endpoint, EndpointConnection, Entrance } from '#network/policy/evaluate/endpoint'
+import { isOnHost, isSamePod, nodeNameOf } from '#network/policy/evaluate/endpoint-facts'
+import type { DirectionResult, PolicyResult } from '#network/policy/evaluate/result'
+import type { Direction } from '#network/policy/rules/policy-rule'
+import { keyOf } from '#objects/model/meta'
+import type { Protocol } from '#objects/model/service'
+import type { Context } from '../context'
+import { preparedPoliciesOf } from '../prepared-policies'
+import { type EntranceCall, type SeenEnds, seenEndsOf } from './seen-ends'
+import { describeFailingEntries } from './trace-entrance'
+
+type Call = EndpointConnection & { readonly entrance: Entrance }
+type Evaluate = (connection: EndpointConnection) => PolicyResult
+type Evaluated = { readonly ends: SeenEnds; readonly result: PolicyResult }
+
+/** The call is denied if it is for any entry node, or for any backend that is like `call.target`. */
+export function evaluateThroughEntrance(context: Context, call: Call, evaluate: Evaluate): PolicyResult {
+  const evaluated = seenEndsOf(context, { ...call, protocol: call.protocol as Protocol })
+    .filter(
+      (ends) =>
+        ends.kind === 'unknown' || (ends.kind === 'delivered' && isAlike(context, ends.backend.endpoint, call.target)),
+    )
+    .map((ends) => ({ ends, result: evaluateEnds(call, ends, evaluate) }))
+  const [first, second] = [...groupBy(evaluated, ({ ends }) => ends.datapath).values()].map((own) =>
+    worstOf(context, own),
+  )
+  if (first === undefined || second === undefined || first.allowed === second.allowed) return first ?? evaluate(call)
+  const sentence = `the policies see other addresses under kube-proxy than under Cilium when a client calls ${printEntrance(call.entrance)}, and the input shows neither`
+  const worse = first.allowed === true ? second : first
+  return withUnknown(worse, worse.egress.decision === 'allowed' ? 'ingress' : 'egress', sentence)
+}
+
+/** Whether some of the calls arrive at a backend like this one, as far as the input shows. */
+export function mayReachBackend(context: Context, call: EntranceCall, backend: Endpoint): boolean {
+  return seenEndsOf(context, call).some(
+    (ends) =>
+      ends.kind === 'unknown' || (ends.kind === 'delivered' && isAlike(context, ends.backend.endpoint, backend)),
+  )
+}
+
+/** Why the nodes do not forward the call to any backend, whatever the policies are. */
+export function whyNotForwarded(context: Context, call: EntranceCall): string | undefined {
+  const all = seenEndsOf(context, call)
+  const reasons = all.flatMap((ends) => (ends.kind === 'stopped' ? ends.reason : []))
+  return reasons.length === all.length ? reasons[0] : undefined
+}
+
+export function printEntrance({ ip, port }: Entrance): string {
+  return printEndpoint(printIp(ip), port)
+}
+
+function isAlike(context: Context, reached: Endpoint, target: Endpoint): boolean {
+  const { base } = preparedPoliciesOf(context)
+  // The address of a host-network pod is that of its node.
+  return isOnHost(reached) ? isOnHost(target) : classOf(base, reached).id === classOf(base, target).id
+}
+
+function evaluateEnds(call: Call, ends: SeenEnds, evaluate: Evaluate): PolicyResult {
+  const { entrance, service: _service, ...plain } = call
+  const backend = ends.kind === 'delivered' ? ends.backend : { endpoint: call.target, port: call.port ?? 0 }
+  const { endpoint: target, port } = ends.destination ?? backend
+  const leaving = evaluate({ ...plain, target, port })
+  const isTargetHidden = !isSameEnd(target, backend.endpoint) || port !== backend.port
+  const hiddenTarget = `the client’s policies apply before a node translates ${printEntrance(entrance)}, so they do not see the backend`
+  const egress = isTargetHidden ? withFact(leaving.egress, hiddenTarget, call) : leaving.egress
+  if (ends.kind !== 'delivered') {
+    const checked =
+      ends.destination === undefined ? withUnknown(leaving, 'egress', ends.reason) : { ...leaving, egress }
+    return withUnknown(checked, 'ingress', ends.reason)
+  }
+  const arriving = evaluate({ ...plain, source: ends.source, target: backend.endpoint, port: backend.port })
+  const isSourceHidden = ends.source !== call.source
+  const hiddenSource = `a node replaces the source of a call to ${printEntrance(entrance)}, so the server’s policies see ${describeEndpoint(ends.source)} and not the client`
+  const ingress = isSourceHidden ? withFact(arriving.ingress, hiddenSource, call) : arriving.ingress
+  const notes = [
+    ...(isTargetHidden ? [hiddenTarget] : []),
+    ...(isSourceHidden ? [hiddenSource] : []),
+    ...arriving.notes,
+  ]
+  return resultOf(egress, ingress, notes)
+}
+
+function isSameEnd(a: Endpoint, b: Endpoint): boolean {
+  if (a.kind === 'address' && b.kind === 'address') return printIp(a.ip) === printIp(b.ip)
+  return isSamePod(a, b) || (isOnHost(a) && isOnHost(b) && nodeNameOf(a) === nodeNameOf(b))
+}
+
+/** Adds why the policies see another end than the user expects, and the fix that makes them see the real one. */
+function withFact(side: DirectionResult, fact: string, { source, service }: Call): DirectionResult {
+  if (side.decision !== 'denied' || side.because[0].code === 'cilium.request-denied') return side
+  const keepsSource = service?.externalTrafficPolicy === 'Local'
+  const fix =
+    service === undefined || (source.kind === 'address' && keepsSource)
+      ? []
+      : source.kind === 'address'
+        ? [
+            `set externalTrafficPolicy: Local in Service ${keyOf(service.meta)}, which keeps the client’s address, or allow the nodes`,
+          ]
+        : [
+            `call the Service by its name, ${service.meta.name}.${service.meta.namespace}.svc, so that the policies see both pods`,
+          ]
+  const { closestRule: _closestRule, ...denial } = withSentence(side, fact)
+  return { ...denial, changes: [...fix, ...side.changes] }
+}
+
+function withSentence(side: DirectionResult, addition: string): DirectionResult {
+  const [first, ...rest] = side.because
+  return { ...side, because: [{ ...first, sentence: `${first.sentence}. ${capitalize(addition)}` }, ...rest] }
+}
+
+function withUnknown(result: PolicyResult, direction: Direction, sentence: string): PolicyResult {
+  const because = [{ code: 'policy.ends-unknown', sentence }] as const
+  const unknown: DirectionResult = { decision: 'unknown', because, rules: [], tiers: '', others: [], changes: [] }
+  const { egress, ingress, notes } = result
+  return direction === 'egress' ? resultOf(unknown, ingress, notes) : resultOf(egress, unknown, notes)
+}
+
+function resultOf(egress: DirectionResult, ingress: DirectionResult, notes: readonly string[]): PolicyResult {
+  const decision = combineDirectionDecisions(ingress.decision, egress.decision)
+  return { allowed: decision === 'unknown' ? null : decision === 'allowed', egress, ingress, notes }
+}
+
+function worstOf(context: Context, evaluated: readonly [Evaluated, ...Evaluated[]]): PolicyResult {
+  const denied = evaluated.find(({ result }) => result.allowed === false)?.result
+  if (denied === undefined) return (evaluated.find(({ result }) => result.allowed === null) ?? evaluated[0]).result
+  const judged = evaluated.map(({ ends, result }) => ({
+    entryNode: ends.entryNode,
+    hasFailed: result.allowed !== true,
+  }))
+  const share =
+    describeFailingEntries(context, judged) ??
+    (judged.some(({ hasFailed }) => !hasFailed) ? 'the calls that go to some other backends work' : undefined)
+  const direction = denied.egress.decision === 'denied' ? 'egress' : 'ingress'
+  return share === undefined ? denied : { ...denied, [direction]: withSentence(denied[direction], share) }
+}

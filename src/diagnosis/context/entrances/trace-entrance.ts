@@ -1,0 +1,84 @@
+/** Follows a call to an address that a node translates: from each node at which it can enter, to each kind of backend. */
+import { groupBy } from '#base/group-by'
+import { parseEndpoint, printIp } from '#base/ip'
+import { compareText, joinWithLimit } from '#base/text'
+import { classOf, endpointOfIp } from '#network/policy/evaluate/classify'
+import { nodeNameOf } from '#network/policy/evaluate/endpoint-facts'
+import { behindEntrance } from '#network/policy/evaluate/entrance'
+import { serviceNameLabel } from '#objects/model/endpoint-slice'
+import { nodeIps } from '#objects/model/node'
+import type { PacketPath, PathQuery } from '#objects/model/path'
+import type { Context } from '../context'
+import { slicesOf } from '../environment/endpoint-slices'
+import { preparedPoliciesOf } from '../prepared-policies'
+
+/** `question` has the entry node, if several are possible, and the backend, if the Service has several. */
+export type EntranceTrace = { readonly question: PathQuery; readonly path: PacketPath }
+
+/** Each node's rules are computed for the trace, so a large cluster is sampled. */
+const max = { nodesWithBackend: 4, otherNodes: 8, backendsOfOneKind: 4 } as const
+
+export function traceEntrance(
+  context: Context,
+  question: PathQuery,
+  walk: (question: PathQuery) => PacketPath,
+): readonly EntranceTrace[] {
+  const entries = entryNodesOf(context, question).map((entryNode) => ({ ...question, entryNode }))
+  return (entries.length > 0 ? entries : [question]).flatMap((entered) => {
+    const { targets } = walk({ ...entered, isReplyWanted: false, passesPolicies: true }).request
+    const addresses = question.backend === undefined ? targets.map(({ address }) => address) : []
+    const toBackends = sampleBackends(context, entered, addresses).map((backend) => ({ ...entered, backend }))
+    return (addresses.length > 1 ? toBackends : [entered]).map((own) => ({ question: own, path: walk(own) }))
+  })
+}
+
+/** Empty if the packet has only one way in. With `externalTrafficPolicy: Local`, only the nodes with an endpoint get it. */
+function entryNodesOf(
+  context: Context,
+  { source, destination, port, protocol, entryNode }: PathQuery,
+): readonly string[] {
+  const { cluster } = context
+  if ((source.pod ?? source.node ?? entryNode) !== undefined) return []
+  const address = printIp(destination.ip)
+  if ([...cluster.nodes.values()].some((node) => nodeIps(node).includes(address))) return []
+  const [behind] = behindEntrance(cluster, { ip: destination.ip, port }, protocol)
+  if (behind?.kind !== 'service') return []
+  const { meta, externalTrafficPolicy } = behind.service
+  const serving = new Set(
+    slicesOf(context)
+      .value.filter((one) => one.meta.namespace === meta.namespace && one.meta.labels[serviceNameLabel] === meta.name)
+      .flatMap(({ endpoints }) => endpoints.filter(({ conditions }) => conditions.ready !== false))
+      .map(({ nodeName }) => nodeName),
+  )
+  const nodes = [...cluster.nodes.keys()].sort(compareText)
+  const withBackend = nodes.filter((node) => serving.has(node)).slice(0, max.nodesWithBackend)
+  if (externalTrafficPolicy === 'Local') return withBackend
+  return [...withBackend, ...nodes.filter((node) => !serving.has(node)).slice(0, max.otherNodes)].sort(compareText)
+}
+
+/** Backends are of one kind if no policy tells them apart, and if all or none of them are on a node that translates the call. */
+function sampleBackends(context: Context, question: PathQuery, addresses: readonly string[]): readonly string[] {
+  const { base } = preparedPoliciesOf(context)
+  const near = [question.source.node, question.entryNode, nodeNameOf(endpointOfIp(base, question.destination.ip))]
+  const kinds = groupBy(addresses, (address) => {
+    const { ip, port } = parseEndpoint(address) ?? {}
+    const endpoint = ip && endpointOfIp(base, ip)
+    const node = endpoint && nodeNameOf(endpoint)
+    return `${endpoint && classOf(base, endpoint).id} ${port} ${near.includes(node) && node}`
+  })
+  return [...kinds.values()].flatMap((own) => own.slice(0, max.backendsOfOneKind))
+}
+
+type Judged = { readonly entryNode: string | undefined; readonly hasFailed: boolean }
+
+/** Says for which entry nodes a call fails. Undefined if that does not depend on the node. */
+export function describeFailingEntries(context: Context, results: readonly Judged[]): string | undefined {
+  const byNode = [...groupBy(results, ({ entryNode }) => entryNode)]
+  const nodesWhere = (hasFailed: boolean): readonly string[] =>
+    byNode.flatMap(([node, own]) => (own.some((one) => one.hasFailed) === hasFailed ? (node ?? []) : []))
+  const [failing, working] = [nodesWhere(true), nodesWhere(false)]
+  if (failing.length === 0 || working.length === 0) return undefined
+  const { size } = context.cluster.nodes
+  const sample = byNode.length < size ? ` (${byNode.length} of ${size} nodes were traced)` : ''
+  return `it fails if it enters at ${joinWithLimit(failing, 6)}, and works if it enters at ${joinWithLimit(working, 6)}${sample}`
+}

@@ -1,0 +1,28 @@
+/** Finds what is behind an address that a node translates: a node port, an external IP, a load balancer or a host port. */
+import { printIp } from '#base/ip'
+import type { Cluster } from '#objects/model/cluster'
+import { nodeIps } from '#objects/model/node'
+import type { Pod } from '#objects/model/pod'
+import { type Protocol, type Service, type ServicePort, serviceAddresses } from '#objects/model/service'
+import type { Entrance } from './endpoint'
+import { hostPortBackend } from './host-port'
+
+export type BehindEntrance =
+  | { readonly kind: 'service'; readonly service: Service; readonly servicePort: ServicePort }
+  | { readonly kind: 'pod'; readonly pod: Pod; readonly port: number; readonly protocol: Protocol }
+
+/** One result for each protocol that has the port. Services can share an address. */
+export function behindEntrance(cluster: Cluster, { ip, port }: Entrance, protocol?: string): readonly BehindEntrance[] {
+  const address = printIp(ip)
+  const node = [...cluster.nodes.values()].find((one) => nodeIps(one).includes(address))
+  const services = [...cluster.services.values()].flatMap((service) => {
+    const hasAddress = !service.clusterIPs.includes(address) && serviceAddresses(service).includes(address)
+    return service.ports
+      .filter((one) => (protocol ?? one.protocol) === one.protocol)
+      .filter((one) => (hasAddress && one.port === port) || (node !== undefined && one.nodePort === port))
+      .map((servicePort): BehindEntrance => ({ kind: 'service', service, servicePort }))
+  })
+  if (services.length > 0 || node === undefined) return services
+  const backend = hostPortBackend(cluster, { node: node.meta.name, port, protocol: protocol ?? 'TCP' })
+  return backend === undefined ? [] : [{ kind: 'pod', ...backend }]
+}

@@ -1,0 +1,132 @@
+/** `check` fails for the declared calls that the review reports as denied, and input that is missing is no finding. */
+import { describe, expect, test } from 'vitest'
+import {
+  asManifest,
+  coreDns,
+  deployment,
+  hubbleEvent,
+  ledger,
+  object,
+  platform,
+  recordStart,
+  regularCalls,
+  stock,
+  till,
+  withScratch,
+} from '../support/cilium-shop'
+import { networkPolicy, podsOf } from '../support/entrance-cluster'
+import { runWords } from '../support/run-words'
+
+const prometheus = { ...till, name: 'prometheus', ip: '10.42.1.7', labels: { 'app.kubernetes.io/name': 'prometheus' } }
+const dns = { ports: [{ port: 53, protocol: 'UDP' }, { port: 53 }] }
+const monitor = (kind: string, endpoints: object): object =>
+  object('monitoring.coreos.com/v1', kind, 'store/stock', { spec: { selector: {}, ...endpoints } })
+const annotated = (one: object): object => {
+  const { metadata, kind } = one as { readonly metadata: object; readonly kind: string }
+  return kind === 'Service'
+    ? { ...one, metadata: { ...metadata, annotations: { 'prometheus.io/scrape': 'true' } } }
+    : one
+}
+const scraper = deployment(prometheus).slice(0, 2)
+const calling = (url: string): readonly object[] => [
+  ...deployment(till, { env: { SERVER_URL: url } }),
+  ...deployment(stock),
+]
+const admitting = (...from: readonly object[]): object => networkPolicy(stock, { ingress: [{ from }] })
+const sending = (...rules: readonly object[]): object =>
+  networkPolicy(till, { policyTypes: ['Egress'], egress: [dns, ...rules] })
+const scrapePolicies = [admitting(podsOf(stock)), admitting(podsOf(prometheus))] as const
+const callPolicies = [admitting(podsOf(stock)), admitting(podsOf(till))] as const
+const egressPolicies = [sending(), sending({ ports: [{ port: 443 }] })] as const
+
+test.each([
+  [
+    'a ServiceMonitor',
+    [...scraper, ...deployment(stock), monitor('ServiceMonitor', { endpoints: [{ port: 'tcp' }] })],
+    scrapePolicies,
+  ],
+  [
+    'a PodMonitor',
+    [...scraper, ...deployment(stock), monitor('PodMonitor', { podMetricsEndpoints: [{ targetPort: 7000 }] })],
+    scrapePolicies,
+  ],
+  ['a scrape annotation', [...scraper, ...deployment(stock).map(annotated)], scrapePolicies],
+  ['a ClusterIP', calling('http://10.43.2.5:7000'), callPolicies],
+  ['the address of a pod', calling('http://10.42.2.5:7000'), callPolicies],
+  ['an external address', calling('https://198.51.100.9'), egressPolicies],
+  ['an external name', calling('https://pay.example.com'), egressPolicies],
+])('check fails for %s only if the review reports a denial', async (_title, objects, [denying, allowing]) => {
+  for (const [policy, isDenied] of [
+    [denying, true],
+    [allowing, false],
+  ] as const) {
+    const { run } = withScratch({ 'cluster.yaml': [...platform(), ...objects, policy] })
+    const { items } = JSON.parse((await run('policy review -n store --from @cluster.yaml -o json')).out)
+    expect(items.some(({ code }: { code: string }) => code === 'connection-denied')).toBe(isDenied)
+    const { code, text } = await run('check --from @cluster.yaml')
+    expect([code, text.includes('[check.dependency-blocked]')], text).toEqual([Number(isDenied), isDenied])
+  }
+})
+
+describe('missing input', () => {
+  test.each(['policy lint', 'check -o wide'])('%s has one note for policies without workloads', async (command) => {
+    const { run } = withScratch({
+      'policies.yaml': [admitting(podsOf(till)), networkPolicy(ledger, { ingress: [{ from: [podsOf(stock)] }] })],
+    })
+    const { code, text } = await run(`${command} --from @policies.yaml`)
+    expect(text.match(/\[policy\.(?:no-pods|selects-nothing|peer-matches-nothing)\]/g)).toEqual(['[policy.no-pods]'])
+    expect(code).toBe(0)
+  })
+
+  test('the review counts no pairs without workloads', async () => {
+    const { run } = withScratch({
+      'flows.jsonl': regularCalls(till, stock),
+      'cluster.yaml': [...platform(), ...calling('')],
+    })
+    const review = 'policy review @new -n store --flows @flows.jsonl'
+    expect((await run(review)).text).not.toContain('pairs that can connect')
+    expect((await run(`${review} --from @cluster.yaml`)).text).toContain('pairs that can connect')
+  })
+
+  test.each([
+    ['AUDIT', false],
+    ['FORWARDED', true],
+  ])('an export with only the verdict %s shows an unused rule: %s', async (verdict, isUnused) => {
+    const flows = [till, stock].flatMap((client) => regularCalls(client, coreDns)).concat(regularCalls(till, stock))
+    const policy = networkPolicy(stock, { ingress: [{ from: [podsOf(till)], ports: [{ port: 7001 }] }] })
+    const { run } = withScratch({
+      'flows.jsonl': flows.map((one) => ({ flow: { ...(one as { flow: object }).flow, verdict } })),
+      'cluster.yaml': [...platform(), ...calling(''), policy],
+      'policies/stock.yaml': [asManifest(policy)],
+    })
+    const { out, text } = await run(
+      'policy review @policies -n store --flows @flows.jsonl --from @cluster.yaml -o json',
+    )
+    expect(JSON.parse(out).items.some(({ code }: { code: string }) => code === 'rule-unused')).toBe(isUnused)
+    expect(text.includes('assumed to omit the allowed flows')).toBe(!isUnused)
+  })
+
+  const drop = hubbleEvent(recordStart, { ...till, ip: '172.20.0.1' }, stock, {
+    verdict: 'DROPPED',
+    source: { identity: 6, labels: ['reserved:remote-node'] },
+    node_name: 'n2',
+    traffic_direction: 'INGRESS',
+    drop_reason_desc: 'POLICY_DENIED',
+  })
+
+  test.each([
+    ['on one line', JSON.stringify(drop)],
+    ['with indentation', JSON.stringify(drop, null, 2)],
+    ['among forwarded flows', [...regularCalls(till, coreDns), drop].map((one) => JSON.stringify(one)).join('\n')],
+  ])('explain reads a dropped flow in Hubble’s JSON %s', async (_title, json) => {
+    const { root } = withScratch({ 'cluster.yaml': [...platform(), ...calling(''), admitting(podsOf(till))] })
+    const stdin = (async function* () {
+      yield Buffer.from(json)
+    })()
+    const { code, out } = await runWords(['explain', '-', '--from', `${root}/cluster.yaml`], { stdin })
+    expect(out).toMatch(
+      /^FAIL {3}node\/n1 cannot reach store\/stock:7000: denied by policy\.\nCause {2}NetworkPolicy store\/stock/,
+    )
+    expect(code).toBe(1)
+  })
+})
