@@ -219,7 +219,7 @@ describeLab('portolan record in a cluster that is already running', () => {
     expect((await run('portolan status --context other')).output).toContain('other')
     // Without its interface, a pod cannot close its connections, and their entries stay established.
     const old = ['billing', 'audit'].flatMap((name) => shop.runner.pods(name))
-    for (const pod of old) await pod.finish()
+    for (const pod of old) await pod.delete()
     await shop.lab.addNamespace('portolan')
     for (const { ip, node } of old)
       await shop.lab.addPod({ namespace: 'portolan', name: `next-${node.name}`, node: node.name, ip })

@@ -29,7 +29,7 @@ export type OpenConnectionSources = {
   readonly captured: (tuple: PackedTuple) => Connection | undefined
   /** The index of each pod's interface, if it is known. */
   readonly findInterfaces: (claims: readonly PodIpClaim[]) => ReadonlyMap<PodIpClaim, number | undefined>
-  readonly sockets: Pick<SocketReader, 'isOpen' | 'isListening'>
+  readonly sockets: Pick<SocketReader, 'isOpen' | 'listeningPorts'>
   readonly nodeAddresses: () => readonly string[]
   readonly warn: (message: string) => void
 }
@@ -50,8 +50,10 @@ export function readOpenConnections(sources: OpenConnectionSources): OpenConnect
   let listedAt: Instant | undefined
   let startedAt: Instant | undefined
   let links: ReadonlyMap<PodIpClaim, number | undefined> = new Map()
+  const listeners = new Map<string, readonly number[] | undefined>()
 
   function close(): void {
+    listeners.clear()
     dump?.close()
     dump = undefined
   }
@@ -60,6 +62,12 @@ export function readOpenConnections(sources: OpenConnectionSources): OpenConnect
     if (!sources.hasAllPods()) return false
     listedAt ??= now
     return now - listedAt > workloadTimeoutMicros || pods.running().every(({ pod }) => pod.workload() !== undefined)
+  }
+
+  /** One scan of all ports costs as much as a hundred lookups, and a pod can have thousands of connections. */
+  function isListening(link: number, { address, port }: AddressAndPort): boolean | undefined {
+    if (!listeners.has(address)) listeners.set(address, sockets.listeningPorts(link, address))
+    return listeners.get(address)?.includes(port)
   }
 
   function observeEnd(claim: PodIpClaim, entry: EstablishedEntry, end: EntryEnd, now: Instant): FlowObservation[] {
@@ -75,8 +83,7 @@ export function readOpenConnections(sources: OpenConnectionSources): OpenConnect
     if (isNearStart && link !== undefined && sockets.isOpen(link, tuple) === false) return []
     const isTranslated = entry.called.address !== entry.server.address || entry.called.port !== entry.server.port
     // NAT happens only in the direction in which a connection was opened.
-    const isServer =
-      entry.hasHandshake || isTranslated || link === undefined ? undefined : sockets.isListening(link, tuple)
+    const isServer = entry.hasHandshake || isTranslated || link === undefined ? undefined : isListening(link, end.local)
     const direction = isServer === undefined ? end.direction : isServer ? 'INGRESS' : 'EGRESS'
     const flow: FlowObservation = {
       pod: { namespace: pod.namespace, name: pod.name, uid: pod.uid, address: end.local.address },

@@ -16,8 +16,8 @@ export type SocketReader = {
   readonly listeners: (requested: readonly string[]) => Promise<readonly PodListeners[]>
   /** Undefined if the kernel cannot be asked. */
   readonly isOpen: (interfaceIndex: number, tuple: PackedTuple) => boolean | undefined
-  /** Whether the pod listens on the local port of the tuple. Undefined if the kernel cannot be asked. */
-  readonly isListening: (interfaceIndex: number, tuple: PackedTuple) => boolean | undefined
+  /** The ports on which the pod listens at this address. Undefined if the kernel cannot be asked. */
+  readonly listeningPorts: (interfaceIndex: number, address: string) => readonly number[] | undefined
   readonly close: () => void
 }
 
@@ -41,7 +41,7 @@ export function createSocketReader(native: () => Native): SocketReader {
     return known.get(interfaceIndex)
   }
 
-  function askPod(interfaceIndex: number, ask: (namespace: number) => boolean): boolean | undefined {
+  function askPod<Answer>(interfaceIndex: number, ask: (namespace: number) => Answer): Answer | undefined {
     try {
       const namespace = namespaceOf(interfaceIndex)
       return namespace === undefined ? undefined : ask(namespace)
@@ -90,8 +90,8 @@ export function createSocketReader(native: () => Native): SocketReader {
     },
     isOpen: (interfaceIndex, tuple) =>
       askPod(interfaceIndex, (namespace) => open().isOpen(namespace, endOf(tuple, 'local'), endOf(tuple, 'remote'))),
-    isListening: (interfaceIndex, tuple) =>
-      askPod(interfaceIndex, (namespace) => open().isListening(namespace, endOf(tuple, 'local'))),
+    listeningPorts: (interfaceIndex, address) =>
+      askPod(interfaceIndex, (namespace) => open().listeningPorts(namespace, parseIp(address) as Ip)),
     close: () => sockets?.close(),
   }
 }

@@ -18,7 +18,6 @@ export type PodSockets = {
   readonly listeningPorts: (namespace: number, ip: Ip) => readonly number[]
   /** Whether the pod's program still has this connection open. */
   readonly isOpen: (namespace: number, local: TupleEndpoint, remote: TupleEndpoint) => boolean
-  readonly isListening: (namespace: number, local: TupleEndpoint) => boolean
   readonly close: () => void
 }
 
@@ -57,7 +56,6 @@ export function openPodSockets(native: Native): PodSockets {
       const [state] = lookUp(namespace, local, remote, 1)
       return state === tcpStates.established || state === tcpStates.closeWait
     },
-    isListening: (namespace, local) => lookUp(namespace, local, { ip: local.ip, port: 0 }, 1)[0] === tcpStates.listen,
     close() {
       for (const program of programs.values()) closeProgram(program)
       closeMap(map)
