@@ -97,7 +97,7 @@ test.each([
 
 test('validates each directory line against its schema', async () => {
   const broker = await answering(({ url }, response) =>
-    response.end(url === '/api/v1/pods' ? '{"namespace":"a"}\n' : ''),
+    response.writeHead(url === '/api/v1/server' ? 404 : 200).end(url === '/api/v1/pods' ? '{"namespace":"a"}\n' : ''),
   )
   await expect(readBrokerDirectory(openBrokerClient({ broker }))).rejects.toThrow(
     `the response from ${broker}/api/v1/pods is not from a Portolan broker: name is missing; check --broker`,

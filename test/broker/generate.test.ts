@@ -131,7 +131,9 @@ test.each([
   ['null', 'null'],
   ['unrelated JSON', '{"hello":"world"}\n'],
 ])('another kind of server gives a clear error, not an internal one: %s', async (_, body) => {
-  const server = await listen((path, response) => response.end(path.startsWith('/api/v1/pods') ? body : ''))
+  const server = await listen((path, response) =>
+    response.writeHead(path === '/api/v1/server' ? 404 : 200).end(path.startsWith('/api/v1/pods') ? body : ''),
+  )
   for (const line of ['generate networkpolicy -A --broker', audit]) {
     const { out, err, code } = await run(`${line} ${server.url}`)
     expect({ out, code }).toEqual({ out: '', code: 2 })

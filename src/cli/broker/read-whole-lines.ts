@@ -24,6 +24,8 @@ export async function* readWholeLines(client: BrokerClient, path: string): Async
     yield rows
   }
   if (sent === received) return
+  // No row starts like this, so the reader can say that the server is no broker, and is not told to retry.
+  if (received === 0 && /^\s*[^\s{]/.test(rest)) yield [rest]
   // An older broker's stream can only show that it was cut inside a line.
   if (sent === undefined && rest.trim() === '' && !(await sendsEndLines(client))) return
   throw new Failure(
