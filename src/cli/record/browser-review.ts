@@ -19,12 +19,12 @@ export function prepareBrowserReview(directory: string, scope: ReviewScope): Bro
   }
 }
 
-/** A broker renders no chart and no kustomization. Without files, its review starts from the applied policies. */
+/** A broker renders no chart and no kustomization. For those, its review starts from the applied policies. */
 function readPlainFiles(directory: string): Upload['files'] {
   const paths = listFiles(directory, '')
   const needsRendering = paths.some((path) => /(?:^|\/)(?:Chart\.yaml|[kK]ustomization(?:\.ya?ml)?)$/.test(path))
   const read = paths.filter((path) => /\.(?:ya?ml|json)$/i.test(path) || isReviewFile(path.split('/').at(-1) ?? ''))
-  if (needsRendering || read.length === 0) return undefined
+  if (needsRendering) return undefined
   return undefinedOnError(() => read.map((path) => ({ path, text: readFileSync(join(directory, path), 'utf8') })))
 }
 
