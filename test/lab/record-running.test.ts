@@ -94,6 +94,34 @@ describeLab('portolan record in a cluster that is already running', () => {
   })
   afterAll(() => shop?.stop())
 
+  test('only the command can write to its broker, and an answer in the browser is kept', async () => {
+    const running = await startRecording('exec portolan record browsed -n shop --yes')
+    const [, port, token] = /Live map +http:\S+:(\d+)\/map#token=(\S+)/.exec(running.output()) ?? []
+    const url = `http://127.0.0.1:${await shop.lab.hub.forward(Number(port))}`
+    const post = async (headers: object) =>
+      (await fetch(`${url}/api/v1/agents/forged/reports`, { method: 'POST', headers: { ...headers } })).status
+    expect([await post({}), await post({ Authorization: `Bearer ${token}` })]).toEqual([401, 403])
+    expect((await fetch(`${url}/api/v1/flows`)).status).toBe(401)
+    await expect.poll(() => brokerReader(url, token).counts('namespace=shop&port=6379'), patiently).not.toEqual({})
+    await sleep(5000)
+    const browser = await launchChromium()
+    try {
+      const { page } = await visit(browser, `${url}/map#token=${token}`)
+      await link(page, 'Review').click()
+      const saved = page.waitForResponse(/answers\/change/)
+      await answer(page, /Allow/).first().click()
+      expect((await saved).status()).toBe(200)
+    } finally {
+      await browser.close()
+    }
+    await running.stop('SIGINT')
+    const [, command] = /Answers from the browser are saved.*\n +(.*)/.exec(running.output()) ?? []
+    expect(command, running.output()).toMatch(/^portolan policy review browsed .* -i$/)
+    const terminal = await run(`(sleep 5; echo; sleep 2; echo q; sleep 1) | script -qec '${command}' /dev/null`)
+    expect(terminal.output).toContain('unwritten')
+    expect(terminal.output).not.toContain('Not resumed')
+  })
+
   test('every open connection gets a rule, and what the tests did not run fails nothing', async () => {
     const result = await run('portolan record policies -n bank --yes --for 30s --allow tested')
     first = result
@@ -135,34 +163,6 @@ describeLab('portolan record in a cluster that is already running', () => {
   })
 
   test('after a restart of every pod, no wanted request fails', restartEveryPod)
-
-  test('only the command can write to its broker, and an answer in the browser is kept', async () => {
-    const running = await startRecording('exec portolan record browsed -n shop --yes')
-    const [, port, token] = /Live map +http:\S+:(\d+)\/map#token=(\S+)/.exec(running.output()) ?? []
-    const url = `http://127.0.0.1:${await shop.lab.hub.forward(Number(port))}`
-    const post = async (headers: object) =>
-      (await fetch(`${url}/api/v1/agents/forged/reports`, { method: 'POST', headers: { ...headers } })).status
-    expect([await post({}), await post({ Authorization: `Bearer ${token}` })]).toEqual([401, 403])
-    expect((await fetch(`${url}/api/v1/flows`)).status).toBe(401)
-    await expect.poll(() => brokerReader(url, token).counts('namespace=shop&port=6379'), patiently).not.toEqual({})
-    await sleep(5000)
-    const browser = await launchChromium()
-    try {
-      const { page } = await visit(browser, `${url}/map#token=${token}`)
-      await link(page, 'Review').click()
-      const saved = page.waitForResponse(/answers\/change/)
-      await answer(page, /Allow/).first().click()
-      expect((await saved).status()).toBe(200)
-    } finally {
-      await browser.close()
-    }
-    await running.stop('SIGINT')
-    const [, command] = /Answers from the browser are saved.*\n +(.*)/.exec(running.output()) ?? []
-    expect(command, running.output()).toMatch(/^portolan policy review browsed .* -i$/)
-    const terminal = await run(`(sleep 5; echo; sleep 2; echo q; sleep 1) | script -qec '${command}' /dev/null`)
-    expect(terminal.output).toContain('unwritten')
-    expect(terminal.output).not.toContain('Not resumed')
-  })
 
   test('a closed terminal deletes the Jobs and saves the record, which the next run offers once', async () => {
     const terminal = await startRecording("sleep 600 | script -qec 'portolan record hung-up -n bank --yes' /dev/null")
