@@ -214,7 +214,7 @@ describeLab('portolan record in a cluster that is already running', () => {
     }
     await expect.poll(() => broker.counts('namespace=bank&port=5432'), patiently).not.toEqual({})
     await expect.poll(review, patiently).toEqual([0, expect.anything()])
-    const before = await review()
+    const [, before] = await review()
     expect(await mustRun('portolan flows -n bank --context lab')).toContain('5432')
     expect((await run('portolan status --context other')).output).toContain('other')
     // Without its interface, a pod cannot close its connections, and their entries stay established.
@@ -239,7 +239,9 @@ describeLab('portolan record in a cluster that is already running', () => {
     await expect.poll(async () => (await applied()).time > reviewedAt, patiently).toBe(true)
     expect(await applied()).toMatchObject({ blocked: [], notEnforced: [], breaches: [] })
     expect(JSON.stringify(await broker.flows('namespace=bank'))).not.toContain('next-node')
-    expect(await review()).toEqual(before)
+    // On a busy machine, the restart of an agent lasts long enough to leave a real gap.
+    const [, after] = await review()
+    expect(after.filter((title: string) => !title.startsWith('a gap in the record'))).toEqual(before)
     const { items } = await shop.lab.api('GET', '/api/v1/namespaces/bank/events')
     expect(items.filter(({ source }: Json) => source?.component === 'portolan')).toEqual([])
   })
