@@ -193,6 +193,9 @@ const Screen = Type.Object({
   start: texts,
   direction: nullableText('Null if both directions are closed'),
   exposure: Type.Object({ applied: reviewExposure, files: reviewExposure }),
+  lacksWorkloads: Type.Optional(
+    Type.Boolean({ description: 'True if no workload is known, so that exposure counts nothing' }),
+  ),
   isExposureOpen: Type.Boolean({ description: 'Whether connections without a decision can still raise it' }),
   namespaces: Type.Array(
     Type.Object({

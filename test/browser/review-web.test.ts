@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import type { Page } from 'playwright-core'
 import { afterAll, beforeAll, expect, onTestFinished, vi } from 'vitest'
 import { writeCompany } from '../../bench/company/company-files'
+import { object, regularCalls, stock, till } from '../support/cilium-shop'
 import { readTree } from '../support/read-tree'
 import { runWords } from '../support/run-words'
 import { answer, answerAll, item, rows, runCommands, summary } from './review-steps'
@@ -53,6 +54,26 @@ async function pullRequestText(page: Page) {
   await page.keyboard.press('Escape')
   return text
 }
+
+test('without any workload, neither the overview nor the summary counts pairs', async () => {
+  const [namespaces, calls] = [join(root, 'namespaces.json'), join(root, 'calls.jsonl')]
+  writeFileSync(namespaces, JSON.stringify(object('v1', 'Namespace', 'store', {})))
+  writeFileSync(
+    calls,
+    regularCalls(till, stock)
+      .map((call) => `${JSON.stringify(call)}\n`)
+      .join(''),
+  )
+  const { url, review } = await serve(newDirectory(), '--from', namespaces, '--flows', calls, '-n', 'store')
+  const { page } = await open(url.href)
+  const pairs = page.getByRole('region', { name: 'Workload pairs that can connect' })
+  await textOf(page.getByRole('region', { name: 'Namespaces with default deny' })).toContain('enforced')
+  expect(await pairs.count()).toBe(0)
+  await page.goto(review)
+  await button(page, 'Summary').click()
+  await textOf(summary(page)).toContain('What to know before you apply')
+  expect(await pairs.count()).toBe(0)
+})
 
 test('the keys alone close the company, and write the files of the same decisions on the command line', async () => {
   const directory = newDirectory()

@@ -23,7 +23,7 @@ import { listTeams, type WaitingTeam } from './list-teams'
 import { onlyDirectionOf, type Proven } from './prove-session'
 import { type Replay, replayBlocked } from './replay-blocked'
 
-export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'hasFiles' | 'isCluster'> & {
+export type ReviewScreen = Pick<Review, 'status' | 'exposure' | 'lacksWorkloads' | 'hasFiles' | 'isCluster'> & {
   readonly verdict: string
   readonly headline: string
   /** The namespaces that the review closes beside those that are started, or `all`. */
@@ -74,6 +74,7 @@ export function describeScreen(proven: Proven, review: Review, setting: ScreenSe
   return {
     status,
     exposure,
+    ...(review.lacksWorkloads && { lacksWorkloads: true }),
     hasFiles,
     isCluster,
     verdict: verdicts[status].verdict,

@@ -65,12 +65,14 @@ function Overview({ screen, isCurrent }: { readonly screen: Screen; readonly isC
           </p>
           <progress aria-label="Share that is enforced" value={enforced} max={Math.max(1, namespaces.length)} />
         </section>
-        <ExposureFigures
-          now={exposure.applied}
-          after={after?.exposure.files}
-          isPending={hasFiles && after === undefined}
-          afterLabel={afterLabel}
-        />
+        {!screen.lacksWorkloads && (
+          <ExposureFigures
+            now={exposure.applied}
+            after={after?.exposure.files}
+            isPending={hasFiles && after === undefined}
+            afterLabel={afterLabel}
+          />
+        )}
       </div>
       <div className="overview-columns">
         <Topics screen={screen} open={open} />

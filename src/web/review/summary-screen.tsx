@@ -64,13 +64,15 @@ export function SummaryScreen({ screen, show }: SummaryScreenProps): ReactNode {
           sheet.
         </Link>
       )}
-      <div className="figures">
-        <ExposureFigures
-          now={exposure.applied}
-          after={hasFiles ? exposure.files : undefined}
-          afterLabel={isExposureOpen ? 'with the rules so far' : 'with these policies'}
-        />
-      </div>
+      {!screen.lacksWorkloads && (
+        <div className="figures">
+          <ExposureFigures
+            now={exposure.applied}
+            after={hasFiles ? exposure.files : undefined}
+            afterLabel={isExposureOpen ? 'with the rules so far' : 'with these policies'}
+          />
+        </div>
+      )}
       {warnings.length > 0 && (
         <Part heading="Warnings">
           <BlockList blocks={warnings} />
