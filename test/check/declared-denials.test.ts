@@ -32,6 +32,20 @@ const calling = (url: string): readonly object[] => [
   ...deployment(till, { env: { SERVER_URL: url } }),
   ...deployment(stock),
 ]
+const settings = (data: object): object => object('v1', 'ConfigMap', 'store/settings', { data })
+const mounts = { volumes: [{ name: 'settings', configMap: { name: 'settings' } }] }
+const imports = { containers: [{ name: 'app', image: 'app:1', envFrom: [{ configMapRef: { name: 'settings' } }] }] }
+const inFile = (url: string): readonly object[] => [
+  settings({ 'app.conf': `url = ${url}` }),
+  ...deployment(till, { spec: mounts }),
+  ...deployment(stock),
+]
+const imported = (url: string): readonly object[] => [
+  settings({ SERVER_URL: url }),
+  ...deployment(till, { spec: imports }),
+  ...deployment(stock),
+]
+const kiosk = { ...till, name: 'kiosk', ip: '10.42.1.6', labels: { app: 'kiosk' } }
 const admitting = (...from: readonly object[]): object => networkPolicy(stock, { ingress: [{ from }] })
 const sending = (...rules: readonly object[]): object =>
   networkPolicy(till, { policyTypes: ['Egress'], egress: [dns, ...rules] })
@@ -55,6 +69,22 @@ test.each([
   ['the address of a pod', calling('http://10.42.2.5:7000'), callPolicies],
   ['an external address', calling('https://198.51.100.9'), egressPolicies],
   ['an external name', calling('https://pay.example.com'), egressPolicies],
+  [
+    'an external name without any egress',
+    calling('https://pay.example.com'),
+    [networkPolicy(till, { policyTypes: ['Egress'] }), egressPolicies[1]],
+  ],
+  ['a Service in a file', inFile('http://stock:7000'), callPolicies],
+  ['a ClusterIP in a file', inFile('http://10.43.2.5:7000'), callPolicies],
+  ['an external database in a file', inFile('postgres://db.example.com/shop'), [sending(), sending({})]],
+  ['a Service in an imported ConfigMap', imported('http://stock:7000'), callPolicies],
+  ['an external name in an imported ConfigMap', imported('https://pay.example.com'), egressPolicies],
+  ['an external address in an imported ConfigMap', imported('https://198.51.100.9'), egressPolicies],
+  [
+    'a ConfigMap that two workloads import',
+    [...imported('http://stock:7000'), ...deployment(kiosk, { spec: imports })],
+    [admitting(podsOf(stock)), admitting(podsOf(till), podsOf(kiosk))],
+  ],
 ])('check fails for %s only if the review reports a denial', async (_title, objects, [denying, allowing]) => {
   for (const [policy, isDenied] of [
     [denying, true],
@@ -66,6 +96,63 @@ test.each([
     const { code, text } = await run('check --from @cluster.yaml')
     expect([code, text.includes('[check.dependency-blocked]')], text).toEqual([Number(isDenied), isDenied])
   }
+})
+
+async function checkOf(objects: readonly object[]) {
+  return await withScratch({ 'cluster.yaml': objects }).run('check --from @cluster.yaml')
+}
+
+test.each([
+  ['only DNS', sending(), 1],
+  ['the internet', sending({ to: [{ ipBlock: { cidr: '0.0.0.0/0', except: ['10.0.0.0/8'] } }] }), 1],
+  ['pods, whose Service can have the address', sending({ to: [podsOf(stock)] }), 0],
+])('in manifests, a private address under a policy that allows %s', async (_title, policy, status) => {
+  const objects = calling('https://10.100.7.7').filter((one) => (one as { kind: string }).kind !== 'Pod')
+  const { code, text } = await checkOf([...objects, policy].map(asManifest))
+  expect(code, text).toBe(status)
+})
+
+describe('check passes for an address that the pod may never call', () => {
+  test.each([
+    'DOCS_URL',
+    'SUPPORT_URL',
+    'PUBLIC_URL',
+    'BASE_URL',
+    'FRONTEND_URL',
+    'GF_SERVER_ROOT_URL',
+    'OAUTH_REDIRECT_URI',
+    'OAUTH_CALLBACK_URL',
+    'CORS_ORIGIN',
+    'CORS_ALLOWED_ORIGINS',
+    'OIDC_ISSUER',
+  ])('%s', async (name) => {
+    for (const url of ['https://www.example.com/a', 'https://198.51.100.9/a'])
+      for (const policy of [sending(), networkPolicy(till, { policyTypes: ['Egress'] })]) {
+        const { code, text } = await checkOf([...platform(), ...deployment(till, { env: { [name]: url } }), policy])
+        expect(code, text).toBe(0)
+      }
+  })
+
+  test.each([
+    ['a link in a file', [...inFile('https://www.example.com/schema'), sending()]],
+    ['an IP address as a link in a file', [...inFile('https://198.51.100.9/schema'), sending()]],
+    [
+      'a Service as an issuer',
+      [...deployment(till, { env: { OIDC_ISSUER: 'http://stock:7000' } }), ...deployment(stock), sending()],
+    ],
+    [
+      'a ConfigMap that an allowed workload imports too',
+      [...imported('http://stock:7000'), ...deployment(kiosk, { spec: imports }), admitting(podsOf(kiosk))],
+    ],
+  ])('%s', async (_title, objects) => {
+    const { code, text } = await checkOf([...platform(), ...objects])
+    expect(code, text).toBe(0)
+  })
+})
+
+test('a setting that only ends like one for a link states a call', async () => {
+  const client = deployment(till, { env: { PAYMENTS_BASE_URL: 'https://pay.example.com' } })
+  expect((await checkOf([...platform(), ...client, sending()])).code).toBe(1)
 })
 
 describe('missing input', () => {

@@ -23,6 +23,7 @@ import type { Client, Dependency, Resolution } from './dependency'
 import type { PodSet } from './pod-sets'
 import { resolutionsOf, resolveDependency } from './resolve-dependency'
 import { type Monitor, monitoredBy } from './sources/monitors'
+import { isWebAddressInText } from './stated-calls'
 
 export type Caller =
   | { readonly kind: 'workload'; readonly workload: PodSet }
@@ -75,9 +76,8 @@ export const declaredConnectionsOf = memoizePerObjects((context): readonly Decla
   ...podMonitorConnections(context),
 ])
 
-/** Files and scripts are full of links to schemas and documentation, so such a URL is weak evidence of a connection. */
 export function isLinkInText({ callee, port, resolution }: DeclaredConnection): boolean {
-  return callee.kind === 'external' && resolution.dependency.doubt === 'in-text' && (port === 80 || port === 443)
+  return callee.kind === 'external' && isWebAddressInText(resolution.dependency, port)
 }
 
 function callersOf(context: Context, { dependency: { client } }: Resolution): readonly Caller[] {

@@ -57,6 +57,8 @@ export type Dependency = {
   readonly address?: string | undefined
   /** Several workloads import or mount the whole ConfigMap or Secret, so the address does not show which of them calls it. */
   readonly isOfSeveral?: true
+  /** The setting is one for an address that a program passes on, such as `PUBLIC_URL` or an issuer. */
+  readonly isPublished?: true
   /** The request, if the user gave a URL. */
   readonly http?: HttpRequest
   /**

@@ -39,15 +39,16 @@ export function withEgress(context: Context, resolution: Resolution): Resolution
   return isPublic ? withPublicAddress(context, dependency) : resolution
 }
 
-/** The denial of a declared call to a name outside the cluster. A blocked lookup is a fault of its own. */
+/** The denial of a declared call to a name outside the cluster. A missing DNS rule is a fault of its own. */
 export function externalDenialOf(context: Context, resolution: Resolution): Denial | undefined {
-  const { client } = resolution.dependency
-  if (resolution.outcome.kind !== 'external' || client.kind !== 'workload' || resolution.blockedQuery) return undefined
+  const { client, port } = resolution.dependency
+  if (resolution.outcome.kind !== 'external' || client.kind !== 'workload' || port === undefined) return undefined
+  if (resolution.blockedQuery?.isOnlyOmitted) return undefined
   const { policyIndex } = preparedPoliciesOf(context)
   if (policyIndex.policies.length === 0 || namesOwnRoute(context.cluster, resolution)) return undefined
   const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
   if (policiesSelecting(policyIndex, 'egress', subject).policies.length === 0) return undefined
-  const { outcome } = withEgress(context, resolution)
+  const { outcome } = withPublicAddress(context, resolution.dependency)
   return outcome.kind === 'denied' ? outcome : undefined
 }
 

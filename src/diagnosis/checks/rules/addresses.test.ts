@@ -214,7 +214,11 @@ ruleTable(addressesRule, [
     [api, admit('api', 'admin'), web('http://api:80')],
     ['error check.dependency-blocked Deployment shop/web | policy from web to api:80'],
   ],
-  ['a denied address in a file', [api, admit('api', 'admin'), inFile('upstream = http://api:80')], []],
+  [
+    'a denied address in a file',
+    [api, admit('api', 'admin'), inFile('upstream = http://api:80')],
+    ['error check.dependency-blocked ConfigMap shop/settings | policy from web to api:80'],
+  ],
   [
     'one of two workloads denies the client',
     [
@@ -237,8 +241,13 @@ ruleTable(addressesRule, [
     ['error check.dependency-blocked Deployment shop/web | policy from web to api:80'],
   ],
   [
-    'no egress at all may be meant for an external name',
+    'no egress at all is one denial of an external name',
     [egress('web'), web('https://pay.example.com')],
+    ['error check.dependency-blocked Deployment shop/web | policy from web to pay.example.com:443'],
+  ],
+  [
+    'no egress at all may be meant for a link',
+    [egress('web'), workload('web', { env: { DOCS_URL: 'https://pay.example.com' } })],
     ['info check.dependency-unresolved Deployment shop/web | name from web to pay.example.com:443'],
   ],
   [

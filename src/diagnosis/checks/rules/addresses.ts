@@ -1,6 +1,7 @@
 /** Reports the addresses in a workload's variables, arguments, ConfigMaps and `serviceName` that do not work. */
 
 import { printRef } from '#base/finding'
+import { memoize } from '#base/memoize'
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import type { Proof } from '#diagnosis/checks/fault'
 import type { Denial, DependencyFault, Resolution } from '#diagnosis/dependencies/dependency'
@@ -10,6 +11,7 @@ import { describeWorkloadOf, type PodSet, stateOfPods } from '#diagnosis/depende
 import { resolutionsOf } from '#diagnosis/dependencies/resolve-dependency'
 import { externalDenialOf } from '#diagnosis/dependencies/resolve-external'
 import { deniedBackends } from '#diagnosis/dependencies/stages/policy'
+import { provenFailures } from '#diagnosis/dependencies/stated-calls'
 import { policyClosedTo } from '#diagnosis/dependencies/unseen-pods'
 import { servicesSelecting } from '#objects/model/cluster-index'
 import { keyOf, refOf } from '#objects/model/meta'
@@ -37,7 +39,7 @@ export const addressCodes = {
   'check.dependency-blocked': {
     severity: 'error',
     meaning:
-      'Network policy or the mesh denies a declared call: to a Service, a name or an address in a variable or an argument of a workload, or a scrape by Prometheus.',
+      'Network policy or the mesh denies a declared call: to a Service, a name or an address in a variable, an argument or a ConfigMap of a workload, or a scrape by Prometheus.',
     fix: 'Allow the connection in both directions’ policies, or remove the setting.',
   },
   'check.dependency-unresolved': {
@@ -57,19 +59,33 @@ export const addressesRule = defineRule({
   codes: addressCodes,
   kinds: [podConfigMaps],
   *run(scope) {
-    for (const resolution of resolutionsOf(scope.context)) {
+    const resolutions = resolutionsOf(scope.context)
+    const externalDenial = memoize((resolution: Resolution) => ({
+      denial: externalDenialOf(scope.context, resolution),
+    }))
+    const proven = provenFailures(
+      resolutions,
+      (one) => one.outcome.kind === 'denied' || (one.blockedQuery ?? externalDenial(one).denial) !== undefined,
+    )
+    for (const resolution of resolutions) {
       const { client, from, path, doubt } = resolution.dependency
       if (client.kind !== 'workload') continue
       const { workload } = client
       yield* proxyNotes(resolution)
+      const isProven = proven.has(resolution)
+      const isChecked = isProven || doubt === undefined
+      const denial = isChecked ? externalDenial(resolution).denial : undefined
       const faults = [
-        blockedQuery(scope, resolution),
-        deniedExternalCall(scope, resolution),
-        faultOfAddress(scope, resolution, workload),
+        // A policy that allows no egress at all also denies the connection, which says more.
+        isChecked && !(isProven && denial) ? blockedQuery(scope, resolution) : undefined,
+        denial && (isProven || !resolution.blockedQuery)
+          ? deniedExternalCall(scope, resolution, denial, isProven)
+          : undefined,
+        faultOfAddress(scope, resolution, workload, isProven),
       ]
       for (const fault of faults) {
         if (fault === undefined) continue
-        const proof = doubt === 'idle' ? 'possible' : withDoubt(fault.proof, doubt === 'in-text')
+        const proof = doubt === 'idle' ? 'possible' : withDoubt(fault.proof, doubt === 'in-text' && !isProven)
         const isFatal = proof !== 'possible' && doubt !== 'discovery' && isFailing(workload)
         const subject = printRef(refOf(workload.meta))
         yield {
@@ -114,10 +130,8 @@ function proxyNotes({ dependency, service }: Resolution): readonly Fault<'check.
 }
 
 function blockedQuery(scope: Scope, resolution: Resolution): Fault | undefined {
-  const { blockedQuery: denial, dependency, outcome } = resolution
-  // A policy that allows no egress at all also denies the connection, which says more.
-  if (denial === undefined || dependency.doubt !== undefined || (!denial.isOnlyOmitted && outcome.kind === 'denied'))
-    return undefined
+  const { blockedQuery: denial, outcome } = resolution
+  if (denial === undefined || (!denial.isOnlyOmitted && outcome.kind === 'denied')) return undefined
   const isGuess = outcome.kind === 'external' && !denial.isOnlyOmitted
   return {
     ...inSetting(resolution, describeBlockedQuery(resolution, denial)),
@@ -127,18 +141,17 @@ function blockedQuery(scope: Scope, resolution: Resolution): Fault | undefined {
   }
 }
 
-function deniedExternalCall({ context }: Scope, resolution: Resolution): Fault | undefined {
-  const denial = externalDenialOf(context, resolution)
-  if (denial === undefined) return undefined
+/** Only a note if the pod may never call the address. */
+function deniedExternalCall({ context }: Scope, resolution: Resolution, denial: Denial, isProven: boolean): Fault {
   return {
     ...inSetting(resolution, describeOutcome(resolution, denial)),
-    ...denialProof(context),
+    proof: isProven ? denialProof(context).proof : 'possible',
     breaks: [connectionsOf(resolution, 'policy')],
     seenIn: 'client',
   }
 }
 
-function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet): Fault | undefined {
+function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet, isProven: boolean): Fault | undefined {
   const { dependency, outcome, name: service } = resolution
   const { path, doubt, target, laterVariable, proxyVariable } = dependency
   if (laterVariable !== undefined)
@@ -160,7 +173,7 @@ function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet):
   const worded = (fault: DependencyFault): OutcomeText => inSetting(resolution, describeOutcome(resolution, fault))
   const denied = (denial: Denial, proof: Proof): Fault => ({
     ...worded(denial),
-    ...placeOf(workload.meta),
+    ...(doubt === undefined && placeOf(workload.meta)),
     // A request that a proxy carries does not need the direct connection.
     proof: withDoubt(proof, proxyVariable !== undefined),
     seenIn: 'client',
@@ -208,7 +221,7 @@ function faultOfAddress(scope: Scope, resolution: Resolution, workload: PodSet):
     }
     case 'denied':
       if (isOwn() && !isCallToReplica(scope.context.cluster, resolution)) return undefined
-      return doubt === undefined ? denied(outcome, denialProof(scope.context).proof) : undefined
+      return isProven ? denied(outcome, denialProof(scope.context).proof) : undefined
     case 'no-backends':
     case 'unknown': {
       const isChecked = doubt === undefined

@@ -1,5 +1,5 @@
 import { ruleTable } from '../../../../test/support/rule-table'
-import { admit, egress, manifest, service, toDns, workload } from '../../../../test/support/shop-objects'
+import { admit, egress, manifest, service, toApp, toDns, workload } from '../../../../test/support/shop-objects'
 import { deniedCallsRule } from './denied-calls'
 
 const api = [workload('api'), service('api', { clusterIP: '10.96.0.80' })]
@@ -24,7 +24,7 @@ ruleTable(deniedCallsRule, [
   ],
   [
     'a private address, which can be a Service that the manifests lack',
-    [calling('https://10.100.7.7'), egress('web', toDns)],
+    [calling('https://10.100.7.7'), egress('web', toDns, toApp('api'))],
     ['info check.dependency-blocked Deployment shop/web | policy from web to 10.100.7.7:443'],
   ],
   ['a loopback address', [calling('http://127.0.0.1:9000'), egress('web', toDns)], []],

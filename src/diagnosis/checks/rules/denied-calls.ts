@@ -1,7 +1,8 @@
 /** Reports the denied calls that name no Service: those to an IP address in a setting, and the scrapes of Prometheus. */
 
 import { printRef } from '#base/finding'
-import { printIp } from '#base/ip'
+import { type Ip, printIp } from '#base/ip'
+import { containsIp } from '#base/prefix'
 import { connectionsOf } from '#diagnosis/checks/breaks'
 import { printEntrance } from '#diagnosis/context/entrances/evaluate-entrance'
 import { contextWithMesh } from '#diagnosis/context/mesh'
@@ -12,9 +13,14 @@ import { type DeclaredConnection, declaredConnectionsOf } from '#diagnosis/depen
 import type { Resolution } from '#diagnosis/dependencies/dependency'
 import { describeOutcome } from '#diagnosis/dependencies/describe-outcome'
 import { namesOwnService } from '#diagnosis/dependencies/own-service'
-import { describeWorkloadOf } from '#diagnosis/dependencies/pod-sets'
+import { describeWorkloadOf, podOfSet } from '#diagnosis/dependencies/pod-sets'
 import { scrapeConnections } from '#diagnosis/dependencies/scrape-connections'
+import { provenFailures } from '#diagnosis/dependencies/stated-calls'
 import { classifyAddress } from '#flows/address'
+import { dnsPort } from '#flows/identify-peer'
+import { classOf } from '#network/policy/evaluate/classify'
+import { policiesSelecting } from '#network/policy/evaluate/select-rules'
+import type { PeerMatch, PolicyRule } from '#network/policy/rules/policy-rule'
 import { keyOf, refOf } from '#objects/model/meta'
 import { platformObjectsOf } from '#objects/model/platform-object'
 import { type Fault, placeOf, withDoubt } from '../fault'
@@ -29,7 +35,9 @@ export const deniedCallsRule = defineRule({
   kinds: [],
   *run(scope, earlier) {
     const { context } = scope
-    for (const resolution of addressResolutionsOf(context)) yield* deniedAddress(scope, resolution)
+    const fails = ({ outcome }: Resolution): boolean => outcome.kind === 'denied' || outcome.kind === 'not-forwarded'
+    for (const resolution of provenFailures(addressResolutionsOf(context), fails))
+      yield* deniedAddress(scope, resolution)
     if (preparedPoliciesOf(context).base.policies.length === 0) return
     const hasMonitors = platformObjectsOf(context.cluster, 'monitor').length > 0
     for (const connection of [
@@ -42,8 +50,8 @@ export const deniedCallsRule = defineRule({
 
 function deniedAddress(scope: Scope, resolution: Resolution): readonly Fault<typeof code>[] {
   const { context } = scope
-  const { client, from, path, target, port, doubt, entrance, proxyVariable } = resolution.dependency
-  if (client.kind !== 'workload' || doubt !== undefined) return []
+  const { client, from, path, target, port, entrance, proxyVariable } = resolution.dependency
+  if (client.kind !== 'workload') return []
   const { outcome, name } = resolution
   // A workload can have the address of its own Service only to publish it.
   if ((outcome.kind !== 'denied' && outcome.kind !== 'not-forwarded') || namesOwnService(context.cluster, resolution))
@@ -71,10 +79,28 @@ function deniedAddress(scope: Scope, resolution: Resolution): readonly Fault<typ
   ]
 }
 
-/** Manifests do not show which Service or pod has a private address, and a selector can allow that one. */
-function mayBeUnseenService(scope: Scope, { dependency: { direct = [] } }: Resolution): boolean {
-  const isPrivate = direct.some((end) => end.kind === 'address' && classifyAddress(printIp(end.ip)) === 'private')
-  return isPrivate && completenessIn(scope, 'Service', '') !== 'complete'
+/** Manifests do not show which Service or pod has a private address, and a rule for pods can allow that one. */
+function mayBeUnseenService(scope: Scope, { dependency: { client, port, direct = [] } }: Resolution): boolean {
+  const [end] = direct
+  if (end?.kind !== 'address' || classifyAddress(printIp(end.ip)) !== 'private' || client.kind !== 'workload')
+    return false
+  if (completenessIn(scope, 'Service', '') === 'complete') return false
+  const { policyIndex } = preparedPoliciesOf(scope.context)
+  const subject = classOf(policyIndex, { kind: 'pod', pod: podOfSet(client.workload) })
+  return policiesSelecting(policyIndex, 'egress', subject).policies.some(({ rules }) =>
+    rules.some((rule) => mayAllowBackend(rule, end.ip, port)),
+  )
+}
+
+/** A Service can lead to any port of its pods, so only a rule for DNS or for external addresses is ruled out. */
+function mayAllowBackend({ action, peers, ports }: PolicyRule, ip: Ip, port: number | undefined): boolean {
+  const isOnlyDns =
+    ports !== 'any' &&
+    ports.every((one) => one.kind === 'range' && one.range.from === dnsPort && one.range.to === dnsPort)
+  if (action === 'deny' || (isOnlyDns && port !== dnsPort)) return false
+  const isExternal = (peer: PeerMatch): boolean =>
+    peer.kind === 'names' || (peer.kind === 'addresses' && peer.except.some((range) => containsIp(range, ip)))
+  return peers === 'any' || !peers.every(isExternal)
 }
 
 /** Prometheus connects to each pod. With several of them, the scrape is denied only if it is for all. */

@@ -52,6 +52,7 @@ const dependenciesOf = memoize((cluster: Cluster): readonly Dependency[] => {
         scheme: address.urlScheme,
         doubt: doubtOf(workload, address),
         ...(isOfSeveral(address) && { isOfSeveral: true }),
+        ...(address.needs === 'service' && { isPublished: true }),
         ...(laterVariable && { laterVariable }),
         ...(proxyVariable && { proxyVariable }),
       }
