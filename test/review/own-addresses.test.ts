@@ -1,6 +1,15 @@
 /** The review's rules for a call to an address that a node translates: `path` allows the call, or the review is not READY. */
 import { describe, expect, test } from 'vitest'
-import { coreDns, hubbleEvent, recordTimes, regularCalls, stock, till, withScratch } from '../support/cilium-shop'
+import {
+  coreDns,
+  hubbleEvent,
+  object,
+  recordTimes,
+  regularCalls,
+  stock,
+  till,
+  withScratch,
+} from '../support/cilium-shop'
 import { addresses, entranceCluster, type platforms } from '../support/entrance-cluster'
 
 type Item = {
@@ -61,6 +70,23 @@ describe.each(reviewed)('%s', (platform) => {
     const { run } = withScratch({ 'cluster.yaml': entranceCluster({ platform, address }), 'flows.jsonl': lookups })
     expect(await outcomeOf(run, address)).toBe('allowed')
   })
+})
+
+test.each([
+  [
+    'with natOutgoing',
+    [object('crd.projectcalico.org/v1', 'IPPool', 'pods', { spec: { cidr: '10.42.0.0/16', natOutgoing: true } })],
+  ],
+  ['without an IPPool', []],
+])('Calico %s, and a node port with externalTrafficPolicy Local', { timeout: 120_000 }, async (_title, pools) => {
+  const address = addresses['a node port of n2']
+  const cluster = entranceCluster({
+    platform: 'Calico with iptables',
+    address,
+    service: { externalTrafficPolicy: 'Local' },
+  })
+  const { run } = withScratch({ 'cluster.yaml': [...cluster, ...pools], 'flows.jsonl': lookups })
+  expect(await outcomeOf(run, address)).toBe('allowed')
 })
 
 describe('Cilium beside kube-proxy, whose flows show the address', () => {

@@ -2,7 +2,7 @@
 import { type App, ciliumConfig, coreDns, deployment, node, object, stock, till } from './cilium-shop'
 
 /** With its pods, because a platform is recognized by the agents that run. */
-function daemonSet(name: string, containers: readonly object[]): readonly object[] {
+export function daemonSet(name: string, containers: readonly object[]): readonly object[] {
   const labels = { 'k8s-app': name }
   const spec = { hostNetwork: true, containers }
   const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'DaemonSet', name, uid: name, controller: true }]

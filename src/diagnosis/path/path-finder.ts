@@ -5,6 +5,7 @@ import type { Context } from '#diagnosis/context/context'
 import { ciliumNetworkOf, kubeProxySettings, sharedCiliumNetwork } from '#diagnosis/context/entrances/computed-datapath'
 import { unusedCiliumOptions, unusedOptions } from '#diagnosis/context/environment/engine-settings'
 import { policyEngines } from '#diagnosis/context/environment/policy-engines'
+import { describeMasqueradeDoubt, masqueradeOfCall } from '#diagnosis/context/platform/node-masquerade'
 import { sourceOfNode } from '#diagnosis/context/platform/node-source'
 import { sourceDoubt } from '#diagnosis/context/platform/real-source'
 import { badRequest } from '#diagnosis/context/query-error'
@@ -98,7 +99,9 @@ export function kubeProxyPathFinder(
     walk(question) {
       drifts.length = 0
       doubts.length = 0
-      const path = withSourceDoubt(pathContext, question, findKubeProxyPath(pathContext, question), doubts)
+      const path = withPluginMasquerade(pathContext, question, (own) =>
+        withSourceDoubt(pathContext, own, findKubeProxyPath(pathContext, own), doubts),
+      )
       return { ...path, findings: [...path.findings, ...new Map(drifts.map((one) => [one.message, one])).values()] }
     },
     names: () => kubernetesEndpointNamer(cluster),
@@ -109,6 +112,24 @@ export function kubeProxyPathFinder(
       ...unusedOptions(unused, `on the ${datapath} datapath`),
     ],
   }
+}
+
+/** If the input does not show whether the plugin masquerades the call, both ways must give the same verdict. */
+function withPluginMasquerade(
+  { setting }: PathContext,
+  question: PathQuery,
+  walk: (question: PathQuery) => PacketPath,
+): PacketPath {
+  const masquerade = masqueradeOfCall(setting.cluster, question)
+  if (masquerade === undefined) return walk(question)
+  const masked = walk({ ...question, masqueradedBy: masquerade.because })
+  if (masquerade.kind === 'masqueraded') return masked
+  const path = walk(question)
+  const { drop: _drop, ...request } = path.request
+  if (statusOf([masked.request.verdict]) === statusOf([request.verdict])) return path
+  const reason = { code: 'policy.source-unknown', sentence: describeMasqueradeDoubt(masquerade) }
+  const { reply: _reply, ...rest } = path
+  return { ...rest, request: { ...request, verdict: { kind: 'unknown', because: [reason] } } }
 }
 
 /** Makes the verdict unknown if a doubtful source address decides it. */

@@ -2,7 +2,7 @@
 
 import { keyOf, type Meta } from '#objects/model/meta'
 import type { PlatformObject } from '#objects/model/platform-object'
-import { type Fields, fieldPathOf, hasField, mapAt, mapsAt, nameAt, textsAt } from './kinds/fields'
+import { type Fields, fieldPathOf, flagAt, hasField, mapAt, mapsAt, nameAt, textsAt } from './kinds/fields'
 import { istioService, parseIstioGateway, parseVirtualService } from './kinds/istio-route'
 import { selectorAt } from './kinds/label-selector'
 import {
@@ -51,7 +51,8 @@ export const referenceKinds: ReadonlyMap<string, Row> = new Map([
 function parseIpPool(root: Fields, meta: Meta): PlatformObject {
   const spec = mapAt(root, 'spec')
   const isAlwaysTunneled = ['ipipMode', 'vxlanMode'].some((key) => nameAt(spec, key) === 'Always')
-  return { type: 'pod-pool', meta, cidr: nameAt(spec, 'cidr') ?? '', isAlwaysTunneled }
+  const hasNatOutgoing = flagAt(spec, 'natOutgoing') === true
+  return { type: 'pod-pool', meta, cidr: nameAt(spec, 'cidr') ?? '', isAlwaysTunneled, hasNatOutgoing }
 }
 
 /** The names by which commands ask a cluster for these kinds. Calico's IPPool and Istio's policies are read with the other policies. */

@@ -114,4 +114,5 @@ export type CalicoObject =
       readonly kind: 'felix'
       readonly meta: Meta
       readonly failsafe: Readonly<Record<'ingress' | 'egress', readonly FailsafePort[] | undefined>>
+      readonly natOutgoingExclusions: string | undefined
     }

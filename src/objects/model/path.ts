@@ -36,7 +36,12 @@ export type PathQuery = {
   readonly about?: IcmpInnerPacket
   /** No policy is evaluated. Each step at which one applies has `seenPeer` instead, and the packet goes on. */
   readonly passesPolicies?: boolean
+  /** Set if the network plugin masquerades the packet on its way from the pod's node to another node. Says why. */
+  readonly masqueradedBy?: string | undefined
 }
+
+/** Why the network plugin masquerades a pod's call to another node, or why the input does not show whether it does. */
+export type NodeMasquerade = { readonly kind: 'masqueraded' | 'unknown'; readonly because: string }
 
 /** The other end of a connection, as the policies of one direction see it. */
 export type SeenPeer = {

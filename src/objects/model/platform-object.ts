@@ -126,7 +126,12 @@ export type PlatformObject = {
   | { readonly type: 'attachment'; readonly targets: readonly string[] }
   | ({ readonly type: 'deployer' } & DeployerStatus)
   /** A Calico IPPool. */
-  | { readonly type: 'pod-pool'; readonly cidr: string; readonly isAlwaysTunneled: boolean }
+  | {
+      readonly type: 'pod-pool'
+      readonly cidr: string
+      readonly isAlwaysTunneled: boolean
+      readonly hasNatOutgoing: boolean
+    }
   /** A load balancer address pool. Each range is a CIDR or `FIRST-LAST`. */
   | { readonly type: 'pool'; readonly provider: LoadBalancerProvider; readonly ranges: readonly string[] }
   /** An announcement of load balancer addresses. Empty `pools` and `poolSelectors`, `services` or `nodes` mean all of them. */

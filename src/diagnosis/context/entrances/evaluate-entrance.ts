@@ -22,19 +22,40 @@ type Evaluated = { readonly ends: SeenEnds; readonly result: PolicyResult }
 
 /** The call is denied if it is for any entry node, or for any backend that is like `call.target`. */
 export function evaluateThroughEntrance(context: Context, call: Call, evaluate: Evaluate): PolicyResult {
-  const evaluated = seenEndsOf(context, { ...call, protocol: call.protocol as Protocol })
+  const all = seenEndsOf(context, { ...call, protocol: call.protocol as Protocol })
+  const evaluated = all
     .filter(
       (ends) =>
         ends.kind === 'unknown' || (ends.kind === 'delivered' && isAlike(context, ends.backend.endpoint, call.target)),
     )
     .map((ends) => ({ ends, result: evaluateEnds(call, ends, evaluate) }))
   const [first, second] = [...groupBy(evaluated, ({ ends }) => ends.datapath).values()].map((own) =>
-    worstOf(context, own),
+    withMasqueradeDoubt(context, own, all),
   )
   if (first === undefined || second === undefined || first.allowed === second.allowed) return first ?? evaluate(call)
   const sentence = `the policies see other addresses under kube-proxy than under Cilium when a client calls ${printEntrance(call.entrance)}, and the input shows neither`
   const worse = first.allowed === true ? second : first
   return withUnknown(worse, worse.egress.decision === 'allowed' ? 'ingress' : 'egress', sentence)
+}
+
+/** The result is unknown if it differs with and without masquerading, which the input does not show. */
+function withMasqueradeDoubt(
+  context: Context,
+  evaluated: readonly [Evaluated, ...Evaluated[]],
+  all: readonly SeenEnds[],
+): PolicyResult {
+  const worst = worstOf(context, evaluated)
+  const { assumed, datapath } = evaluated[0].ends
+  if (assumed === undefined || worst.egress.decision === 'denied') return worst
+  const failsWith = (isMasqueraded: boolean): boolean => {
+    const isOwn = (ends: SeenEnds): boolean =>
+      ends.datapath === datapath && ends.assumed?.isMasqueraded === isMasqueraded
+    return (
+      all.filter(isOwn).every(({ kind }) => kind === 'stopped') ||
+      evaluated.some(({ ends, result }) => isOwn(ends) && result.allowed === false)
+    )
+  }
+  return failsWith(true) === failsWith(false) ? worst : withUnknown(worst, 'ingress', assumed.doubt)
 }
 
 /** Whether some of the calls arrive at a backend like this one, as far as the input shows. */

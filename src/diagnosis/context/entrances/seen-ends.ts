@@ -9,6 +9,7 @@ import type { PathQuery, SeenPeer } from '#objects/model/path'
 import type { Protocol } from '#objects/model/service'
 import { type Context, memoizePerObjects } from '../context'
 import type { Datapath } from '../environment/detect-environment'
+import { describeMasqueradeDoubt, masqueradeOfCall } from '../platform/node-masquerade'
 import { preparedPoliciesOf } from '../prepared-policies'
 import { statusOf } from '../report'
 import { walkComputed } from './computed-datapath'
@@ -23,6 +24,8 @@ export type SeenEnds = {
   readonly datapath: Datapath
   /** Set if the call can enter at several nodes. */
   readonly entryNode?: string | undefined
+  /** Set if the input does not show whether the client's node masquerades the call. Both ways then have their ends. */
+  readonly assumed?: { readonly isMasqueraded: boolean; readonly doubt: string }
   /** The destination that the client's egress policies see, if any apply. */
   readonly destination?: AtPort | undefined
 } & (
@@ -68,11 +71,28 @@ export function seenEndsOf(context: Context, call: EntranceCall): readonly SeenE
   ]
   const datapaths: readonly Datapath[] = datapath.source === 'default' ? ['iptables', 'cilium'] : [datapath.value]
   return getOrAdd(known(context), key.join(' '), () =>
-    datapaths.flatMap((own) =>
-      traceEntrance(context, question, (one) => walkComputed(context, own, one)).map((trace) =>
-        endsOfTrace(context, source, trace),
-      ),
-    ),
+    datapaths.flatMap((own) => endsOnDatapath(context, own, source, question)),
+  )
+}
+
+function endsOnDatapath(
+  context: Context,
+  datapath: Datapath,
+  client: Endpoint,
+  question: PathQuery,
+): readonly SeenEnds[] {
+  const endsWith = (masqueradedBy: string | undefined): readonly SeenEnds[] =>
+    traceEntrance(context, { ...question, masqueradedBy }, (one) => walkComputed(context, datapath, one)).map((trace) =>
+      endsOfTrace(context, client, trace),
+    )
+  const masquerade = datapath === 'cilium' ? undefined : masqueradeOfCall(context.cluster, question)
+  if (masquerade?.kind !== 'unknown') return endsWith(masquerade?.because)
+  const doubt = describeMasqueradeDoubt(masquerade)
+  return [false, true].flatMap((isMasqueraded) =>
+    endsWith(isMasqueraded ? masquerade.because : undefined).map((ends) => ({
+      ...ends,
+      assumed: { isMasqueraded, doubt },
+    })),
   )
 }
 

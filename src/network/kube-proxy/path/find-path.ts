@@ -28,6 +28,7 @@ export function findKubeProxyPath(context: PathContext, question: PathQuery): Pa
     state: indexConntrackEntries(given),
     remembered: context.setting.remembered ?? [],
     passesPolicies: question.passesPolicies,
+    masqueradedBy: question.masqueradedBy,
     ...(question.backend !== undefined && { backend: question.backend }),
   }
   const { source, destination } = question
@@ -197,7 +198,9 @@ function followReply(path: PathProgress, { packet, start, followed, given }: Ans
   const state = indexConntrackEntries([...followed.entries, ...given])
   const position = answerStart(path.context, arrival, answer)
   if (position === undefined) return undefined
-  const outcomes = followPacket({ ...path, state }, position).map((outcome) => checkAnswer(outcome, { packet, start }))
+  const outcomes = followPacket({ ...path, state, masqueradedBy: undefined }, position).map((outcome) =>
+    checkAnswer(outcome, { packet, start }),
+  )
   return { leg: mergeOutcomes(outcomes, undefined).leg }
 }
 

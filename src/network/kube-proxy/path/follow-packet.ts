@@ -36,6 +36,7 @@ export type PathProgress = {
   /** The backend to follow when the Service has several. */
   readonly backend?: string
   readonly passesPolicies?: boolean | undefined
+  readonly masqueradedBy?: string | undefined
 }
 
 /** A packet entering a node from a local pod, a local process or the network. */
@@ -235,7 +236,7 @@ function leaveNode(path: PathProgress, leaving: Leaving): readonly PathOutcome[]
       }
       return place.node === node ? [intoPod(leaving, place.pod)] : toPeer(path, leaving, place.node)
     case 'node':
-      if (place.node !== node) return toPeer(path, leaving, place.node)
+      if (place.node !== node) return toPeer(path, withMasquerade(path, leaving), place.node)
       return [atProcess(path.context, position, leaving)]
     case 'range':
       if (place.node !== node) return toPeer(path, leaving, place.node)
@@ -256,6 +257,16 @@ function leaveNode(path: PathProgress, leaving: Leaving): readonly PathOutcome[]
     default:
       return place satisfies never
   }
+}
+
+function withMasquerade({ context, masqueradedBy }: PathProgress, leaving: Leaving): Leaving {
+  const { position, after, isReplyTracked, mark } = leaving
+  if (masqueradedBy === undefined || isReplyTracked) return leaving
+  const masked = masquerade(context, position, after, `masquerading for another node: ${masqueradedBy}`)
+  if (masked === undefined) return leaving
+  const steps = [...position.steps, ...mark([masked.step])]
+  const entries = [...position.entries.slice(0, -1), masked.entry]
+  return { ...leaving, after: masked.after, position: { ...position, steps, entries } }
 }
 
 function toPeer(path: PathProgress, { position, after }: Leaving, node: string): readonly PathOutcome[] {
@@ -340,21 +351,31 @@ type Masked = { readonly after: TransitPacket; readonly step: PathStep; readonly
 
 /** Computed rules cover only kube-proxy, so the network plugin's masquerading of egress traffic is assumed. */
 function assumedMasquerade(context: PathContext, position: PathPosition, after: TransitPacket): Masked | undefined {
+  if (context.unmasked?.some((prefix) => containsIp(prefix, after.destination)) === true) return undefined
+  const by =
+    context.unmasked === undefined
+      ? 'assumed to be done by the network plugin, whose rules are not in the input (give them with --ruleset NODE=FILE)'
+      : 'ip-masq-agent masquerades everything outside nonMasqueradeCIDRs'
+  return masquerade(context, position, after, `masquerading for an external destination: ${by}`)
+}
+
+/** Undefined if the node's dumped rules decide, or if the source is not a pod of this node. */
+function masquerade(
+  context: PathContext,
+  position: PathPosition,
+  after: TransitPacket,
+  because: string,
+): Masked | undefined {
   const { node, sender, packet } = position
   const { isComputed } = context.rulesOf(node, packet)
   const own = nodeAddress(context.setting.cluster.nodes.get(node), after.source.family)
   if (!isComputed || sender === undefined || own === undefined || !isSameIp(after.source, packet.source))
     return undefined
-  if (context.unmasked?.some((prefix) => containsIp(prefix, after.destination)) === true) return undefined
   const sent = { ...after, source: own }
-  const by =
-    context.unmasked === undefined
-      ? 'assumed to be done by the network plugin, whose rules are not in the input (give them with --ruleset NODE=FILE)'
-      : 'ip-masq-agent masquerades everything outside nonMasqueradeCIDRs'
   const step: PathStep = {
     at: { node, hook: 'POSTROUTING' },
     did: `source becomes ${sourceText(sent)}`,
-    because: `masquerading for an external destination: ${by}`,
+    because,
     packet: toPathPacket(sent),
     changes: [{ field: 'source', before: sourceText(after), after: sourceText(sent), by: 'conntrack' }],
   }

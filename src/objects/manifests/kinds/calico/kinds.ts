@@ -101,5 +101,5 @@ function parseFelixConfiguration(root: Fields, meta: Meta): CalicoObject {
         }))
       : undefined
   const failsafe = { ingress: portsAt('failsafeInboundHostPorts'), egress: portsAt('failsafeOutboundHostPorts') }
-  return { kind: 'felix', meta, failsafe }
+  return { kind: 'felix', meta, failsafe, natOutgoingExclusions: nameAt(spec, 'natOutgoingExclusions') }
 }
