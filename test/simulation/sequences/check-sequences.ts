@@ -1,0 +1,135 @@
+/** Runs every sequence of commands in one small cluster, and compares the written files with the oracle. */
+
+import { createHash } from 'node:crypto'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type Command, commandsOf, itemOfSet, type Start, type State } from './commands'
+import { Directory, type Run } from './directory'
+import { denialsOf, expectationOf, nothingDecided } from './precedence'
+import type { SmallCluster } from './small-clusters'
+
+export type Fault = { readonly kind: string; readonly steps: readonly string[]; readonly detail: string }
+
+/** `sequences` counts those that ran. The others pass through a state that one of these has reached too. */
+export type Checked = { readonly sequences: number; readonly faults: readonly Fault[] }
+
+type Reached = { readonly state: State; readonly steps: readonly string[] }
+
+export async function checkSequences(cluster: SmallCluster, length: number): Promise<Checked> {
+  const root = mkdtempSync(join(tmpdir(), 'portolan-sequences-'))
+  try {
+    return await search(new Directory(cluster, root), length)
+  } finally {
+    rmSync(root, { recursive: true })
+  }
+}
+
+async function search(directory: Directory, length: number): Promise<Checked> {
+  const { start, first } = await closeCluster(directory)
+  const commands = commandsOf(start)
+  const known = new Set([keyOf(first)])
+  const faults: Fault[] = []
+  let sequences = 0
+  let frontier: readonly Reached[] = [{ state: first, steps: [] }]
+  for (let taken = 1; taken <= length; taken++) {
+    const next: Reached[] = []
+    for (const from of frontier)
+      for (const command of commands) {
+        const result = await takeStep(directory, from, command)
+        if (result === undefined) continue
+        sequences++
+        faults.push(...result.faults)
+        // A faulty state would only repeat its fault.
+        if (result.faults.length > 0 || taken === length || known.has(keyOf(result.state))) continue
+        known.add(keyOf(result.state))
+        next.push(result)
+      }
+    frontier = next
+  }
+  return { sequences, faults }
+}
+
+function keyOf({ files, record, known, decided }: State): string {
+  return createHash('sha256')
+    .update(JSON.stringify([files, record, known, decided]))
+    .digest('hex')
+}
+
+/** Writes the default denies, with the one call that no command is about. */
+async function closeCluster(directory: Directory): Promise<{ start: Start; first: State }> {
+  const { cluster } = directory
+  const namespaces = Object.keys(cluster.world.namespaces).filter((name) => name !== 'kube-system')
+  const started = namespaces.flatMap((name) => ['--start', name])
+  let { files } = await directory.review({}, 'expired', [...started, '--allow', 'usual'])
+  // Without these acceptances of what each record lacks, no state could be READY.
+  for (const record of ['expired', 'first'] as const) {
+    const { items } = (await directory.review(files, record)).review
+    const unseen = items.flatMap(({ kind, id }) => (kind === 'unseen' ? ['--allow', id] : []))
+    files = (await directory.review(files, record, unseen)).files
+  }
+  const { review } = await directory.review(files, 'first')
+  const reviews = { first: review, grown: cluster.grown && (await directory.review(files, 'grown')).review }
+  const denial = itemOfSet(review, cluster.record.wide[0]).choices.find(({ verb }) => verb === 'deny')
+  const branch = (await directory.review(files, 'first', denial.args)).files
+  return {
+    start: { cluster, reviews, branch },
+    first: { files, record: 'first', known: 'first', decided: nothingDecided, review },
+  }
+}
+
+async function takeStep(
+  directory: Directory,
+  from: Reached,
+  command: Command,
+): Promise<(Reached & Pick<Checked, 'faults'>) | undefined> {
+  const step = command.stepFrom(from.state)
+  if (step === undefined) return undefined
+  const { args = [], mayBeRefused, ...changed } = step
+  const steps = [...from.steps, [command.name, ...(args.length === 0 ? [] : [`(${args.join(' ')})`])].join(' ')]
+  const given = { ...from.state, ...changed }
+  const run = await directory.review(given.files, given.record, args)
+  const faultsOf = (found: readonly Omit<Fault, 'steps'>[]): readonly Fault[] => found.map((one) => ({ ...one, steps }))
+  if (run.review === undefined) {
+    const hasWritten = Object.entries(run.files).some(([path, text]) => given.files[path] !== text)
+    const isRight = run.status === 2 && mayBeRefused && !hasWritten
+    return { ...from, faults: isRight ? [] : faultsOf([{ kind: 'refused', detail: run.error.trim() }]) }
+  }
+  const state = { ...given, files: run.files, review: run.review }
+  return { state, steps, faults: faultsOf(compare(directory, state, run)) }
+}
+
+function compare(directory: Directory, state: State, { status }: Run): readonly Omit<Fault, 'steps'>[] {
+  const { cluster } = directory
+  const { decided, record, files, review } = state
+  const open = directory.openProbes(files, cluster.probes)
+  const calls = { first: cluster.record.calls, grown: cluster.grown?.calls, expired: [] }[record]
+  const isReady = status === 0
+  const isExcepted = (probe: string): boolean =>
+    decided.lines.some(({ by, set }) => by === 'pattern' && set.includes(probe))
+  const isDenied = (probe: string): boolean => denialsOf(decided, probe).some(({ edit }) => edit !== 'deleted')
+  const isListedAsAdmitted = review.items.some(({ code }) => code === 'connection-admitted')
+  const conflicts = [...open].filter((probe) => expectationOf(decided, probe) === 'conflict')
+  const tests: Record<string, (probe: string) => boolean> = {
+    'open, although no line has it': (probe) => open.has(probe) && expectationOf(decided, probe) === 'closed',
+    'closed, although a line has it': (probe) => !open.has(probe) && expectationOf(decided, probe) === 'open',
+    'a denied connection is open without an item': (probe) =>
+      conflicts.includes(probe) && (isReady || !isListedAsAdmitted),
+    'READY with a violated guarantee': (probe) =>
+      isReady && open.has(probe) && decided.guaranteed.includes(probe) && !isExcepted(probe),
+    'READY with a cut connection': (probe) =>
+      isReady && !open.has(probe) && calls.some(([call]) => call === probe) && !isDenied(probe),
+    'an item reports a denial that holds': (probe) =>
+      isListedAsAdmitted && isDenied(probe) && ![...open].some((one) => isDenied(one) && !isSpared(one)),
+  }
+  const isSpared = (probe: string): boolean =>
+    expectationOf({ ...decided, handwritten: [] }, probe) === 'open' && !conflicts.includes(probe)
+  return Object.entries(tests).flatMap(([kind, isFaulty]) => {
+    const probes = cluster.probes.filter(isFaulty)
+    return probes.length === 0 ? [] : { kind, detail: `${isReady ? 'READY' : 'NOT READY'}: ${probes.join(', ')}` }
+  })
+}
+
+export function printFault({ kind, steps, detail }: Fault): string {
+  return [`${kind}: ${detail}`, ...steps.map((step) => `    ${step}`)].join('\n')
+}

@@ -1,0 +1,214 @@
+/** The steps of the exhaustive check: what the user runs or edits, and which lines that changes for the oracle. */
+
+import { dump } from 'js-yaml'
+import type { Item, Review } from '../review-output'
+import type { Files, RecordName } from './directory'
+import { type Decided, denialsOf, isInside, type Line, overlaps } from './precedence'
+import { members, type SmallCluster, type SmallRecord, type TitledSet } from './small-clusters'
+
+export type State = {
+  readonly files: Files
+  readonly record: RecordName
+  /** The record that last had the wide sets. */
+  readonly known: Exclude<RecordName, 'expired'>
+  readonly decided: Decided
+  readonly review: Review
+}
+
+/** `args` are the flags of the review that follows the edit of the files or of the record. */
+export type Step = Partial<Pick<State, 'files' | 'record' | 'known'>> & {
+  readonly args?: readonly string[]
+  readonly decided: Decided
+  /** Set if the manual gives a reason to refuse it. A choice that the review has listed never has one. */
+  readonly mayBeRefused?: boolean
+}
+
+/** It returns undefined where the user has nothing to type or edit. */
+export type Command = { readonly name: string; readonly stepFrom: (state: State) => Step | undefined }
+
+/** What the user knows before the first step. */
+export type Start = {
+  readonly cluster: SmallCluster
+  /** The first review of each record. */
+  readonly reviews: Partial<Record<RecordName, Review>>
+  /** The files of a branch that has denied the wide set. */
+  readonly branch: Files
+}
+
+const verbs = ['allow', 'deny', 'ask', 'remove'] as const
+type Verb = (typeof verbs)[number]
+
+export function commandsOf(start: Start): readonly Command[] {
+  const { cluster } = start
+  const { inside, around, guarantee } = cluster.patterns
+  const all: Record<string, Command['stepFrom']> = {
+    ...Object.fromEntries(verbs.map((verb) => [`${verb} the wide set`, (state) => decideWide(start, state, verb)])),
+    ...Object.fromEntries(verbs.map((verb) => [`${verb} the inner one`, (state) => decideInner(start, state, verb)])),
+    'allow the other member': (state) => decideWide(start, state, 'allow', 1),
+    ...(cluster.usual.length > 0 && { 'allow usual': (state) => allowUsual(cluster, state) }),
+    'state the group': ({ decided }) => ({
+      args: ['--group', 'shop/role=search'],
+      decided: { ...decided, group: members },
+    }),
+    'allow or remove a pattern inside': (state) => togglePattern(state, inside),
+    'allow or remove a pattern around': (state) => togglePattern(state, around),
+    'state a guarantee': ({ decided }) => ({
+      args: ['--never', guarantee.title],
+      decided: { ...decided, guaranteed: guarantee.set },
+    }),
+    'write a rule by hand': (state) => writeByHand(cluster, state),
+    'merge a denial of the wide set': (state) => mergeDenial(start, state),
+    'enforce the denials': enforceDenials,
+    'delete the deny lines': deleteDenials,
+    'let the record expire': ({ decided }) => ({ record: 'expired', decided }),
+    ...(cluster.grown && { 'let the wide set grow': ({ decided }) => ({ record: 'grown', known: 'grown', decided }) }),
+  }
+  return Object.entries(all).map(([name, stepFrom]) => ({ name, stepFrom }))
+}
+
+function recordOf({ record, grown }: SmallCluster, name: RecordName): SmallRecord {
+  return name === 'grown' ? grown : record
+}
+
+/** Returns the arguments of a choice that the review lists for the whole of an item. */
+function listedArgs(item: Item | undefined, verb: Verb): readonly string[] | undefined {
+  return item?.choices.find(({ args }) => args[0] === `--${verb}`)?.args
+}
+
+/** Returns the undecided item that has a wide set. The sets of both members can share it. */
+export function itemOfSet(review: Review, { title }: TitledSet): Item | undefined {
+  return review.items.find((item) => item.kind === 'denied' && isItemOf(item, title))
+}
+
+function isItemOf({ title: own, connections }: Item, title: string): boolean {
+  const [, member] = /shop\/(hot|cold)/.exec(title)
+  const [before, after] = title.split(`shop/${member}`)
+  const hasMember = connections.some(({ source, destination }) => [source, destination].some((end) => nameOf(end) === `shop/${member}`))
+  return hasMember && own.startsWith(before) && own.endsWith(after)
+}
+
+const nameOf = (end: string): string => end.replace(/\/[A-Z]\w+\//, '/')
+
+/** The user takes the id from the review, or else from the access file, or else from the first review. */
+function decideWide({ cluster, reviews }: Start, state: State, verb: Verb, member = 0): Step | undefined {
+  const { wide } = recordOf(cluster, state.known)
+  const own = wide[member]
+  const item = itemOfSet(state.review, own)
+  const listed = listedArgs(item, verb)
+  if (listed !== undefined) {
+    const sets = wide.filter(({ title }) => isItemOf(item, title))
+    return { args: listed, decided: sets.reduce((decided, one) => withLine(decided, verb, one), state.decided) }
+  }
+  const stored = verb === 'deny' || verb === 'remove' ? idOfLine(state.files, own) : idOfWait(state.review, own)
+  const first = itemOfSet(reviews[state.known], own)
+  const sets = stored === undefined ? wide.filter(({ title }) => isItemOf(first, title)) : [own]
+  return {
+    args: [`--${verb}`, stored ?? listedArgs(first, 'allow')[1]],
+    decided: sets.reduce((decided, one) => withLine(decided, verb, one), state.decided),
+    // The id of an item that the review no longer lists can have ended with that item.
+    mayBeRefused: stored === undefined,
+  }
+}
+
+function idOfLine(files: Files, { title }: TitledSet): string | undefined {
+  const rows = Object.values(files).flatMap((text) => text.split('\n'))
+  return rows.find((row) => /^(?:allow|wait) /.test(row) && row.includes(` for="${title}" `))?.split(' ')[1]
+}
+
+/** The title of a wait has one of its connections. */
+function idOfWait({ waiting }: Review, { title }: TitledSet): string | undefined {
+  return waiting.find((one) => one.title === title)?.id
+}
+
+function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb: Verb): Step {
+  const { id } = reviews.first.items
+    .flatMap(({ connections }) => connections)
+    .find(({ source, destination, port }) => `${nameOf(source)} → ${nameOf(destination)}:${port}` === inner.title)
+  const { decided, review, record } = state
+  const args = [`--${verb}`, id]
+  const isListed = review.items.some(({ choices }) => choices.some((choice) => choice.args.join() === args.join()))
+  const own = decided.lines.find(({ name }) => name === inner.title)
+  const isAllowed = own !== undefined && own.verb !== 'deny'
+  const isUnknown = record === 'expired' && !(isAllowed && (verb === 'deny' || verb === 'remove'))
+  const hasReason = {
+    allow: own?.verb === 'deny' || overlaps(inner.set, decided.guaranteed),
+    ask: denialsOf(decided, inner.set[0]).length > 0 || overlaps(inner.set, decided.guaranteed),
+    deny: false,
+    remove: !isAllowed,
+  }
+  return { args, decided: withLine(decided, verb, inner), mayBeRefused: !isListed && (isUnknown || hasReason[verb]) }
+}
+
+/** Rule 1: a command changes only the line that it names. */
+function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: Line['by'] = 'id'): Decided {
+  const isOwn = (line: Line): boolean => line.name === title && !(verb === 'remove' && line.verb === 'deny')
+  // A denial that a person has deleted ends once all of its set is allowed.
+  const isEnded = (line: Line): boolean => line.edit === 'deleted' && verb === 'allow' && isInside(line.set, set)
+  const others = decided.lines.filter((line) => !isOwn(line) && !isEnded(line))
+  const added: Line[] = verb === 'remove' ? [] : [{ verb: verb === 'ask' ? 'wait' : verb, name: title, set, by }]
+  const isWithdrawal = (verb === 'deny' || verb === 'remove') && by !== 'pattern'
+  return {
+    ...decided,
+    lines: [...others, ...added].sort((a, b) => `${a.name} ${a.verb}`.localeCompare(`${b.name} ${b.verb}`)),
+    deletable: decided.handwritten.filter((one) => decided.deletable.includes(one) || (isWithdrawal && set.includes(one))),
+  }
+}
+
+function allowUsual({ usual }: SmallCluster, { decided, review }: State): Step {
+  const taken = usual.filter((set) => itemOfSet(review, set)?.isUsual)
+  return { args: ['--allow', 'usual'], decided: taken.reduce((next, set) => withLine(next, 'allow', set, 'bulk'), decided) }
+}
+
+function togglePattern({ decided }: State, pattern: TitledSet): Step {
+  const verb = decided.lines.some(({ name }) => name === pattern.title) ? 'remove' : 'allow'
+  return {
+    args: [`--${verb}`, pattern.title],
+    decided: withLine(decided, verb, pattern, 'pattern'),
+    mayBeRefused: verb === 'allow' && overlaps(pattern.set, decided.guaranteed),
+  }
+}
+
+function writeByHand({ handwritten }: SmallCluster, { files, decided }: State): Step | undefined {
+  if (decided.handwritten.length > 0) return undefined
+  const added = handwritten.policies.map((policy) => [
+    `${policy.metadata.namespace}/${policy.metadata.name}.yaml`,
+    dump(policy),
+  ])
+  return { files: { ...files, ...Object.fromEntries(added) }, decided: { ...decided, handwritten: handwritten.set } }
+}
+
+const denyRowsOf = (text = ''): readonly string[] => text.split(/(?<=\n)/).filter((row) => /^deny [\da-f]{8} /.test(row))
+
+/** The merge keeps the lines of both sides, and the policies of this one. */
+function mergeDenial({ cluster, branch, reviews }: Start, { files, decided }: State): Step | undefined {
+  const first = itemOfSet(reviews.first, cluster.record.wide[0])
+  const sets = cluster.record.wide.filter(({ title }) => isItemOf(first, title))
+  if (decided.lines.some(({ verb, name }) => verb === 'deny' && sets.some(({ title }) => title === name)))
+    return undefined
+  const merged = Object.entries(branch)
+    .filter(([path]) => path.endsWith('.txt'))
+    .map(([path, text]) => [path, path in files ? files[path] + denyRowsOf(text).join('') : text])
+  const added = sets.map(({ title, set }): Line => ({ verb: 'deny', name: title, set, by: 'id', edit: 'merged' }))
+  return { files: { ...files, ...Object.fromEntries(merged) }, decided: { ...decided, lines: [...decided.lines, ...added] } }
+}
+
+/** Takes each listed choice that deletes the rules of a denied connection. */
+function enforceDenials({ review, decided }: State): Step | undefined {
+  const args = review.items
+    .flatMap(({ choices }) => choices)
+    .flatMap((choice) => (choice.effect.kind === 'enforce-denial' ? choice.args : []))
+  if (args.length === 0) return undefined
+  const lines = decided.lines.map((line) => (line.edit === 'merged' ? { ...line, edit: undefined } : line))
+  const deletable = decided.handwritten.filter((one) => decided.deletable.includes(one) || denialsOf(decided, one).length > 0)
+  return { args, decided: { ...decided, lines, deletable } }
+}
+
+function deleteDenials({ files, decided }: State): Step | undefined {
+  if (!decided.lines.some(({ verb, edit }) => verb === 'deny' && edit !== 'deleted')) return undefined
+  const edited = Object.entries(files).map(([path, text]) => [
+    path,
+    path.endsWith('decisions.txt') ? denyRowsOf(text).reduce((rest, row) => rest.replace(row, ''), text) : text,
+  ])
+  const lines = decided.lines.map((line): Line => (line.verb === 'deny' ? { ...line, edit: 'deleted' } : line))
+  return { files: Object.fromEntries(edited), decided: { ...decided, lines } }
+}
