@@ -101,7 +101,17 @@ describe.each([
     expect(await evaluate('shop/api', '45.9.9.8:443')).toBe(1)
   })
 
-  test.each(['shop/api -> internet:80,443', 'shop/app=api -> internet:443', 'shop/api -> 45.9.0.0/16:443'])(
+  test.each(['shop/api -> internet:80,443', 'shop/api -> 45.9.0.0/16:443'])(
+    'the rule of %s leaves it out too',
+    async (text) => {
+      const { choice, review, evaluate } = await removed(text)
+      expect(choice).toMatchObject({ verb: 'allow', risks: [] })
+      expect(await review(...choice.args)).toMatchObject({ code: 0, codes: [] })
+      expect([await evaluate('shop/api', '45.9.9.9:443'), await evaluate('shop/api', '45.9.9.8:443')]).toEqual([1, 0])
+    },
+  )
+
+  test.each(['shop/* -> internet:443', 'shop/api -> internet:400-500'])(
     'the rule of %s names the denial, and is not suggested',
     async (text) => {
       expect((await removed(text)).choice).toMatchObject({

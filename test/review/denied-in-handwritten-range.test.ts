@@ -143,28 +143,27 @@ test.each([
     'cidr: 0.0.0.0/0, except: [10.0.0.0/8, 172.16.0.0/12, 192.168.0.0/16]',
     undefined,
   ],
-])('a denial of %s is refused, because no exception fits it', async (_, peer, block, ports) => {
+])('a denial of %s is stored and leaves the rule, because no exception fits it', async (_, peer, block, ports) => {
   const shop = shopWith(peer)
   const policy = shop.admit(block, ports)
   await shop.close()
-  const { code, err } = await shop.review('--deny', shop.id)
-  expect(code).toBe(2)
-  expect(err).toContain('in NetworkPolicy shop/vpc; edit the policy by hand')
+  const { code, out } = await shop.print('--deny', shop.id)
+  expect(code).toBe(1)
+  expect(out).toMatch(/handwritten\.yaml:\d+/)
+  expect(out).toContain('narrow the rule by hand')
   expect(shop.read(policyFile)).toBe(policy)
 })
 
 test.each<Peer>([nodes, address, { ...address, direction: 'egress', port: 5432 }])(
-  'the choice that deletes a later $direction range around $key names that range, and is not suggested',
+  'the choice that enforces a denial takes only $key out of a later $direction range',
   async (peer) => {
     const shop = shopWith(peer)
     await shop.close('--deny', shop.id)
     shop.admit()
     const { items } = await shop.review()
     const { choices } = items.find(({ code }) => code === 'connection-admitted')
-    expect(choices.find(({ verb }) => verb === 'remove')).toMatchObject({
-      isSuggested: false,
-      warnings: ['Every other address in 192.168.0.0/16 loses this rule too, also one that was not recorded.'],
-    })
+    expect(await shop.review(...choices.find(({ verb }) => verb === 'remove').args)).toMatchObject({ code: 0 })
+    expect([await shop.isAllowed(peer.recorded), await shop.isAllowed(unrecordedAddress)]).toEqual([false, true])
   },
 )
 

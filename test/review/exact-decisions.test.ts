@@ -37,11 +37,14 @@ describe('denying one address of a range', () => {
       'it is the first of a range on two ports',
       (text: string) => `${text.replace('5.0/26', '5.8/31')}    - port: 9100\n`,
     ],
-  ])('is refused if %s', async (_, edit) => {
+  ])('leaves the rule as an item if %s', async (_, edit) => {
     const copy = copyOfCase('kiln')
     const text = edit(copy.read('range/printers.yaml'))
     copy.write('closed/printers.yaml', text)
-    expect(await copy.review(deny)).toMatchObject({ code: 2, err: expect.stringContaining('also close') })
+    expect(await copy.review(deny)).toMatchObject({
+      code: 1,
+      items: expect.arrayContaining([expect.objectContaining({ code: 'connection-admitted' })]),
+    })
     expect(copy.read('closed/printers.yaml')).toBe(text)
   })
 })

@@ -16,11 +16,16 @@ const unexplainedNow = { 'code/failover': 'febf6d34' }
 /** The records of these cases have days without any flow, which 0.8.0 did not take as a gap. */
 const gapsNow = { 'code/old-denial': '7ec199ea', 'code/remove-open': '7ec199ea' }
 
+/** In these cases, a handwritten rule admits more than the denied connection. 0.8.0 offered to delete all of that rule. */
+const wideRulesNow = ['code/deny-crowd', 'code/deny-partly', 'code/old-denial', 'code/remark', 'code/remove-open']
+
 /** An item that is not usual comes first. */
 function expectedItems(name: string, items) {
   const late = items.filter(({ id }) => id === unexplainedNow[name])
   const others = items.filter((item) => !late.includes(item))
-  return [...late.map((item) => ({ ...item, isUsual: false })), ...others].map(fieldsOf)
+  return [...late.map((item) => ({ ...item, isUsual: false })), ...others]
+    .map((item) => (wideRulesNow.includes(name) && item.kind === 'open' ? { ...item, decisions: ['allow'] } : item))
+    .map(fieldsOf)
 }
 
 describe.each(Object.keys(recorded))('%s', (name) => {

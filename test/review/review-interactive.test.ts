@@ -90,7 +90,8 @@ test('a refused decision is asked again, and the others are kept', async () => {
     'closed/wide.yaml',
     readdirSync(copy.path('wide/policies'))
       .map((file) => copy.read(`wide/policies/${file}`))
-      .join('---\n'),
+      .join('---\n')
+      .replaceAll('  namespace: kiln\n', '$&  labels: {app.kubernetes.io/managed-by: portolan}\n'),
   )
   rmSync(copy.path('closed/policies.yaml'))
   const inputs = ['-n', 'kiln', '--from', copy.path('cluster.yaml'), '--flows', copy.path('range/flows.jsonl')]

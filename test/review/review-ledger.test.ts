@@ -18,7 +18,7 @@ test.each([
   ['code/dropped-label', [], 'denied shop/web → shop/db:5432'],
   ['code/one-replica', [], 'denied shop/web → shop/db:5432'],
   ['code/deny-partly', [], 'open shop/web → paste.example.org:443'],
-  ['code/deny-crowd', [], 'open 81.2.69.1 → shop/db:5432'],
+  ['code/deny-crowd', [], 'open public clients → shop/db:5432'],
   ['outages/declared-name', all, 'denied shop/api → refunds.example.org:443'],
   ['outages/declared-webhook', all, 'denied any client → shop/operator:10250'],
   ['outages/peers', [], 'denied shop/queue → shop/queue:4369'],
@@ -105,7 +105,7 @@ describe('a decision changes only its item', () => {
   test('a removal that cuts off a rare client is refused', async () => {
     expect(await open('code/remove-open').run('--remove', '354bfaa2')).toMatchObject({
       code: 2,
-      err: expect.stringContaining('also deny lab/monthly → shop/db:5432'),
+      err: expect.stringContaining('lab/debug → shop/db:5432 is open, so it takes --allow'),
     })
   })
 
@@ -128,8 +128,11 @@ describe('a decision changes only its item', () => {
     expect(await evaluate('shop/deploy/web', 'shop/deploy/api:8080')).toBe(0)
   })
 
-  test('the rule that admits an old denial can be removed', async () => {
-    expect((await open('code/old-denial').review('--remove', '354bfaa2')).titles.join()).not.toMatch(/open|denied/)
+  test('a handwritten rule for a whole namespace is not deleted for the denial of one client', async () => {
+    const { run, text } = open('code/old-denial')
+    const before = text()
+    expect(await run('--remove', '354bfaa2')).toMatchObject({ code: 2 })
+    expect(text()).toBe(before)
   })
 })
 

@@ -52,10 +52,10 @@ test('the rule of a monthly call stays in use between two calls', async () => {
 })
 
 test('a denial does not take a port from another peer of a shared rule', async () => {
-  const { run, text } = open('code/shared-rule')
-  const before = text()
-  expect(await run('--deny', '82873ffd')).toMatchObject({ code: 2, err: expect.stringContaining('would also close') })
-  expect(text()).toBe(before)
+  const { review } = open('code/shared-rule')
+  const { items, written } = await review('--deny', '82873ffd')
+  expect(items).toContainEqual(expect.objectContaining({ code: 'connection-admitted' }))
+  expect(written.filter((file) => !/portolan-|default-deny/.test(file))).toEqual([])
 })
 
 test('cluster DNS cannot be denied for every workload', async () => {

@@ -81,7 +81,7 @@ test('a group leaves a pod out if a handwritten rule excludes its label', async 
   expect(admits({ tier: 'front', zone: 'public' })).toBe(false)
 })
 
-test('the removal of a handwritten rule that another workload needs is refused, with the remedy', async () => {
+test('no choice deletes a handwritten rule that another workload needs', async () => {
   const egress = [{ to: [{ ipBlock: { cidr: '10.30.0.5/32' } }], ports: [{ port: 443 }] }]
   const shop = await reviewed({
     calls: [call('shop/web', 'office', 443), call('shop/db', 'office', 443)],
@@ -89,8 +89,11 @@ test('the removal of a handwritten rule that another workload needs is refused, 
   })
   shop.write('policies/shop/portolan-decisions.txt', 'deny 0000000a shop/db → 10.30.0.5:443\n')
   await shop.refresh()
-  const removal = choiceOf(shop, 'shop/db → 10.30.0.5:443', 'remove')
-  expect(await shop.decide(...removal.args)).toMatch(/also deny shop\/web → 10.30.0.5:443\s.*narrow the rule by hand/)
+  const admitted = shop.review.items.find(({ code }) => code === 'connection-admitted')
+  expect(admitted).toMatchObject({
+    facts: expect.arrayContaining([expect.objectContaining({ needsHandEdit: true })]),
+    choices: [{ verb: 'allow' }],
+  })
 })
 
 test('a denial of the nodes leaves the health probes of ambient mode on that port', async () => {
@@ -517,7 +520,7 @@ test('the --since of the hint makes a namespace READY whose flows are all old', 
   expect([shop.review.status, shop.since]).toEqual(['ready', expect.any(String)])
 })
 
-test('a wide rule that two workloads share goes only by a choice that names the other one', async () => {
+test('a handwritten wide rule that two workloads share outlasts the denial of one', async () => {
   const stats: Host = { id: 'stats', kind: 'outside', addresses: ['151.101.1.5'], name: 'stats.example.com' }
   const egress = [{ to: [{ ipBlock: { cidr: '0.0.0.0/0' } }], ports: [{ port: 443 }] }]
   const denyAll = defaultDenyOf('shop')
@@ -527,15 +530,15 @@ test('a wide rule that two workloads share goes only by a choice that names the 
     calls: [call('shop/web', 'stats', 443), { ...call('shop/db', 'stats', 443), days: [8] }],
     policies: [denyAll, shared],
   })
-  const [wanted, unwanted] = ['shop/web → stats.example.com:443', 'shop/db → stats.example.com:443']
+  const unwanted = 'shop/db → stats.example.com:443'
   const denial = choiceOf(shop, unwanted, 'deny')
   expect(denial).toMatchObject({ effect: { kind: 'mark-unwanted' } })
   expect(await shop.decide(...denial.args)).toBeUndefined()
-  const removal = choiceOf(shop, unwanted, 'remove')
-  const warnings = [expect.stringContaining(wanted), expect.stringContaining('Every other address in 0.0.0.0/0')]
-  expect(removal).toMatchObject({ isSuggested: false, warnings })
-  expect(await shop.decide(...removal.args)).toBeUndefined()
-  expect(choiceOf(shop, wanted, 'allow')).toBeDefined()
+  expect([choiceOf(shop, unwanted, 'allow'), choiceOf(shop, unwanted, 'remove')]).toEqual([
+    expect.anything(),
+    undefined,
+  ])
+  expect(shop.policies()).toContainEqual(shared)
 })
 
 test('a wait for the network of a declared name can be blocked after its flows have left the record', async () => {

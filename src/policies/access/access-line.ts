@@ -1,6 +1,7 @@
 /** One line of `portolan-access.txt`: a decision, with the access that it is about. */
 
 import { type Access, type AccessEnd, type AccessSet, accessIn, namespaceOfEnd } from './access'
+import { isOneAddress } from './index-access'
 
 export const accessFile = 'portolan-access.txt'
 
@@ -9,7 +10,7 @@ export const accessVerbs = ['allow', 'wait', 'deny'] as const
 /**
  * How access was decided.
  * - `id`, `bulk`: by the id of its item, or by `usual` or `all`.
- * - `pattern`, `baseline`: it counts only while the decisions file has that line.
+ * - `pattern`, `baseline`: it counts only while the decisions file has that line. A denial with `pattern` has a whole set.
  * - `answer`: it was allowed after it had waited for its owner.
  * - `platform`: every pod needs it, such as cluster DNS.
  * - `accepted`: a person wrote its rule, and accepted the item of that rule.
@@ -109,9 +110,25 @@ export function namespacesOfLine({ clients, servers }: AccessSet): readonly stri
   return [...new Set([...clients, ...servers].flatMap((end) => namespaceOfEnd(end) ?? []))]
 }
 
-/** True for a connection that a person has allowed by its own id, and not in bulk or for the time of a wait. */
-export function outranksWiderDenial({ verb, by }: LineFacts): boolean {
-  return verb === 'allow' && (by === 'id' || by === 'answer')
+/** True for access that a person has allowed by its id or as a pattern, and not in bulk or for the time of a wait. */
+export function isNamedByPerson({ verb, by }: LineFacts): boolean {
+  return verb === 'allow' && (by === 'id' || by === 'answer' || by === 'pattern')
+}
+
+/**
+ * True if a denial has a whole set: a range of ports, a block of addresses, the public or a namespace.
+ * Any other denial has one connection, under each name that a rule can have for its ends.
+ */
+export function deniesSet({ verb, by }: LineFacts): boolean {
+  return verb === 'deny' && by === 'pattern'
+}
+
+/** True if a line has only single ports, pods and addresses. */
+export function hasSingleConnection({ clients, servers, ports }: AccessSet): boolean {
+  return (
+    ports.every((port) => port.kind !== 'numbers' || port.from === port.to) &&
+    [...clients, ...servers].every((end) => end.kind === 'pods' || isOneAddress(end))
+  )
 }
 
 /** A pattern and a baseline name their pods themselves, and a rule in a handwritten policy stays as it is. */

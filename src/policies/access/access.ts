@@ -2,7 +2,7 @@
 
 import type { PortRange } from '#base/port-range'
 import { type Prefix, parsePrefixOrIp } from '#base/prefix'
-import { specialRanges } from '#base/special-ranges'
+import { privateRanges, specialRanges } from '#base/special-ranges'
 import { selectsAll } from '#network/policy/evaluate/describe-policy'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { LabelSelector } from '#objects/model/selector'
@@ -108,6 +108,9 @@ export function everyAddressExcept(ranges: readonly Prefix[]): readonly (AccessE
     except: ranges.filter(({ ip }) => ip.family === cidr.ip.family),
   }))
 }
+
+/** The clients on the internet. Cilium knows a client that another node has forwarded only as the world. */
+export const publicClientEnds: readonly AccessEnd[] = [entityEnd('world'), ...everyAddressExcept(privateRanges)]
 
 const internetBlocks = everyAddressExcept(specialRanges('private', 'link-local'))
 

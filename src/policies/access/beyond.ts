@@ -28,6 +28,19 @@ export function within<Inner extends Access>(inner: readonly Inner[], outer: rea
   return inner.filter((access) => !outside.has(access))
 }
 
+/**
+ * True if `outer` contains `inner`, and has further ports, pods or a wider CIDR.
+ * One IP family of the internet is not strictly within it, and neither is a block that only has more exceptions.
+ */
+export function isStrictlyWithin(inner: Access, outer: readonly Access[]): boolean {
+  const hasAllOf = (own: AccessEnd, other: AccessEnd): boolean =>
+    containsEnd(own, other) ||
+    blocksOf(own).some((block) => blocksOf(other).some(({ cidr }) => containsPrefix(block.cidr, cidr)))
+  const isEqual = ({ client, server, ports }: Access): boolean =>
+    containsPorts(inner.ports, ports) && hasAllOf(inner.client, client) && hasAllOf(inner.server, server)
+  return isContained(inner, outer) && !outer.some(isEqual)
+}
+
 function isContained(inner: Access, candidates: readonly Access[]): boolean {
   const applying = candidates.filter(({ direction }) => direction === undefined || direction === inner.direction)
   const between = applying.filter(

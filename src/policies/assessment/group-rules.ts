@@ -1,11 +1,14 @@
 /** Decides which rules name a group in place of its members, and evaluates a need for the next member. */
 
 import { addToGroup } from '#base/group-by'
+import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { PortRange } from '#base/port-range'
+import { hasPort } from '#base/port-range'
 import { type AuditEndpoint, podAuditEndpoint } from '#network/policy/audit/flow-endpoints'
 import { containsEnd } from '#policies/access/beyond'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { hasEndInSet, isSet, isSetOfPeers, portRangeOfDenial } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import type { Stating } from '#policies/decisions/stated-patterns'
@@ -41,6 +44,9 @@ type GroupRuleSources = Deciding &
 export type MemberOnly = 'own' | 'decided' | 'forbidden'
 
 export type GroupRules = {
+  /** The reason for which the line of a need has `scope=member`. The compiler takes a denial out of the group's rule by itself. */
+  readonly whyScopedToMember: (need: Need) => MemberOnly | undefined
+  /** The same, or `forbidden` if a denial takes the need out of the group's rule. */
   readonly whyMemberOnly: (need: Need) => MemberOnly | undefined
   /** Returns the stated groups that the rules of a need name. With `offered`, that one counts as stated. */
   readonly namedGroupsOf: (need: Need, offered?: PodGroup) => GroupEnds
@@ -60,22 +66,22 @@ export function withGroups(evidence: Evidence, stated: readonly PodGroup[]): Evi
 
 export function createGroupRules(sources: GroupRuleSources): GroupRules {
   const isForbidden = memoize(
-    (call: GroupCall) =>
-      call.needs.some((need) => isDeniedByUser(sources, need) && !isInRange(need)) ||
-      admitsDenial(sources, call, sources.decisions.denials) ||
-      isForbiddenToGroup(sources, call),
+    (call: GroupCall) => isForbiddenToGroup(sources, call) || hasDenialWithoutSet(sources, call),
   )
-  const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) => {
+  const whyScopedToMember: GroupRules['whyScopedToMember'] = (need) => {
     const { groupCall } = need
     if (groupCall === undefined || need.bundle?.isStandard) return undefined
-    if (isForbidden(groupCall) || isLeftOutOfRange(sources, need, sources.decisions.denials)) return 'forbidden'
+    if (isForbidden(groupCall)) return 'forbidden'
     const recorded = need.follows ?? need
     const isDecided = sources.decisions.acceptances.has(idOfMemberRule(recorded))
     if (groupCall.isCommon && (!isDecided || hasRecordOfMembers(sources, groupCall))) return undefined
     if (isDecided) return 'decided'
     return waitOf(sources, recorded) || isUnexplainedCall(sources, recorded) ? 'own' : undefined
   }
+  const whyMemberOnly: GroupRules['whyMemberOnly'] = (need) =>
+    isDeniedToGroup(sources, need) ? 'forbidden' : whyScopedToMember(need)
   return {
+    whyScopedToMember,
     whyMemberOnly,
     namedGroupsOf(need, offered) {
       const named = Object.entries(need.groupCall?.groups ?? {}).filter(
@@ -94,11 +100,6 @@ export function createGroupRules(sources: GroupRuleSources): GroupRules {
 /** The review of one namespace reads few flows of the members in another, so it cannot tell that most of them have a call. */
 function hasRecordOfMembers({ namespaces }: GroupRuleSources, { groups }: GroupCall): boolean {
   return namespaces.size > 1 || Object.values(groups).every(({ namespace }) => namespaces.has(namespace))
-}
-
-/** True if the need is one port of a range, whose rule can leave it out. */
-function isInRange({ bundle }: Need): boolean {
-  return bundle?.widening?.ports !== undefined
 }
 
 /** The id of the line that keeps a rule for one member, also once the record no longer shows its call as unusual. */
@@ -128,20 +129,38 @@ export function judgeNextMember(judging: Judging, need: Need, groups: GroupEnds)
   return judgeNeed(judging, need, uses)
 }
 
-/** True if the group's rule would admit one of these denials, whether or not the record still has its flows. */
-export function admitsDenial(
-  sources: Deciding & Pick<GroupRuleSources, 'clusterNeeds'>,
-  { needs: [need], groups, endsKey }: GroupCall,
-  denials: readonly StoredConnection[],
-): boolean {
-  if (need === undefined || denials.length === 0) return false
+/** True if the group's rule loses this need, because a member is denied its port and its peer. */
+function isDeniedToGroup(sources: Deciding, need: Need): boolean {
+  const { groupCall, port, bundle } = need
+  if (groupCall === undefined || bundle?.isStandard) return false
+  return sources.decisions.denials.some(
+    (denial) => hasPort(portRangeOfDenial(denial), port) && isBetweenEnds(sources, denial, need, groupCall.groups),
+  )
+}
+
+/**
+ * True if a member has a denial that the compiler cannot take out of the group's rule, because its set is not known.
+ * A name, the nodes and any client have no fixed addresses. Releases up to 0.12.0 stored a range as its recorded ports and its two ends.
+ */
+function hasDenialWithoutSet(sources: Deciding & Pick<GroupRuleSources, 'clusterNeeds'>, call: GroupCall): boolean {
+  const { needs, groups, endsKey } = call
+  const [need] = needs
+  const { decisions } = sources
+  if (need === undefined || decisions.byId.size === 0) return false
   const isDenied = (port: number): boolean =>
-    denials.some((denial) => denial.port === port && isBetweenEnds(sources, denial, need, groups))
-  const own = need.bundle?.widening?.ports
-  if (own === undefined) return isDenied(need.port)
-  // A range can leave out single ports. The denial of a whole range has only its recorded ports and its two ends.
+    decisions.denials.some(
+      (denial) => denial.port === port && !isSet(denial) && isBetweenEnds(sources, denial, need, groups),
+    )
+  if (needs.some(hasUnfixedEnd)) return isDenied(need.port) || needs.some((one) => isDeniedByUser(sources, one))
+  if (need.bundle?.widening?.ports === undefined) return false
   return (portRangesByEnds(sources.clusterNeeds).get(endsKey) ?? []).some(
-    ({ from, to }) => from <= own.to && own.from <= to && isDenied(from) && isDenied(to),
+    ({ from, to }) => isDenied(from) && isDenied(to),
+  )
+}
+
+function hasUnfixedEnd(need: Need): boolean {
+  return [need.source, need.target].some(
+    ({ owner, key, title }) => owner === undefined && parseIp(key) === undefined && !isSetOfPeers(title),
   )
 }
 
@@ -154,23 +173,12 @@ const portRangesByEnds = memoize(({ all }: ClusterNeeds): ReadonlyMap<string, re
   return ranges
 })
 
-/** True if the group's range must leave out the port of this need, because another member is denied it. */
-export function isLeftOutOfRange(sources: Deciding, need: Need, denials: readonly StoredConnection[]): boolean {
-  const { groupCall, port } = need
-  if (groupCall === undefined || !isInRange(need)) return false
-  return denials.some(
-    (denial) =>
-      denial.port === port &&
-      isBetweenEnds(sources, denial, need, groupCall.groups) &&
-      !isBetweenEnds(sources, denial, need, {}),
-  )
-}
-
 /** True if a denial has the protocol and the ends of a rule for the need, which names these groups in place of its own ends. */
 export function isBetweenEnds(sources: Deciding, denial: StoredConnection, need: Need, groups: GroupEnds): boolean {
   const isAt = (side: Side): boolean => {
     const group = groups[side]
-    if (group === undefined) return hasEndAt(sources, denial, side, need[side])
+    if (group === undefined)
+      return isSet(denial) ? hasEndInSet(sources, denial, side, need) : hasEndAt(sources, denial, side, need[side])
     return (
       storedEndsOf(sources.decisions, denial, side).some((end) => containsEnd(endOfLabeledPods(group), end)) ||
       ownersAt(sources, denial, side).some((owner) => isMember(group, owner))

@@ -1,18 +1,23 @@
 /** Compares the policies with the connections that the user has stated with `--allow PATTERN`. */
 
 import { isGlob } from '#base/glob'
-import { addressBitsOf } from '#base/prefix'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { RuleAtPort } from '#network/policy/evaluate/semantics'
+import type { AccessEnd } from '#policies/access/access'
+import { publicClientEnds, rangeEnds } from '#policies/access/access'
+import { containsEnd } from '#policies/access/beyond'
+import { sharesAddresses } from '#policies/access/overlap'
 import type { Denial } from '#policies/decisions/decisions'
+import { portRangeOfDenial } from '#policies/decisions/denied-sets'
+import { parseTitledEnd } from '#policies/decisions/older-titles'
+import { portsOfNeed } from '#policies/decisions/pattern-of-need'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { type Deciding, hasEndAt } from '#policies/decisions/stored-ends'
-import { type Side, workloadEnd } from '#policies/needs/need'
+import { workloadEnd } from '#policies/needs/need'
 import { isPods, type Pattern, podEndsOf } from '#policies/patterns/pattern'
 import { ownersOfEnd } from '#policies/patterns/pattern-scope'
-import { portProtocols, singlePort, subtractPorts } from '#policies/patterns/port-sets'
+import { portsOfPattern, subtractPorts } from '#policies/patterns/port-sets'
 import { findCuts, type PolicyCheck, rulesServing } from '#policies/reach/find-cuts'
-import { printRange } from '#policies/reach/outside-members'
 import { legsOfPattern } from '#policies/reach/pattern-legs'
 import { populationOf } from '#policies/reach/population'
 import type { Judging } from '#policies/standing/judging'
@@ -47,30 +52,31 @@ export function namespacesWithRulesOf(assessment: ClusterAssessment, pattern: Pa
   return [...new Set(names)].filter((name) => isHeld(assessment, name))
 }
 
-/** The ports on which the user has denied the peer of a check, if that is one address in the pattern's range. */
+/** The ports on which the user has denied the peer of a check, if that is an address or a block inside the pattern's range. */
 function deniedPorts(
   deciding: Deciding,
   pattern: Pattern,
   { direction, owner, peer: { range } }: PolicyCheck,
 ): readonly PortRanges[] {
   const [own, other] = direction === 'egress' ? [pattern.client, pattern.server] : [pattern.server, pattern.client]
-  if (range === undefined || range.length < addressBitsOf(range.ip.family) || !isPods(own)) return []
-  // A pattern for that address alone contradicts the denial.
-  if (other.kind !== 'range' || other.prefix.length === range.length) return []
-  const address = printRange(range)
+  if (range === undefined || other.kind !== 'range' || !isPods(own)) return []
+  const [near, far] = direction === 'egress' ? (['source', 'target'] as const) : (['target', 'source'] as const)
   // A future pod shares its rule with the present pods of the pattern.
   const owners = owner === undefined ? ownersOfEnd(deciding.inventory, own) : [owner]
-  const hasOwnerAt = (denial: Denial, side: Side): boolean =>
-    owners.some((one) => hasEndAt(deciding, denial, side, workloadEnd(one)))
+  const peer: AccessEnd = { kind: 'range', cidr: range, except: [] }
+  const whole: AccessEnd = { kind: 'range', cidr: other.prefix, except: [] }
+  const isLeftOut = (denial: Denial): boolean => {
+    const isPublic = parseTitledEnd(denial[far])?.kind === 'internet'
+    const ends = isPublic ? publicClientEnds : rangeEnds([denial[far], ...(far === 'target' ? denial.addresses : [])])
+    // A pattern for no more than the denied addresses contradicts the denial, or is spared by it.
+    return ends.some(
+      (end) => !containsEnd(end, whole) && (isPublic ? sharesAddresses(end, peer) : containsEnd(end, peer)),
+    )
+  }
   return deciding.decisions.denials
-    .filter((denial) =>
-      direction === 'egress'
-        ? [denial.target, ...denial.addresses].includes(address) && hasOwnerAt(denial, 'source')
-        : denial.source === address && hasOwnerAt(denial, 'target'),
-    )
-    .flatMap(({ port, protocol }) =>
-      portProtocols.filter((one) => one === protocol).map((one) => singlePort(one, port)),
-    )
+    .filter((denial) => isLeftOut(denial) && owners.some((one) => hasEndAt(deciding, denial, near, workloadEnd(one))))
+    .map((denial) => portsOfNeed(denial, { ports: portRangeOfDenial(denial) }))
+    .flatMap((ports) => (ports === undefined ? [] : portsOfPattern({ ports })))
 }
 
 /** The rules of the namespace that an allowed pattern uses, whatever the record shows. */

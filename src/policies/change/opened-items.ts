@@ -3,8 +3,10 @@
 import { printRef } from '#base/finding'
 import { classOf } from '#network/policy/evaluate/prepare-policies'
 import type { CompiledPolicy } from '#network/policy/rules/policy-rule'
+import { questionOfSet } from '#policies/assessment/judge-denied-sets'
 import type { NamespacePolicies } from '#policies/assessment/namespace-view'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
+import type { Denial } from '#policies/decisions/decisions'
 import { noDecisions } from '#policies/decisions/decisions'
 import { acceptance } from '#policies/items/choices'
 import { admittedItems } from '#policies/items/codes/connection-admitted'
@@ -17,6 +19,8 @@ import type { Situation } from '#policies/items/list-items'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { wideRulesOf } from '#policies/items/wide-rules'
 import { accessChanges } from '#policies/plans/access-difference'
+import { findExample } from '#policies/reach/find-example'
+import { populationOf } from '#policies/reach/population'
 import { directions } from '#policies/standing/judge-need'
 import type { Change } from './assess-change'
 import { type DefaultDenyRemoved, lostIsolation } from './codes/default-deny-removed'
@@ -58,8 +62,17 @@ function newlyAdmitted(change: Change, namespace: string): readonly Item<Situati
   const items = admittedItems(viewOf(lasting, namespace))
   if (items.length === 0) return []
   const before = viewOf(change.before.lasting, namespace)
-  const known = new Set(admittedItems(before).flatMap(({ connections }) => connections.map(({ key }) => key)))
-  return items.filter(({ connections }) => connections.some(({ key }) => !known.has(key)))
+  const earlier = admittedItems(before)
+  const known = new Set(earlier.flatMap(({ connections }) => connections.map(({ key }) => key)))
+  const opensMoreOf = (denial: Denial): boolean => {
+    const question = questionOfSet(lasting, denial)
+    if (question === undefined || !earlier.some(({ deniedSet }) => deniedSet?.id === denial.id)) return true
+    const old = { population: populationOf(change.before.lasting), exceptions: question.exceptions }
+    return findExample(populationOf(lasting), { ...question, earlier: old }).kind === 'allowed'
+  }
+  return items.filter(({ connections, deniedSet }) =>
+    deniedSet === undefined ? connections.some(({ key }) => !known.has(key)) : opensMoreOf(deniedSet),
+  )
 }
 
 function newWideRules({ policies }: Change, before: Assessed, after: Assessed): readonly Item<Situation>[] {

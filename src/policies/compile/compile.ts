@@ -6,11 +6,11 @@ import { peerSideOf } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
 import { printAccess, printAccessEnd } from '#policies/access/access-text'
 import type { NamespaceLines } from '#policies/decisions/permits'
+import { applyPrecedence } from './apply-precedence'
 import type { CompiledRule, CompilePlatform } from './compiled-rule'
 import { joinRules, keyOfPlaced } from './compiled-rule'
 import { dropCovered } from './drop-covered'
 import { formsOfPermit, homeOfPermit } from './permit-forms'
-import { subtractDenials } from './subtract-denials'
 
 export type Compilation = {
   /** The rules to write, by `keyOfPlaced`. */
@@ -19,18 +19,18 @@ export type Compilation = {
   readonly covered: ReadonlyMap<string, CompiledRule>
   /** The rules that a denial has cut or taken away, as they would be without it. */
   readonly denied: ReadonlyMap<string, CompiledRule>
-  /** The denials that have done so. */
+  /** The denials that keep something out of an equal or a wider rule. */
   readonly effective: ReadonlySet<AccessLine>
 }
 
 /** The result depends on the order of the lines only in the order of its maps. */
 export function compile({ permits, notes }: NamespaceLines, platform: CompilePlatform): Compilation {
   const forms = permits.flatMap((permit) => formsOfPermit(permit, platform))
-  const { kept, cut, effective } = subtractDenials(
+  const { kept, cut, effective } = applyPrecedence(
     forms,
     notes.filter(({ verb }) => verb === 'deny'),
   )
-  const needed = joinRules(dropCovered(kept))
+  const needed = joinRules(dropCovered(kept, platform))
   const copies = copiesOfDnsRule(needed)
   // With a baseline, the policies are applied under a trial, so none has to work without the others.
   const hasBaseline = permits.some((one) => one.facts.by === 'baseline' && homeOfPermit(one).kind === 'namespace')

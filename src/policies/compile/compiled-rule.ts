@@ -4,7 +4,7 @@ import { groupBy } from '#base/group-by'
 import type { Family } from '#base/ip'
 import { memoize } from '#base/memoize'
 import type { Direction } from '#network/policy/rules/policy-rule'
-import type { Access } from '#policies/access/access'
+import type { Access, AccessPort } from '#policies/access/access'
 import { printAccess } from '#policies/access/access-text'
 import type { Permit } from '#policies/decisions/permits'
 import type { RangeOptions } from '#policies/rules/fit-ranges'
@@ -40,6 +40,21 @@ export const keyOfPlaced = memoize((rule: PlacedAccess): string => {
   const { home, direction, lookup = '' } = rule
   return `${home.kind === 'host' ? home.policy : home.kind} ${direction} ${printAccess(rule)} ${lookup}`
 })
+
+/**
+ * False if the plugin reaches a Service through `inner`, and not through the range of `outer` around it.
+ * AWS looks up only the `port` of a rule among the Service's target ports (getMatchingServiceClusterIPs in
+ * amazon-network-policy-controller-k8s), so a range helps only if it begins at that port.
+ */
+export function reachesSameServices(outer: PlacedAccess, inner: PlacedAccess, platform: CompilePlatform): boolean {
+  if (!platform.seesClusterIps || inner.direction !== 'egress' || outer.server.kind !== 'pods') return true
+  const beginsAlike = (port: AccessPort, own: AccessPort): boolean =>
+    port.kind !== 'numbers' ||
+    own.kind !== 'numbers' ||
+    port.from === own.from ||
+    (port.from === 1 && port.to === 65_535)
+  return outer.ports.every((port) => inner.ports.every((own) => beginsAlike(port, own)))
+}
 
 /** Returns each rule once, with the permits of all its repetitions. */
 export function joinRules(rules: readonly CompiledRule[]): readonly CompiledRule[] {

@@ -6,15 +6,18 @@ import type { LineSide } from '#policies/access/access-line'
 import { accessSides } from '#policies/access/access-line'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { indexAccess } from '#policies/access/index-access'
-import { keyOfPlaced } from './compiled-rule'
+import { portsWithout } from '#policies/access/subtract-access'
+import type { CompilePlatform } from './compiled-rule'
+import { keyOfPlaced, reachesSameServices } from './compiled-rule'
 import type { RuleForm } from './permit-forms'
-import { portsWithout } from './port-difference'
 
-export function dropCovered(forms: readonly RuleForm[]): readonly RuleForm[] {
+export function dropCovered(forms: readonly RuleForm[], platform: CompilePlatform): readonly RuleForm[] {
   // Portolan neither relies on a rule in a handwritten policy, nor tidies it away.
   const candidatesOf = indexAccess([...new Map(forms.filter(isOwn).map((form) => [keyOfPlaced(form), form])).values()])
   const containing = (form: RuleForm, ends: Pick<Access, 'client' | 'server'>): readonly RuleForm[] =>
-    candidatesOf(ends).filter((other) => isBetween(other, { ...form, ...ends }))
+    candidatesOf(ends).filter(
+      (other) => isBetween(other, { ...form, ...ends }) && reachesSameServices(other, form, platform),
+    )
   return forms.flatMap((form) => {
     if (!isOwn(form) || form.permits[0].facts.by === 'platform') return form
     if (containing(form, form).some((other) => outranks(other, form))) return []

@@ -4,36 +4,39 @@ import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { hasPort } from '#base/port-range'
 import { ambientProbeAddresses } from '#flows/identify-peer'
-import { outranksWiderDenial } from '#policies/access/access-line'
+import { isNamedByPerson } from '#policies/access/access-line'
 import { isGone } from '#policies/needs/lifetime'
 import {
   addressesOf,
   type End,
   failedPublicClients,
   hasOnlyFailed,
+  hasWorked,
   homeOf,
   isDeclared,
   isPrediction,
   type Need,
-  publicClients,
   type Side,
   theNodes,
 } from '#policies/needs/need'
+import { isDeclaredPort } from '#policies/needs/port-ranges'
 import { includesEndpoint } from '#policies/patterns/pattern-scope'
 import type { Decision, Decisions, Denial, StoredDecision } from './decisions'
-import { formerProxyNeeds, type ItemKind, idOfNeed, idsOfNeed, itemId, membersOf, mergedEnd } from './ids'
-import { ownersWithTitle } from './older-titles'
+import { isInSet, isSet, setDenialsOf, setOfNeed } from './denied-sets'
+import { formerProxyNeeds, type ItemKind, idOfNeed, idsOfNeed, idsOfRange, itemId, membersOf, mergedEnd } from './ids'
+import { namespacesInSubject, ownersWithTitle } from './older-titles'
+import { sparedBy } from './spared-sets'
 import { type Deciding, hasTakenOver, linesWithId } from './stored-ends'
 
 /** Whether the user denied a need, or removed its rule after its last connection. */
 export function isDecided(deciding: Deciding, need: Need): boolean {
   if (isOutsideStatedPorts(deciding, need)) return true
   if (deciding.decisions.byId.size === 0) return false
-  if (isDeniedByUser(deciding, need) || (isInDeniedRange(deciding, need) && !isAllowedById(deciding, need))) return true
+  if (isDeniedByUser(deciding, need)) return true
   if (isPrediction(need) && hasDeclinedRange(deciding.decisions, need)) return true
   const stillHolds = ({ verb, time = 0, isUndeclared }: Decision): boolean =>
     verb !== 'retire' || (need.lastSeen <= time && !(isUndeclared && isDeclared(need)))
-  if (decisionsOf(deciding, need).some(stillHolds)) return true
+  if (!isUndecidedRange(deciding, need) && decisionsOf(deciding, need).some(stillHolds)) return true
   const { follows, standIn, bundle } = need
   if (standIn !== undefined && isDecided(deciding, standIn)) return true
   // A summary of the memory has other connections besides the one that it follows.
@@ -69,13 +72,16 @@ export function hasDeclinedRange({ acceptances }: Decisions, need: Need): boolea
 }
 
 /**
- * True if a stored denial covers the need's range of ports.
- * The denial of the public clients of a range is stored once, with the id of their item.
+ * True if the need stands for the next port of a range that nobody has allowed. Only the denial of that range decides it.
+ * Releases up to 0.12.0 stored such a denial as single ports, which say nothing about the others.
  */
-function isInDeniedRange({ decisions }: Deciding, need: Need): boolean {
-  const { key, widening } = need.bundle ?? {}
-  if (key === undefined || widening?.ports === undefined || widening.peer?.kind !== 'world') return false
-  return decisions.byId.get(itemId('denied', homeOf(need), key))?.verb === 'deny'
+function isUndecidedRange({ decisions }: Deciding, need: Need): boolean {
+  return (
+    need.bundle?.widening?.ports !== undefined &&
+    isPrediction(need) &&
+    idsOfRange(need).every((id) => linesWithId(decisions, id).length === 0) &&
+    !hasDeclinedRange(decisions, need)
+  )
 }
 
 export function decisionsOf({ decisions }: Deciding, need: Need, kind: ItemKind = 'denied'): readonly StoredDecision[] {
@@ -91,14 +97,40 @@ export function isDeniedByUser(deciding: Deciding, need: Need): boolean {
   return indexOf(deciding.decisions).hasBareDenials && decisionsOf(deciding, need).some(({ verb }) => verb === 'deny')
 }
 
-/**
- * Returns the stored denials that match a need.
- * A denial holds for its ends and port, also after the pod gets an owner, or the address gains or loses its name.
- */
+/** Returns the stored denials that decide a need. */
 export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
+  const ofSets = denialsAround(deciding, need).filter((denial) => !needsOwnAnswer(denial, need))
+  return [...denialsOfConnection(deciding, need), ...ofSets]
+}
+
+/** Returns the denied sets that have a need, and do not spare it. No rule admits it until its own id is allowed. */
+export function denialsAround(deciding: Deciding, need: Need): readonly Denial[] {
+  const { setsByNamespace } = indexOf(deciding.decisions)
+  if (setsByNamespace.size === 0) return []
+  return (setsByNamespace.get(homeOf(need)) ?? []).filter(
+    (denial) =>
+      isInSet(deciding, denial, need) &&
+      !isAllowedById(deciding, need) &&
+      !sparedBy(deciding, denial).some((set) => isInSet(deciding, set, need)),
+  )
+}
+
+/**
+ * True if a need inside a denied set has evidence of its own, and was not part of that set's item: a setting declares it,
+ * or it has worked on a port that its server declares, or under a DNS name. Whoever denied the set has not seen it.
+ */
+function needsOwnAnswer(denial: Denial, need: Need): boolean {
+  const own = setOfNeed(need, need.bundle?.widening)
+  if (own !== undefined || hasOnlyFailed(need)) return own === undefined && isDeclared(need)
+  if (isDeclared(need)) return true
+  return hasWorked(need) && (denial.endPort === undefined ? need.target.kind === 'name' : isDeclaredPort(need))
+}
+
+/** A denial holds for its ends and port, also after the pod gets an owner, or the address gains or loses its name. */
+function denialsOfConnection(deciding: Deciding, need: Need): readonly Denial[] {
   const { source, target } = need
   const denials = indexOf(deciding.decisions).byPort.get(`${need.port}/${need.protocol}`)
-  if (denials === undefined) return []
+  if (denials === undefined || isUndecidedRange(deciding, need)) return []
   const ids = idsOfNeed(need)
   // Two workloads of different kinds can have one name, and then only the id tells them apart.
   const isUnique = (title: string): boolean =>
@@ -107,10 +139,8 @@ export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
     (end.title === title && isUnique(title)) || mergedEnd(end)?.title === title
   const isAt = (denial: Denial, side: Side): boolean =>
     hasTakenOver(deciding, denial, side, need) || isTitled(need[side], denial[side])
-  const isPublicClient = ({ source: title }: Denial): boolean =>
-    source.kind === 'public' &&
-    (title === publicClients || (title === failedPublicClients && hasOnlyFailed(need))) &&
-    !isAllowedById(deciding, need)
+  const isFailedClient = ({ source: title }: Denial): boolean =>
+    source.kind === 'public' && title === failedPublicClients && hasOnlyFailed(need) && !isAllowedById(deciding, need)
   // Many names share the addresses of a CDN.
   const isDeniedAddress = (address: string): boolean => denials.some((one) => one.target === address)
   const hasAddress = ({ target: title, addresses }: Denial): boolean =>
@@ -124,27 +154,28 @@ export function denialsOf(deciding: Deciding, need: Need): readonly Denial[] {
     )
   return denials.filter(
     (denial) =>
-      ((isAt(denial, 'source') || isPublicClient(denial)) && (isAt(denial, 'target') || hasAddress(denial))) ||
+      ((isAt(denial, 'source') || isFailedClient(denial)) && (isAt(denial, 'target') || hasAddress(denial))) ||
       hasId(denial),
   )
 }
 
 /** True if the user has allowed a need by its own id. That outranks the denial of a wider item, whichever came first. */
 export function isAllowedById({ decisions }: Pick<Deciding, 'decisions'>, need: Need): boolean {
-  return linesWithId(decisions, idOfNeed(need)).some(outranksWiderDenial)
+  return linesWithId(decisions, idOfNeed(need)).some(isNamedByPerson)
 }
 
-/** True if only the denial of all public clients denies a need, so that its own id can still allow it. */
-export function isOnlyInDeniedCrowd(deciding: Deciding, need: Need): boolean {
-  if (need.source.kind !== 'public' || decisionsOf(deciding, need).length > 0) return false
+/** True if only the denial of a wider item denies a need, so that its own id can still allow it. */
+export function isOnlyInWiderDenial(deciding: Deciding, need: Need): boolean {
+  if (decisionsOf(deciding, need).some(({ verb }) => verb === 'deny')) return false
   const denials = denialsOf(deciding, need)
-  return (
-    (denials.length > 0 || isInDeniedRange(deciding, need)) &&
-    denials.every(({ source }) => source !== need.source.title)
-  )
+  return denials.length > 0 && denials.every((denial) => isSet(denial) || denial.source === failedPublicClients)
 }
 
-const indexOf = memoize(({ denials, all }: Decisions) => ({
-  byPort: groupBy(denials, ({ port, protocol }) => `${port}/${protocol}`),
-  hasBareDenials: all.some(({ verb, subject }) => verb === 'deny' && typeof subject === 'string'),
+const indexOf = memoize((decisions: Decisions) => ({
+  byPort: groupBy(
+    decisions.denials.filter((denial) => !isSet(denial)),
+    ({ port, protocol }) => `${port}/${protocol}`,
+  ),
+  setsByNamespace: groupBy(setDenialsOf(decisions), (subject) => namespacesInSubject(subject)[0] ?? ''),
+  hasBareDenials: decisions.all.some(({ verb, subject }) => verb === 'deny' && typeof subject === 'string'),
 }))

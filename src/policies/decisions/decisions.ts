@@ -43,11 +43,15 @@ export function isMisnamedDecisionsFile(path: string): boolean {
   return letters.startsWith('p') && editDistance(letters, 'portolandecisions') <= 2
 }
 
-/** A connection, by the titles of its ends. `addresses` are those that the server's name had. */
+/**
+ * A connection, by the titles of its ends. `addresses` are those that the server's name had.
+ * That of a denial can be a set: an end can be a CIDR or the public, and `endPort` ends a range of ports.
+ */
 export type DecidedConnection = {
   readonly source: string
   readonly target: string
   readonly port: number
+  readonly endPort?: number | undefined
   readonly protocol: string
   readonly addresses: readonly string[]
 }
@@ -138,8 +142,8 @@ export function indexDecisions(
 
 export function titleOfDecision({ subject }: Pick<Decision, 'subject'>): string {
   if (typeof subject === 'string') return subject
-  const { source, target, port, protocol } = subject
-  return `${source} → ${target}:${port}${protocol === 'TCP' ? '' : `/${protocol}`}`
+  const { source, target, port, endPort, protocol } = subject
+  return `${source} → ${target}:${port}${endPort === undefined ? '' : `-${endPort}`}${protocol === 'TCP' ? '' : `/${protocol}`}`
 }
 
 export const noDecisions = indexDecisions([])

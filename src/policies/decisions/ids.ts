@@ -132,7 +132,12 @@ export function idsOfRange(need: Need): readonly string[] {
   const { bundle } = need
   if (bundle?.widening === undefined) return []
   const ofOffer = itemId('denied', homeOf(need.standIn ?? need), bundle.key)
-  return [...new Set([idOfAccess(need, bundle.widening), idOfRange(need, bundle.key), ofOffer])]
+  return [...new Set([idOfAccess(need, bundle.widening), idOfGrownRange(need), idOfRange(need, bundle.key), ofOffer])]
+}
+
+/** The id under which the range of a need is stored if a narrower one has taken `idOfAccess`. */
+export function idOfGrownRange(need: Need): string {
+  return itemId('denied', '', `${idOfAccess(need, need.bundle?.widening)} grown to ${need.bundle?.widening?.text}`)
 }
 
 /** Every id under which the access of a need can be stored. */

@@ -6,6 +6,7 @@
 import { groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { parsePrefixOrIp } from '#base/prefix'
+import { theInternet } from '#policies/needs/address-ranges'
 import { publicClients, theApiServer, theNodes } from '#policies/needs/need'
 import type { PatternEnd } from '#policies/patterns/pattern'
 import type { PodOwner, PodOwners } from '#policies/record/pod-owners'
@@ -17,6 +18,7 @@ const endsByTitle: ReadonlyMap<string, TitledEnd> = new Map([
   [theApiServer, { kind: 'api-server' }],
   [theNodes, { kind: 'nodes' }],
   [publicClients, { kind: 'internet' }],
+  [theInternet.text, { kind: 'internet' }],
 ])
 
 /** Returns undefined for a description, such as `any client`. */

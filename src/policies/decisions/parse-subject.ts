@@ -11,7 +11,9 @@ import { dnsProxyId } from './ids'
  * because that would stop applying as soon as its connection has left the record.
  */
 export function parseSubject(verb: Decision['verb'] | 'decline', text: string, place: string): Decision['subject'] {
-  const subject = parseConnection(text) ?? text
+  const connection = parseConnection(text)
+  // Only a denial stands for a whole range. In any other line, a range is part of a description.
+  const subject = connection === undefined || (connection.endPort !== undefined && verb !== 'deny') ? text : connection
   // The description of an accepted rule or gap can begin like a connection.
   if (verb === 'accept') return titleOfDecision({ subject }) === text ? subject : text
   if (verb === 'deny' && typeof subject === 'string' && !describesDeniedItem(text))
@@ -21,22 +23,26 @@ export function parseSubject(verb: Decision['verb'] | 'decline', text: string, p
   return subject
 }
 
-const connection = /^([^→]+) → ([^→]*?[^→ ]):(\d+)(?:\/(TCP|UDP|SCTP|ICMP\w*))?(?: \(at ([^()]+)\))?($|[ #;,].*)/i
+const connectionText =
+  /^([^→]+) → ([^→]*?[^→ ]):(\d+)(?:-(\d+))?(?:\/(TCP|UDP|SCTP|ICMP\w*))?(?: \(at ([^()]+)\))?($|[ #;,].*)/i
 
 /**
  * Parses the connection in a line of the decisions.
  * A remark can follow the connection, unless it looks like more ports, a protocol, addresses or another connection.
  */
-function parseConnection(text: string): DecidedConnection | undefined {
-  const [, source, target, digits = '', protocol = 'TCP', at, remark = ''] = connection.exec(text) ?? []
-  const port = parsePort(digits)
+export function parseConnection(text: string): DecidedConnection | undefined {
+  const [, source, target, digits = '', lastDigits = digits, protocol = 'TCP', at, remark = ''] =
+    connectionText.exec(text) ?? []
+  const [port, endPort] = [parsePort(digits), parsePort(lastDigits)]
   const addresses = at?.split(/[ ,]+/) ?? []
   if (source === undefined || target === undefined || port === undefined) return undefined
+  if (endPort === undefined || endPort < port) return undefined
   if (/^[ ,;/-]+(?:\d+|UDP|SCTP)(?:$|[,/])|^ \(at |^[ ;].*→/i.test(remark)) return undefined
   return {
     source,
     target,
     port,
+    ...(endPort > port && { endPort }),
     protocol: protocol.replace(/^(?:tcp|udp|sctp)$/i, (one) => one.toUpperCase()),
     addresses,
   }

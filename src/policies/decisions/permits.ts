@@ -25,11 +25,15 @@ const bothDirections = ['ingress', 'egress'] as const
 
 /** Returns the part of some lines of format 2 that concerns one namespace. */
 export function linesInNamespace(lines: readonly AccessLine[], namespace: string): NamespaceLines {
-  const own = linesByNamespace(lines).get(namespace) ?? []
+  const own = linesWithEndIn(lines, namespace)
   return {
     permits: own.flatMap((line) => permitsOfLine(line).filter((permit) => namespaceOfPermit(permit) === namespace)),
     notes: own.filter(isNote),
   }
+}
+
+export function linesWithEndIn(lines: readonly AccessLine[], namespace: string): readonly AccessLine[] {
+  return linesByNamespace(lines).get(namespace) ?? []
 }
 
 const linesByNamespace = memoize((lines: readonly AccessLine[]): ReadonlyMap<string, readonly AccessLine[]> => {

@@ -1,6 +1,8 @@
 /** The patterns among the decisions. `allow` states a connection that must work, `deny` a guarantee, and `except` a part that it leaves out. */
 
 import { groupBy } from '#base/group-by'
+import { parseIp } from '#base/ip'
+import { addressBitsOf } from '#base/prefix'
 import { compareText } from '#base/text'
 import { tunnelPorts } from '#network/istio/membership'
 import { isWaypoint } from '#network/istio/waypoints'
@@ -8,8 +10,15 @@ import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { carriedPortsOf } from '#policies/needs/carried-ports'
 import type { End, Need, Use } from '#policies/needs/need'
+import { outerSideOf } from '#policies/needs/need'
 import { type Pattern, type PatternEnd, printPattern } from '#policies/patterns/pattern'
-import { includesEndpoint, includesUnderAnyName, isNarrower, isWithinPattern } from '#policies/patterns/pattern-scope'
+import {
+  includesEndpoint,
+  includesUnderAnyName,
+  isNarrower,
+  isWithinPattern,
+  ownersOfEnd,
+} from '#policies/patterns/pattern-scope'
 import { intersectPorts, portsOfPattern, singlePort, tcpPorts, unitePorts } from '#policies/patterns/port-sets'
 import { portsAtServer } from '#policies/patterns/server-ports'
 import { type PodInventory, selectionOf } from '#policies/record/select-pods'
@@ -83,6 +92,26 @@ export function exceptionsTo(
 /** Whether a pattern has any connection of a need. */
 export function overlapsNeed(stating: Omit<Stating, 'decisions'>, pattern: Pattern, need: Need): boolean {
   return need.uses.some((use) => includesUse(stating, pattern, need, use, includesEndpoint))
+}
+
+/**
+ * True if the rule of an allowed pattern leaves out a need that the user denies. It can do so for one of its addresses,
+ * unless it has further workloads or ports, for which the exception would hold too.
+ */
+export function canLoseAddress(inventory: PodInventory, pattern: Pattern, need: Need): boolean {
+  const [near, far] =
+    need.source.owner === undefined ? [pattern.server, pattern.client] : [pattern.client, pattern.server]
+  const hasBlock =
+    far.kind === 'internet' || (far.kind === 'range' && far.prefix.length < addressBitsOf(far.prefix.ip.family))
+  const ranges = pattern.ports?.ranges ?? 'any'
+  return (
+    hasBlock &&
+    parseIp(need[outerSideOf(need)].key) !== undefined &&
+    near.kind === 'workload' &&
+    ownersOfEnd(inventory, near).length === 1 &&
+    ranges !== 'any' &&
+    ranges.some(({ from, to }) => from === need.port && to === need.port)
+  )
 }
 
 function includesUse(

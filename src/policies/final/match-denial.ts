@@ -19,7 +19,11 @@ export function indexDenials(
   denials: readonly Denial[],
 ): (pair: EndpointPair) => readonly Denial[] {
   if (denials.length === 0) return () => denials
-  const byClient = groupBy(denials, ({ source, port, protocol }) => `${source} ${port}/${protocol}`)
+  // A range of ports spares the lines inside it, which this check does not read.
+  const byClient = groupBy(
+    denials.filter(({ endPort }) => endPort === undefined),
+    ({ source, port, protocol }) => `${source} ${port}/${protocol}`,
+  )
   return ({ source, target, port, protocol }) => {
     const near = byClient.get(`${nameOfEnd(source)} ${port}/${protocol}`) ?? []
     if (near.length === 0 || isAmbiguous(index, source) || isAmbiguous(index, target)) return []

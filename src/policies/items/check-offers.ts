@@ -1,16 +1,15 @@
 /** Tests the choices of an item against the denials, before it is listed. */
 
-import { parseIp } from '#base/ip'
 import { memoize } from '#base/memoize'
 import { hasPort, type PortRange } from '#base/port-range'
+import { parsePrefixOrIp } from '#base/prefix'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { isBetweenEnds } from '#policies/assessment/group-rules'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
-import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { outsideClients, patternOfNeed } from '#policies/decisions/pattern-of-need'
-import { overlapsNeed } from '#policies/decisions/stated-patterns'
-import type { Deciding, StoredConnection } from '#policies/decisions/stored-ends'
+import { canLoseAddress, overlapsNeed } from '#policies/decisions/stated-patterns'
+import type { Deciding } from '#policies/decisions/stored-ends'
 import { needsOfSilentDenials } from '#policies/items/codes/connection-admitted'
 import { type GroupEnds, type Need, needTitle } from '#policies/needs/need'
 import { parsePattern } from '#policies/patterns/parse-pattern'
@@ -66,13 +65,11 @@ export function canAdmitOthers({ kind, choices, connections }: Item): boolean {
 export type RuleEnds = { readonly need: Need; readonly groups: GroupEnds }
 
 /** The sorted ports of a range that the user has denied between the ends of a need, or to a member of the groups that its rule names. */
-export function deniedPortsIn(
-  deciding: Deciding,
-  range: PortRange,
-  { need, groups }: RuleEnds,
-  denials: readonly StoredConnection[] = deciding.decisions.denials,
-): readonly number[] {
-  const between = denials.filter((denial) => [{}, groups].some((named) => isBetweenEnds(deciding, denial, need, named)))
+export function deniedPortsIn(deciding: Deciding, range: PortRange, { need, groups }: RuleEnds): readonly number[] {
+  const between = deciding.decisions.denials.filter(
+    (denial) =>
+      denial.endPort === undefined && [{}, groups].some((named) => isBetweenEnds(deciding, denial, need, named)),
+  )
   return [...new Set(between.map(({ port }) => port))].filter((port) => hasPort(range, port)).sort((a, b) => a - b)
 }
 
@@ -86,7 +83,7 @@ function withDenials(assessment: ClusterAssessment, offer: Item, patterns: reado
   }
   // A range can leave out a denied address, but not a name, whose address can change.
   const isLeftOut = ({ source, target }: Need): boolean =>
-    widening?.peer?.kind === 'ranges' && [source, target].some(({ key }) => parseIp(key) !== undefined)
+    widening?.peer?.kind === 'ranges' && [source, target].some(({ key }) => parsePrefixOrIp(key) !== undefined)
   const denied = blockedDenialsOf(assessment).filter((one) => !isLeftOut(one))
   return withAdmittedDenials(assessment, own, patterns, denied)
 }
@@ -99,7 +96,7 @@ export function withAdmittedDenials(
   denied: readonly Need[],
 ): Choice {
   const admits = (pattern: Pattern, need: Need): boolean =>
-    overlapsNeed(assessment, pattern, need) && !leavesOutNeed(assessment, pattern, need)
+    overlapsNeed(assessment, pattern, need) && !canLoseAddress(assessment.inventory, pattern, need)
   const connections = denied.filter((need) => patterns.some((pattern) => admits(pattern, need))).map(needTitle)
   if (connections.length === 0) return own
   return { ...own, isSuggested: false, risks: [{ kind: 'admits-denied', connections }, ...own.risks] }

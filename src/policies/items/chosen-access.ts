@@ -4,7 +4,6 @@
  */
 
 import { printIp } from '#base/ip'
-import { privateRanges } from '#base/special-ranges'
 import { canAllowName } from '#diagnosis/context/platform/plugin-view'
 import type { KnownService } from '#flows/directory'
 import type { PeerIdentity, ServiceIdentity } from '#flows/identify-peer'
@@ -22,6 +21,7 @@ import {
   everyone,
   nodeEntities,
   podsIn,
+  publicClientEnds,
   rangeEnds,
 } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
@@ -30,8 +30,10 @@ import { distinctEnds } from '#policies/access/access-text'
 import { endsBehind, podsWithLabels, portsBehind, tunnelEndsOf } from '#policies/access/platform-access'
 import { platformFactsOf } from '#policies/assessment/assessed-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { idOfAccess, idOfNeed } from '#policies/decisions/ids'
+import type { Decisions } from '#policies/decisions/decisions'
+import { idOfNeed } from '#policies/decisions/ids'
 import { endOfLabeledPods, endsOfOwner } from '#policies/decisions/owner-ends'
+import { idOfLine } from '#policies/decisions/range-lines'
 import { theInternet } from '#policies/needs/address-ranges'
 import type { Widening } from '#policies/needs/need'
 import {
@@ -59,8 +61,12 @@ import { isUnnamable } from './side-effects'
 type ChosenRule = Pick<Item, 'widening' | 'adds'> & { readonly groups: GroupEnds }
 
 /** Returns the id and the title under which a need is stored. */
-export function nameOfLine(need: Need, widening: Widening | undefined): Required<Pick<LineFacts, 'id' | 'title'>> {
-  const id = idOfAccess(need, widening)
+export function nameOfLine(
+  decisions: Decisions,
+  need: Need,
+  widening: Widening | undefined,
+): Required<Pick<LineFacts, 'id' | 'title'>> {
+  const id = idOfLine(decisions, need, widening)
   const { client, server, ports } = id === idOfNeed(need) || !need.bundle ? nameOfNeed(need) : need.bundle.name
   const nameOf = (end: End, ofRange: string | null): string => (end.owner === undefined && ofRange) || end.title
   return { id, title: `${nameOf(need.source, client)} → ${nameOf(need.target, server)}${ports}` }
@@ -238,9 +244,6 @@ export function endsOfHost(
 export function endsOfApiServer({ index }: PodInventory): readonly AccessEnd[] {
   return [entityEnd('kube-apiserver'), ...rangeEnds(index.apiServers.keys())]
 }
-
-/** The clients on the internet. Cilium knows a client that another node has forwarded only as the world. */
-export const publicClientEnds: readonly AccessEnd[] = [entityEnd('world'), ...everyAddressExcept(privateRanges)]
 
 /** Returns the ends of a peer that a setting declares, or that the text of a wider choice names. */
 function endsOfPeer(view: ClusterFacts, peer: RulePeer, namespace: string): readonly AccessEnd[] {

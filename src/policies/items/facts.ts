@@ -75,6 +75,8 @@ export type Fact =
   | { readonly kind: 'only-through-trial' }
   /** Only another recording can show its calls. */
   | { readonly kind: 'record-again' }
+  /** The user has denied a set that includes the connection, so only its own id allows it. */
+  | { readonly kind: 'inside-denial'; readonly denial: string }
   /** `exception` is the narrower pattern that would allow the connection. */
   | { readonly kind: 'against-guarantee'; readonly guarantee: string; readonly exception: string | null }
   /** The connection is not forbidden, but its rule would also select a possible pod that is. */

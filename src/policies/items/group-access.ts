@@ -2,7 +2,9 @@
 
 import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { beforeAnyDecision } from '#policies/assessment/assess-cluster'
 import { judgeNextMember } from '#policies/assessment/group-rules'
 import {
   type Assessed,
@@ -12,7 +14,7 @@ import {
   viewOf,
 } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { isDeniedByUser } from '#policies/decisions/decided-needs'
+import { denialsAround, isDeniedByUser } from '#policies/decisions/decided-needs'
 import { idOfNeed } from '#policies/decisions/ids'
 import { theInternet } from '#policies/needs/address-ranges'
 import { portsOfCall } from '#policies/needs/group-calls'
@@ -126,9 +128,12 @@ export function openedPairs(assessment: ClusterAssessment, group: PodGroup, whol
 }
 
 /** Returns the wider rule that the user has chosen for an allowed need, so that another subject can get the same. */
-export function chosenWidening(view: Assessed, need: Need): Widening | undefined {
+export function chosenWidening(given: Assessed, need: Need): Widening | undefined {
   const offered = need.bundle?.widening
-  if (view.verdictOf(need).kind !== 'allowed' || need.bundle?.isStandard) return offered
+  if (given.verdictOf(need).kind !== 'allowed' || need.bundle?.isStandard) return offered
+  // The wider rule of another decision is no choice for this need.
+  const isExact = allowedLinesOfNeed(given, need).every(hasSingleConnection)
+  const view = isExact ? viewOf(beforeAnyDecision(given.assessment), given.namespace) : given
   const isOfRange = (other: Need): boolean => other.bundle?.key === need.bundle?.key
   // A range leaves out a recorded call that the user has denied. The denial of a predicted one refuses the range itself.
   const isTaken = (other: Need): boolean =>
@@ -146,7 +151,12 @@ export function chosenWidening(view: Assessed, need: Need): Widening | undefined
   return lasting?.widening && peers.some((peer) => isOfLastingRule(lasting, peer)) ? lasting.widening : undefined
 }
 
-/** True if a need that passes today gets a rule when its group is taken. An undecided call behind a wider rule gets none. */
+/**
+ * True if a need that passes today gets a rule when its group is taken: it has a line, or handwritten rules admit it.
+ * A call that only passes through the rule of another decision gets none, and neither does an undecided one.
+ */
 export function isWantedForGroup(assessment: ClusterAssessment, need: Need): boolean {
-  return !assessment.decisions.asked.has(idOfNeed(need)) || allowedLinesOfNeed(assessment, need).length > 0
+  if (allowedLinesOfNeed(assessment, need).length > 0) return true
+  const isOpen = assessment.decisions.asked.has(idOfNeed(need)) || denialsAround(assessment, need).length > 0
+  return !isOpen && beforeAnyDecision(assessment).verdictOf(need).kind === 'allowed'
 }

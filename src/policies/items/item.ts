@@ -1,8 +1,9 @@
 /** An item of a review: one difference between the policy files and the evidence, and what the user can do about it. */
 
+import type { Prefix } from '#base/prefix'
 import type { CompiledPolicy, PeerMatch } from '#network/policy/rules/policy-rule'
 import type { Baseline } from '#policies/assessment/baselines'
-import type { Decision } from '#policies/decisions/decisions'
+import type { Decision, Denial } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type Need, namespacesOf, type Widening } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
@@ -67,6 +68,8 @@ type DecisionScope = {
   readonly isDecidedByNeed?: boolean
   /** Set if that decision is stored only in the item's own namespace. */
   readonly isStoredAtOneEnd?: boolean
+  /** Set if `--remove` enforces this stored denial. */
+  readonly deniedSet?: Denial
   /** Set if a denial is stored once, for all clients of this kind. */
   readonly crowd?: string
   /** Set if `title` names a group in place of its one member. A stored decision names that member, and so outlasts the group. */
@@ -88,6 +91,9 @@ export type RulePart = {
   readonly bystanders?: readonly PeerMatch[]
 }
 
+/** With `except`, the part stays, and loses only these addresses. */
+export type ClosedPart = RulePart & { readonly except?: readonly Prefix[] }
+
 /** What `--allow` stores in the decisions of a namespace. */
 export type Acceptance = Pick<Decision, 'id' | 'subject' | 'period' | 'digest'> & { readonly namespace: string }
 
@@ -105,9 +111,9 @@ export function offersOf(item: Item): readonly Item[] {
 }
 
 /** True if `--ask` takes this id: its rules are for its own connections, and not for a pattern or for every pod. */
-export function canWait({ kind, situation, connections, patterns, groups, offer }: Item): boolean {
+export function canWait({ kind, situation, facts, connections, patterns, groups, offer }: Item): boolean {
   const isAboutConnections = kind === 'denied' || situation.kind === 'connection-undecided'
-  if (situation.kind === 'workload-replaced') return false
+  if (situation.kind === 'workload-replaced' || facts.some((fact) => fact.kind === 'inside-denial')) return false
   return isAboutConnections && connections.length > 0 && (patterns ?? groups ?? offer) === undefined
 }
 

@@ -5,7 +5,15 @@ import type { KnownService } from '#flows/directory'
 import { backendsOf } from '#flows/service-backends'
 import { calledServiceOfPeer } from '#network/policy/audit/called-service'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
-import { type AccessEnd, type AccessPort, type AccessSet, accessPort, allPorts, podsIn } from '#policies/access/access'
+import {
+  type AccessEnd,
+  type AccessPort,
+  type AccessSet,
+  accessPort,
+  allPorts,
+  podsIn,
+  publicClientEnds,
+} from '#policies/access/access'
 import { distinctEnds } from '#policies/access/access-text'
 import { containsEnd, containsPorts } from '#policies/access/beyond'
 import { clusterIpsOf, endsBehind, portsBehind } from '#policies/access/platform-access'
@@ -25,7 +33,7 @@ import { ownerOfPod, type PodOwner } from '#policies/record/pod-owners'
 import { anyNamespace } from '#policies/record/required-labels'
 import type { PodInventory } from '#policies/record/select-pods'
 import { directions } from '#policies/standing/judge-need'
-import { endsOfApiServer, endsOfHost, publicClientEnds } from './chosen-access'
+import { endsOfApiServer, endsOfHost } from './chosen-access'
 
 export function accessOfPattern(assessment: ClusterAssessment, pattern: Pattern): readonly AccessSet[] {
   return legsOfPattern(populationOf(assessment), pattern).flatMap((leg) => {

@@ -3,9 +3,8 @@
 import { printRef } from '#base/finding'
 import { groupBy } from '#base/group-by'
 import { parseIp } from '#base/ip'
-import { type AccessEnd, rangeEnds } from '#policies/access/access'
 import { allowedBy, namespacesOfLine } from '#policies/access/access-line'
-import { compareWith, containsEnd, within } from '#policies/access/beyond'
+import { within } from '#policies/access/beyond'
 import { type Assessed, hasDefaultDeny, isHeld, viewOf, viewOfPolicy } from '#policies/assessment/namespace-view'
 import { markedAccessIn } from '#policies/assessment/workspace'
 import { rulesServingIn } from '#policies/assessment/written-rules'
@@ -16,11 +15,11 @@ import { linesOfMarks } from '#policies/files/older-rules'
 import { type End, homeOf, isCurrent, isPrediction, keyOfNeed, type Need, workloadEnd } from '#policies/needs/need'
 import { selectionOf } from '#policies/record/select-pods'
 import { partsOfAllowed } from './allowed-parts'
+import { closableParts, closesOneEnd } from './closable-parts'
 import type { Item, RulePart } from './item'
 import { accessOfParts, partsOfAccess } from './part-access'
 import { keyOfPart, partsOf, rulesToClose } from './rule-parts'
 import { teamOf } from './teams'
-import { accessWithdrawnBy, isAboutExactPeers } from './withdrawn-access'
 
 /** Returns the rules that only these connections use. They are not enough if a pattern or the rule for another server admits one. */
 export function partsToBlock(
@@ -129,27 +128,9 @@ function isLocked(view: Assessed, { policy }: RulePart): boolean {
   return viewOfPolicy(view, policy).parsed.locks.has(printRef(policy.source.object))
 }
 
-/** Returns the parts that the gate would refuse to delete, because they allow more. None counts if one end can block the calls. */
-function refusedParts(
-  { assessment }: Assessed,
-  item: Pick<Item, 'connections' | 'widening' | 'parts'>,
-): readonly RulePart[] {
-  const denied = { ...item, kind: 'denied' } as const
-  const addresses = isAboutExactPeers(denied)
-    ? rangeEnds(item.connections.flatMap(({ source, target }) => [source.key, target.key]))
-    : []
-  // A range loses only the address.
-  const lostOf = (end: AccessEnd): AccessEnd =>
-    (end.kind === 'range' && addresses.find((one) => containsEnd(end, one))) || end
-  const beyondWithdrawn = compareWith(accessWithdrawnBy(assessment, denied))
-  const wider = item.parts.filter((part) => {
-    const whole = accessOfParts(assessment.workspace, [part])
-    // One of several ports can have no exception, so it is lost for the whole range.
-    const isPort = part.bystanders !== undefined
-    const lost = isPort
-      ? whole
-      : whole.map((one) => ({ ...one, client: lostOf(one.client), server: lostOf(one.server) }))
-    return beyondWithdrawn(lost).length > 0
-  })
-  return item.parts.every(({ policy }) => wider.some((part) => part.policy.direction === policy.direction)) ? wider : []
+/** Returns the parts that a denial would leave, because they allow more. None counts if one end can block the calls. */
+function refusedParts(view: Assessed, item: Pick<Item, 'connections' | 'widening' | 'parts'>): readonly RulePart[] {
+  const closable = closableParts(view, item)
+  const keys = new Set(closable.map(keyOfPart))
+  return closesOneEnd(item.parts, closable) ? [] : item.parts.filter((part) => !keys.has(keyOfPart(part)))
 }

@@ -254,7 +254,7 @@ function spanWithoutOutliers(ports: readonly number[]): PortRange {
   return { from: near[0] ?? 0, to: near.at(-1) ?? 0 }
 }
 
-function isDeclaredPort({ reasons, uses, port, protocol }: NeedDraft): boolean {
+export function isDeclaredPort({ reasons, uses, port, protocol }: NeedDraft): boolean {
   const isListed = ({ pair: { target } }: NeedDraft['uses'][number]): boolean =>
     target.via !== undefined ||
     (target.endpoint.kind === 'pod' &&

@@ -43,6 +43,10 @@ export function intersectPorts(first: PortRanges, second: PortRanges): PortRange
 }
 
 export function subtractPorts(whole: PortRanges, holes: PortRanges): PortRanges {
+  return combine(whole, holes, subtractRanges)
+}
+
+export function subtractRanges(whole: readonly PortRange[], holes: readonly PortRange[]): readonly PortRange[] {
   const cut = (rest: readonly PortRange[], hole: PortRange): readonly PortRange[] =>
     rest
       .flatMap(({ from, to }) => [
@@ -50,7 +54,7 @@ export function subtractPorts(whole: PortRanges, holes: PortRanges): PortRanges 
         { from: Math.max(from, hole.to + 1), to },
       ])
       .filter(({ from, to }) => from <= to)
-  return combine(whole, holes, (own, others) => others.reduce(cut, own))
+  return holes.reduce(cut, whole)
 }
 
 export function unitePorts(first: PortRanges, second: PortRanges): PortRanges {

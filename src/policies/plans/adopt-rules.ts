@@ -21,9 +21,8 @@ import type { NamespaceLines, Permit } from '#policies/decisions/permits'
 import { linesOfWait } from '#policies/decisions/stored-ends'
 import type { WrittenRule } from '#policies/reconcile/own-policies'
 import { writtenRulesOf } from '#policies/reconcile/own-policies'
-
 import type { PodOwner } from '#policies/record/pod-owners'
-import { withoutPlaceholder } from './decided-ends'
+import { withoutPlaceholder } from './denial-lines'
 import { factsOfDns } from './draft-permits'
 import { isSelectorOf, nameOfWorkload, selectorEndOf } from './workload-ends'
 

@@ -17,8 +17,7 @@ import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
 import type { ChosenRules } from './choose-rules'
 import { chooseRules } from './choose-rules'
-import { notesOfAccepted } from './decided-ends'
-import { decisionLines, deniedConnections } from './decision-lines'
+import { decisionLines, denialLines } from './decision-lines'
 import {
   type DecisionLine,
   type Edited,
@@ -29,10 +28,11 @@ import {
 } from './edit-workspace'
 import { type Listing, needOfId } from './find-item'
 import { renewAcceptances, withdrawnAcceptances } from './follow-acceptances'
-import { itemsOfOthers } from './keep-others'
+import { itemsToRedraft } from './redraft-lines'
 import { isRewrite, rewriteExcepts } from './rewrite-excepts'
 import { notesOfUnruled, storeAllowed } from './store-allowed'
-import { withdrawItems } from './withdraw-items'
+import { notesOfAccepted } from './unruled-lines'
+import { withdrawChosen } from './withdraw-chosen'
 
 /** `taken` are the items that `all` or `usual` allowed, and `leftOut` says why they could not allow others. */
 export type Decided = Edited & {
@@ -130,26 +130,25 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
   const before = review.assessment
   const assessed = (edited: Edited, earlier: ClusterAssessment): ClusterAssessment =>
     chosen.deny.length + chosen.remove.length === 0 ? earlier : assess(edited.workspace, before.judged)
-  const narrowed = withdrawItems(before, chosen)
+  const withdrawn = withdrawChosen(before, chosen)
+  const denied = editDecisions(withdrawn.workspace, denialLines(before, chosen))
+  const narrowed = { workspace: denied.workspace, paths: joinPaths(withdrawn.paths, denied.paths) }
   const reduced = assessed(narrowed, before)
-  const renewed = renewAcceptances(before, reduced, narrowed.paths.keys())
+  const renewed = renewAcceptances(before, reduced, withdrawn.paths.keys())
   const between = renewed.paths.size === 0 ? reduced : assess(renewed.workspace, before.judged)
   const settled = chosen.settled.map((item) => asChosen(between, item))
-  const others = itemsOfOthers(before, between, chosen)
+  const others = itemsToRedraft(before, between, chosen)
   const added = [...chosen.allow.map(asAddition), ...settled, ...chosen.routine, ...others].filter(
     ({ adds }) => adds !== undefined,
   )
-  const run = {
-    allowed: new Set(added.flatMap(({ connections }) => connections)),
-    denied: [...before.decisions.denials, ...deniedConnections(chosen)],
-  }
+  const allowed = new Set(added.flatMap(({ connections }) => connections))
   const inBulk = new Set([...chosen.routine, ...others])
   const decisions = added.map((item: ChosenItem) => ({
     item,
     by: inBulk.has(item) ? ('bulk' as const) : ('id' as const),
   }))
   const rules = decisions.flatMap(({ item, by }) =>
-    chooseRules(viewOf(between, item.namespace), item, run, { by, reason: item.reason }),
+    chooseRules(viewOf(between, item.namespace), item, allowed, { by, reason: item.reason }),
   )
   const effective = withReopened(between, { ...chosen, settled }, rules)
   const ruled = new Set(rules.map(({ need }) => need))
@@ -159,9 +158,9 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
       item.adds === undefined ? notesOfAccepted(viewOf(before, item.namespace), item) : [],
     ),
   ]
-  const decidedNeeds = [...run.allowed, ...chosen.deny.flatMap(({ connections }) => connections)]
-  const written = storeAllowed(between, { rules, noted, decidedNeeds, denied: run.denied })
-  const paths = joinPaths(narrowed.paths, written.paths)
+  const decidedNeeds = [...allowed, ...chosen.deny.flatMap(({ connections }) => connections)]
+  const written = storeAllowed(between, { rules, noted, decidedNeeds })
+  const paths = joinPaths(withdrawn.paths, written.paths)
   const after = assess(written.workspace, before.judged)
   const byNamespace = groupBy(rules, ({ owner }) => owner.namespace)
   const removed = [...chosen.remove, ...chosen.deny].filter(({ parts, kind }) => parts.length > 0 || kind === 'denied')
@@ -175,7 +174,7 @@ function tryPlan(review: Listing, chosen: Chosen, assess: Assessor): Tried {
     }),
   )
   const unremoved = chosen.remove.flatMap((item) => excessOfUnremoved(before, after, item))
-  return { after, paths: joinPaths(paths, renewed.paths), excess: [...excess, ...unremoved], effective }
+  return { after, paths: joinPaths(paths, denied.paths, renewed.paths), excess: [...excess, ...unremoved], effective }
 }
 
 /** A connection that a wider rule admits gets a line of its own, so that it outlasts that rule. */

@@ -5,19 +5,22 @@ import { joinWithLimit } from '#base/text'
 import { badRequest } from '#diagnosis/context/query-error'
 import { printDay } from '#flows/instant'
 import type { Direction } from '#network/policy/rules/policy-rule'
+import { accessIn } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import type { EditablePolicy } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
+import { within } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld } from '#policies/assessment/namespace-view'
 import type { StagedLines, Workspace } from '#policies/assessment/workspace'
+import { isStillDecided } from '#policies/assessment/written-rules'
 import type { NamespaceLines, Permit } from '#policies/decisions/permits'
 import { keyOfPermit, namespaceOfPermit, withFacts } from '#policies/decisions/permits'
 import { presentTimeOf } from '#policies/decisions/waits'
+import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import type { Edits } from '#policies/reconcile/edit-policy'
-import type { ClosedPart } from '#policies/reconcile/parts-to-close'
 import { reconcile } from '#policies/reconcile/reconcile'
 import type { Edited } from './edit-workspace'
 import { editPolicies } from './edit-workspace'
@@ -106,8 +109,16 @@ function withAllowed(view: Assessed, lines: NamespaceLines, added: NamespaceLine
   }
   const permits = new Map([...lines.permits, ...added.permits].map((permit) => [keyOfPermit(permit), permit]))
   // The id is allowed again after its denial was deleted, or its connection now needs a rule.
-  const notes = lines.notes.filter(({ id, verb }) => !news.has(id) || verb === 'wait')
+  const isLifted = (note: AccessLine): boolean =>
+    note.verb === 'deny' && !isStillDecided(view.decisions, note) && isAllowedAgain(note, added.permits)
+  const notes = lines.notes.filter((note) => note.verb === 'wait' || !(news.has(note.id) || isLifted(note)))
   return { permits: withFacts([...permits.values()], decided), notes: [...notes, ...added.notes].map(decided) }
+}
+
+/** True if these permits have all of a denial's set, under one of the names that it has for its ends. */
+function isAllowedAgain(denial: AccessLine, permits: readonly Permit[]): boolean {
+  const allowed = permits.map((permit) => ({ ...permit, direction: undefined }))
+  return within(accessIn(denial), allowed).length > 0
 }
 
 function factsOfLines({ permits, notes }: NamespaceLines): readonly LineFacts[] {

@@ -10,15 +10,17 @@ import { accessIn } from '#policies/access/access'
 import { allowedBy } from '#policies/access/access-line'
 import type { RuleAccess } from '#policies/access/access-of'
 import { accessOf } from '#policies/access/access-of'
-import { printAccess } from '#policies/access/access-text'
+import { printAccess, printAccessSet } from '#policies/access/access-text'
 import { beyond } from '#policies/access/beyond'
 import { asMemberOf } from '#policies/access/subtract-pods'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { policiesInFiles } from '#policies/assessment/workspace'
 import { rulesServingIn } from '#policies/assessment/written-rules'
 import type { Permit } from '#policies/decisions/permits'
-import { keyOfPermit, linesOfPermits } from '#policies/decisions/permits'
+import { joinLines, keyOfPermit, linesOfPermits } from '#policies/decisions/permits'
 import { gate } from '#policies/final/gate'
+import type { GatedLines } from '#policies/final/gate-denials'
+import { findAdmittedDenial } from '#policies/final/gate-denials'
 import type { PodOwner } from '#policies/record/pod-owners'
 import { type AccessChange, indirectChanges } from './access-difference'
 import { storedLinesOf } from './stored-lines'
@@ -61,6 +63,21 @@ export function checkRules(before: Assessed, after: Assessed, withdrawn: readonl
       : `also close the ${direction} of ${printAccess(access)} in ${printRef(policy)}; edit the policy by hand`
     return { effect, isOpened, direction, access }
   })
+}
+
+/** Throws if a compiled rule admits what a line denies. That is a fault of Portolan, so no item is to blame. */
+export function rejectAdmittedDenials(before: Assessed, after: Assessed): void {
+  const gatedLinesOf = (view: Assessed): GatedLines => ({
+    policies: policiesInFiles(view.workspace, view.namespace),
+    lines: joinLines([storedLinesOf(view)]),
+  })
+  if (!storedLinesOf(after).notes.some(({ verb }) => verb === 'deny')) return
+  const admitted = findAdmittedDenial(gatedLinesOf(before), gatedLinesOf(after))
+  if (admitted === undefined) return
+  const { rule, denial } = admitted
+  throw badRequest(
+    `no file was changed, because ${printRef(rule.policy)} would admit ${printAccess(rule)}, although ${denial.id} denies ${printAccessSet(denial)}; edit the policy by hand`,
+  )
 }
 
 /** Throws if the rules of a namespace lack what its lines allow. That is a fault of Portolan, so no item is to blame. */

@@ -1,24 +1,26 @@
 /** Finds what an edit opens or closes beyond its items, and what it fails to allow. */
 
 import { printRef } from '#base/finding'
+import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { groupsOfLine } from '#policies/access/access-line'
-import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
+import { isBetweenEnds } from '#policies/assessment/group-rules'
+import { type Assessed, ownDirections } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { isDecided } from '#policies/decisions/decided-needs'
+import { denialsAround, isDecided, isDeniedByUser } from '#policies/decisions/decided-needs'
+import { portRangeOfDenial } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
-import { linesOfWait } from '#policies/decisions/stored-ends'
+import { isInDeniedNamespace, linesOfWait } from '#policies/decisions/stored-ends'
 import { describeSelected } from '#policies/items/describe-selector'
-import { outrankedNeedsOf } from '#policies/items/inside-wider'
 import type { Item, ListedItem, RulePart } from '#policies/items/item'
 import { selectedWith } from '#policies/items/rule-ends'
 import { keyOfPart } from '#policies/items/rule-parts'
+import { setsOfItem } from '#policies/items/sets-of-item'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import { isUncertainAddress } from '#policies/items/uncertain-addresses'
 import { wideRulesAdmitting } from '#policies/items/wide-rules'
-import { accessWithdrawnBy } from '#policies/items/withdrawn-access'
-import { statedCallOf } from '#policies/needs/group-calls'
+import { statedCallOf, statedGroupsOf } from '#policies/needs/group-calls'
 import { type GroupCall, isRecorded, keyOfServerPort, type Need, needTitle, ownersOf } from '#policies/needs/need'
 import { isMember } from '#policies/record/pod-groups'
 import type { PodOwner } from '#policies/record/pod-owners'
@@ -55,11 +57,7 @@ function excessAtGate({ before, after, rules, removed }: Plan): readonly Excess[
   const own = removed.filter(({ parts }) =>
     parts.some(({ policy }) => policy.source.object.namespace === before.namespace),
   )
-  const unchosen = checkEdit(
-    before,
-    after,
-    own.flatMap((item) => accessWithdrawnBy(before.assessment, item)),
-  )
+  const unchosen = checkEdit(before, after, after.input.staged?.withdrawn)
   return unchosen.map(({ effect, isOpened, direction, access, owner }) => {
     const isEdited = ({ policy }: RulePart): boolean =>
       policy.direction === direction &&
@@ -98,16 +96,19 @@ function excessOfSharedRules({ before, removed }: Plan): readonly Excess[] {
       before,
       parts.filter((part) => isOwn(part) && part.bystanders?.length),
     ).parts ?? []
-  return removed.flatMap((item) =>
-    removedAsText(item).flatMap(({ policy, bystanders = [] }) =>
-      bystanders.map((peer) => ({
-        effect: `also close that port to ${describeSelected(peer)}, which shares the rule in ${printRef(policy.source.object)}`,
-        remedies: ['Split the rule by hand.'],
-        items: [item],
-        closes: policy.direction,
-      })),
-    ),
-  )
+  // The decision about a connection leaves such a rule as it is.
+  return removed
+    .filter(({ kind, deniedSet }) => kind !== 'denied' && deniedSet === undefined)
+    .flatMap((item) =>
+      removedAsText(item).flatMap(({ policy, bystanders = [] }) =>
+        bystanders.map((peer) => ({
+          effect: `also close that port to ${describeSelected(peer)}, which shares the rule in ${printRef(policy.source.object)}`,
+          remedies: ['Split the rule by hand.'],
+          items: [item],
+          closes: policy.direction,
+        })),
+      ),
+    )
 }
 
 function policiesOf(items: readonly Item[]): string {
@@ -133,11 +134,10 @@ function sharesRuleWith(items: readonly Item[], keyOf: (call: GroupCall) => unkn
 function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly Excess[] {
   const allowing = [...new Set(rules.map(({ item }) => item))]
   const items = new Map(allowing.flatMap((item) => item.connections.map((need) => [need.key, item] as const)))
-  const closed = new Set(
-    removed.flatMap((item) =>
-      [...item.connections, ...outrankedNeedsOf(viewOf(before.assessment, item.namespace), item)].map(({ key }) => key),
-    ),
-  )
+  const closed = new Set(removed.flatMap(({ connections }) => connections.map(({ key }) => key)))
+  const isInDenial = (need: Need): boolean =>
+    isDeniedByUser(after, need) || denialsAround(after, need).length > 0 || isInDeniedNamespace(after, need)
+  const sets = removed.flatMap((item) => (item.kind === 'unused' ? [] : setsOfItem(before, item)))
   // The needs that depended on a rule for everyone become items of their own.
   const closesAll = removed.some(
     ({ kind, section, connections }) => (kind === 'open' || section === 'wide') && connections.length === 0,
@@ -188,7 +188,7 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
     const [was, is] = [obstacleOf(before, need) !== undefined, obstacleOf(after, need) !== undefined]
     const [title, item] = [needTitle(need), items.get(key)]
     if (item !== undefined)
-      return is
+      return is && !isDeniedByUser(after, need)
         ? [{ effect: `leave ${title} denied, because no allow rule of this namespace can admit it`, items: [item] }]
         : []
     if (was === is || need.obsolete !== undefined || (was && after.verdictOf(need).kind === 'unknown')) return []
@@ -196,6 +196,11 @@ function excessOfNeeds({ before, after, rules, named, removed }: Plan): readonly
       const isSpared =
         closesAll ||
         closed.has(key) ||
+        isInDenial(need) ||
+        sets.some(
+          ({ denial }) =>
+            isBetweenEnds(before, denial, need, statedGroupsOf(need)) && hasPort(portRangeOfDenial(denial), need.port),
+        ) ||
         losesGroupRule(need) ||
         becomesQuestion(need) ||
         losesWideRule(need) ||

@@ -13,7 +13,6 @@ import { hasId, type ListedItem, verbsOf } from '#policies/items/item'
 import { isDnsOfEveryone } from '#policies/needs/dns-needs'
 import { needTitle } from '#policies/needs/need'
 import { asTested, callsMetadataServer, testedId } from './allow-tested'
-import { connectionsToDeny } from './denied-ranges'
 import { findAllowedItem, findDecidedItem, isDeniedGroup, type Listing, needOfId } from './find-item'
 import { isRewrite } from './rewrite-excepts'
 
@@ -99,7 +98,7 @@ export function chooseItems(review: Listing, choices: Choices): Chosen {
   const gone = choices.remove?.includes('gone')
     ? review.items.filter((item) => isAboutGoneEnd(item) && verbsOf(item).includes('remove') && isUndecided(item))
     : []
-  const deny = itemsOf('deny').map((item) => ({ ...item, connections: connectionsToDeny(review.assessment, item) }))
+  const deny = itemsOf('deny')
   // A group of the same command can have joined the item of a denied connection with others.
   const denied = new Set(deny.flatMap(({ connections }) => connections.map(({ key }) => key)))
   const withoutDenied = (item: ChosenItem): readonly ChosenItem[] => {

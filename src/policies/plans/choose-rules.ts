@@ -17,7 +17,6 @@ import {
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { idOfAccess } from '#policies/decisions/ids'
 import type { Permit } from '#policies/decisions/permits'
-import type { StoredConnection } from '#policies/decisions/stored-ends'
 import { accessOfNeed } from '#policies/items/chosen-access'
 import { removableLaterObstacles } from '#policies/items/codes/connection-unknown'
 import { obstaclesOfNextRelease } from '#policies/items/codes/rule-fragile'
@@ -45,20 +44,13 @@ import { rulesOfDeclaredEnd } from '#policies/rules/declared-rules'
 import { type PeerRule, rulePeerOfOwner } from '#policies/rules/peer-rules'
 import type { RulePeer } from '#policies/rules/rule-draft'
 import type { Obstacle } from '#policies/standing/judge-need'
+import { doubtsOfRanges } from '#policies/standing/judge-need'
 import type { Addition } from './draft-permits'
 import { draftPermits, rejectUnchosen } from './draft-permits'
 import { factsOfNeed } from './line-facts'
 import { permitsOfGroupAlone, staysWithMember, withGroupsOfEnds } from './line-groups'
 import { rulesOfUses } from './rules-of-uses'
 import { selectTarget } from './workload-ends'
-
-/** What the running command decides besides one item. */
-export type RunDecisions = {
-  /** Every need that it allows. */
-  readonly allowed: ReadonlySet<Need>
-  /** The stored denials, and its own. */
-  readonly denied: readonly StoredConnection[]
-}
 
 /** What allowing one need of an item stores at one end. `other` is the end that the rules name. */
 export type ChosenRules = Pick<Addition, 'direction' | 'subjects'> & {
@@ -73,12 +65,12 @@ type NeedAddition = Addition & Pick<ChosenRules, 'owner' | 'other'>
 
 /**
  * Returns the rules that allow an item, for each end that needs one. They ignore the rules of other decisions.
- * Only an item that repairs the rules of a working connection depends on those.
+ * Only an item that repairs the rules of a working connection depends on those. `allowed` has every need that the command allows.
  */
 export function chooseRules(
   assessed: Assessed,
   item: Item,
-  run: RunDecisions,
+  allowed: ReadonlySet<Need>,
   decided: Pick<AccessLine, 'by' | 'reason'>,
 ): readonly ChosenRules[] {
   const { assessment, namespace } = assessed
@@ -89,7 +81,7 @@ export function chooseRules(
     const isGrouped = statedCallOf(first) !== undefined
     // A group that is stated after its flows have left the record must not widen an unexplained call.
     const isForMember = isGrouped
-      ? staysWithMember(assessment, ofLine, run.denied)
+      ? staysWithMember(assessment, ofLine)
       : decided.by === 'id' && ofLine.some((need) => isUnexplained(assessed, need))
     const facts = {
       ...factsOfNeed(assessment, first, item.widening),
@@ -99,7 +91,7 @@ export function chooseRules(
     return ofLine.flatMap((need) => {
       const groups = isForMember ? {} : assessed.namedGroupsOf(need)
       const draft = (named: GroupEnds): readonly ChosenRules[] =>
-        additionsOfNeed(view, item, need, { groups: named, allowed: run.allowed }).map((addition) => {
+        additionsOfNeed(view, item, need, { groups: named, allowed }).map((addition) => {
           const permits = draftPermits(viewOf(view.assessment, addition.owner.namespace), addition, facts)
           return { ...addition, item, need, permits }
         })
@@ -120,7 +112,7 @@ export function chooseRules(
   })
 }
 
-type DraftSetting = Pick<RunDecisions, 'allowed'> & { readonly groups: GroupEnds }
+type DraftSetting = { readonly groups: GroupEnds; readonly allowed: ReadonlySet<Need> }
 
 function additionsOfNeed(
   assessed: Assessed,
@@ -215,9 +207,12 @@ function obstaclesOf(
   const isUncertain =
     kind === 'denied' && need.target.owner === undefined && assessed.verdictOf(need).kind === 'unknown'
   if (adds !== 'lasting' && !isUncertain) {
-    return [...removableObstacles(assessed, need), ...obstaclesOfNextMember(assessed, need, groups)].filter(
-      ({ use }) => widening !== undefined || !use.isPredicted,
-    )
+    const verdict = assessed.verdictOf(need)
+    const obstacles = [...verdict.obstacles, ...(verdict.kind === 'denied' ? doubtsOfRanges(assessed, need) : [])]
+    return [
+      ...removableObstacles(assessed, need, { ...verdict, obstacles }),
+      ...obstaclesOfNextMember(assessed, need, groups),
+    ].filter(({ use }) => widening !== undefined || !use.isPredicted)
   }
   const uses = assessed
     .usesOf(need)

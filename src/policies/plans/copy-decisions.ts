@@ -15,13 +15,15 @@ import { parseDecisionsOf, parseInput } from '#policies/assessment/workspace'
 import { closedCluster } from '#policies/decisions/closed-cluster'
 import type { Decision } from '#policies/decisions/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/decisions/decisions-text'
+import { setDenialsOf } from '#policies/decisions/denied-sets'
+import { acceptanceOfSpared, sparedLinesOf } from '#policies/decisions/spared-sets'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { exceptionsTo } from '#policies/decisions/stated-patterns'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { podEndsOf } from '#policies/patterns/pattern'
 import { defaultDenyLabel } from '#policies/reconcile/own-policies'
 
-type Copying = Pick<Assessed, 'decisions' | 'inventory' | 'workspace'>
+type Copying = Pick<Assessed, 'decisions' | 'inventory' | 'unlisted' | 'workspace'>
 
 export type Copy = {
   /** The lines that concern a namespace, sorted and without their reasons. It is empty if there is none. */
@@ -65,6 +67,10 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
       .filter((wait) => concerns(wait) && byId.get(wait.id)?.verb !== 'deny')
       .map((wait) => printWait({ ...wait, reason: undefined })),
   ]
+  const spared = setDenialsOf(copying.decisions)
+    .filter((denial) => connectsTo(denial, namespace))
+    .flatMap((denial) => sparedLinesOf(copying, denial))
+    .map((set) => printDecision(acceptanceOfSpared(set)))
   if (guarantees.length + decided.length === 0) return { text: '', omitted: 0 }
   // The ids and the ends of the other lines depend on these.
   const stated = [
@@ -73,7 +79,7 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
       .filter((group) => matchesGlob(group.namespace, namespace))
       .map((group) => printGroupLine(group, undefined)),
   ]
-  return fitLines(stated, decided)
+  return fitLines([...stated, ...spared], decided)
 }
 
 /**

@@ -43,9 +43,9 @@ import {
 import type { Listing } from './find-item'
 import { followAcceptances } from './follow-acceptances'
 import { rejectBrokenGuarantees } from './keep-guarantees'
-import { itemOfNeed } from './keep-others'
 import { asOnlyForGroup, withGroupsOfDenial, withGroupsOfEnds, withScopesOf } from './line-groups'
 import { endedWideAcceptances } from './open-questions'
+import { itemOfNeed } from './redraft-lines'
 import { storedLinesOf } from './stored-lines'
 
 export function decideGroups(given: ClusterAssessment, chosen: ChosenGroups, assess: Assessor): Edited {
@@ -90,7 +90,7 @@ function namesGroupOf(sets: readonly LabeledPods[]): (facts: LineFacts) => boole
 
 /** Returns the files in which each line has the groups of its ends, whether or not its flows are in the record. */
 function noteGroups(assessment: ClusterAssessment, { stated, removed }: ChosenGroups, needs: readonly Need[]): Edited {
-  const rescope = withScopesOf(assessment, needs, assessment.decisions.denials)
+  const rescope = withScopesOf(assessment, needs)
   const chosen = [...stated, ...removed].map(endOfLabeledPods)
   // A group that was only typed into the decisions, or deleted there, has an item of its own.
   const namesChosen = ({ memberOf = {} }: LineFacts): boolean =>
@@ -140,12 +140,12 @@ function permitsForNextMembers(assessment: ClusterAssessment, stated: readonly L
         cutsNextMember(assessment, need, set),
     ),
   )
-  const run = { allowed: new Set(needs), denied: assessment.decisions.denials }
+  const allowed = new Set(needs)
   return needs.flatMap((need) => {
     const view = viewOfNeed(assessment, need)
     const item = view && itemOfNeed(assessment, need, chosenWidening(view, need))
     if (view === undefined || item === undefined) return []
-    const permits = chooseRules(view, item, run, { by: 'bulk' }).flatMap((rules) => rules.permits)
+    const permits = chooseRules(view, item, allowed, { by: 'bulk' }).flatMap((rules) => rules.permits)
     return permits.flatMap((permit) => asOnlyForGroup(permit) ?? [])
   })
 }

@@ -8,10 +8,12 @@ import { isDecided } from '#policies/decisions/decided-needs'
 import { type DecidedConnection, type Decision, type Decisions, titleOfDecision } from '#policies/decisions/decisions'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { idOfNeed } from '#policies/decisions/ids'
+import { namespacesInSubject } from '#policies/decisions/older-titles'
 import { isPinnedToPublicAddresses } from '#policies/items/codes/connection-denied'
 import { openItems } from '#policies/items/codes/rule-open'
 import type { ListedItem } from '#policies/items/item'
 import { allowingRules, keyOfPart, partsOf } from '#policies/items/rule-parts'
+import { connectionsOutside, setsOfItem } from '#policies/items/sets-of-item'
 import { sideEffectsOf } from '#policies/items/side-effects'
 import { theInternet } from '#policies/needs/address-ranges'
 import { addressesOf, isDeclared, isGuessed, type Need, namespacesOf, needTitle } from '#policies/needs/need'
@@ -30,13 +32,7 @@ const maxAddresses = 16
  * A decision about a connection is stored at both ends, so that a review of either directory alone finds it.
  */
 export function decisionLines(before: Listing, after: ClusterAssessment, chosen: Chosen): readonly DecisionLine[] {
-  const decide = (
-    items: readonly ChosenItem[],
-    decisionsOf: (item: ChosenItem) => readonly PlacedDecision[],
-  ): PlacedDecision[] =>
-    items.flatMap((item) => decisionsOf(item).map((decision) => ({ ...decision, reason: item.reason })))
-  const decisions = [
-    ...decide(chosen.deny, denialsOfItem).map((denial) => withAddressesOfWait(before.assessment.decisions, denial)),
+  return linesOf(after, [
     ...decide(chosen.allow, (item) => acceptancesOf(after, item)),
     // A wider rule admits these connections today, and their own rules return without it.
     ...decide(chosen.settled, (item) =>
@@ -48,7 +44,26 @@ export function decisionLines(before: Listing, after: ClusterAssessment, chosen:
         .filter((need) => item.kind === 'unused' && after.verdictOf(need).kind === 'denied' && !isDecided(after, need))
         .map((need) => retirementOf(item, need)),
     ),
-  ]
+  ])
+}
+
+/** Returns the lines that store the denials. They come first, because they decide which rules the other choices get. */
+export function denialLines(assessment: ClusterAssessment, { deny }: Chosen): readonly DecisionLine[] {
+  const denials = decide(deny, (item) => denialsOfItem(assessment, item))
+  return linesOf(
+    assessment,
+    denials.map((denial) => withAddressesOfWait(assessment.decisions, denial)),
+  )
+}
+
+function decide(
+  items: readonly ChosenItem[],
+  decisionsOf: (item: ChosenItem) => readonly PlacedDecision[],
+): readonly PlacedDecision[] {
+  return items.flatMap((item) => decisionsOf(item).map((decision) => ({ ...decision, reason: item.reason })))
+}
+
+function linesOf(after: ClusterAssessment, decisions: readonly PlacedDecision[]): readonly DecisionLine[] {
   return decisions.flatMap(({ namespaces, ...decision }) =>
     [...new Set(namespaces)]
       .filter((namespace, at) => at === 0 || isHeld(after, namespace))
@@ -61,13 +76,6 @@ function withAddressesOfWait({ waits }: Decisions, denial: PlacedDecision): Plac
   if (typeof denial.subject === 'string' || denial.subject.addresses.length > 0) return denial
   const { subject = denial.subject } = waits.find((wait) => titleOfDecision(wait) === titleOfDecision(denial)) ?? {}
   return { ...denial, subject }
-}
-
-/** The single connections that a plan denies. */
-export function deniedConnections({ deny }: Chosen): readonly DecidedConnection[] {
-  return deny
-    .flatMap(denialsOfItem)
-    .flatMap(({ verb, subject }) => (verb === 'deny' && typeof subject !== 'string' ? subject : []))
 }
 
 function connectionOf(need: Need): DecidedConnection | string {
@@ -93,15 +101,23 @@ function retirementOf(item: ListedItem, need: Need): PlacedDecision {
   }
 }
 
-function denialsOfItem(item: ListedItem): readonly PlacedDecision[] {
+function denialsOfItem(assessment: ClusterAssessment, item: ListedItem): readonly PlacedDecision[] {
   if ((item.offer ?? item.groups) !== undefined) return [{ ...ofItem('deny', item), isDecline: true }]
-  if (item.crowd !== undefined || item.widening?.peer?.kind === 'world') return [ofItem('deny', item)]
+  if (item.crowd !== undefined) return [ofItem('deny', item)]
   if (!item.isDecidedByNeed) return [ofItem('deny', item), ...item.connections.map((need) => retirementOf(item, need))]
-  return item.connections.map((need) => ({
+  const sets = setsOfItem(assessment, item)
+  const denials = [
+    ...sets.map(({ denial: { id, ...subject } }) => ({ id, subject, ends: namespacesInSubject(subject) })),
+    ...connectionsOutside(assessment, item, sets).map((need) => ({
+      id: idOfNeed(need),
+      subject: subjectOfNeed(need),
+      ends: namespacesOf(need),
+    })),
+  ]
+  return denials.map(({ ends, ...denial }) => ({
+    ...denial,
     verb: 'deny',
-    id: idOfNeed(need),
-    namespaces: item.isStoredAtOneEnd ? [item.namespace] : atBothEnds(item, need).namespaces,
-    subject: subjectOfNeed(need),
+    namespaces: [item.namespace, ...(item.isStoredAtOneEnd ? [] : ends)],
   }))
 }
 

@@ -5,7 +5,7 @@ import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, editableDirections, viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { isDeniedByUser, isOnlyInDeniedCrowd } from '#policies/decisions/decided-needs'
+import { isDeniedByUser, isOnlyInWiderDenial } from '#policies/decisions/decided-needs'
 import { idOfAccess, idOfNeed, idsOfNeed, itemId } from '#policies/decisions/ids'
 import { partsOfAllowed } from '#policies/items/allowed-parts'
 import { blocking, removal } from '#policies/items/choices'
@@ -158,8 +158,9 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
   const denied = deniedNeedsOf(assessed)
   const need = needOfId(assessed, id)
   const isObsolete = need !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
-  const isInCrowd = need !== undefined && assessed.needs.includes(need) && isOnlyInDeniedCrowd(assessed, need)
-  if (need !== undefined && (denied.includes(need) || isObsolete || isInCrowd)) return deniedItem(assessed, alone(need))
+  const isInDenial = need !== undefined && assessed.needs.includes(need) && isOnlyInWiderDenial(assessed, need)
+  if (need !== undefined && (denied.includes(need) || isObsolete || isInDenial))
+    return deniedItem(assessed, alone(need))
   const [first, ...others] = denied.filter(
     ({ source, target, port, protocol }) =>
       source.kind === 'public' &&

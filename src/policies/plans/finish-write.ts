@@ -7,7 +7,7 @@ import { rejectedPoliciesOf } from '#policies/assessment/rejected-policies'
 import type { Workspace } from '#policies/assessment/workspace'
 import { isReviewFile } from '#policies/decisions/decisions'
 import { deletedFile } from '#policies/files/policy-manifest'
-import { checkRules, rejectLostPermits } from './check-edit'
+import { checkRules, rejectAdmittedDenials, rejectLostPermits } from './check-edit'
 import type { Edited } from './edit-workspace'
 import { storeAccess } from './store-access'
 
@@ -29,6 +29,7 @@ export function finishWrite(given: ClusterAssessment, after: ClusterAssessment, 
     const [unchosen] = checkRules(before, view, view.input.staged.withdrawn)
     if (unchosen !== undefined) throw badRequest(`no file was changed, because the edit would ${unchosen.effect}`)
     rejectLostPermits(before, view)
+    rejectAdmittedDenials(before, view)
   }
   return withoutUnchanged(given.workspace, storeAccess(views, edited))
 }

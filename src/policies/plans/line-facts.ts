@@ -14,14 +14,14 @@ import type { ClusterNeeds, Need, Widening } from '#policies/needs/need'
 const maxDeclarations = 3
 
 export function factsOfNeed(
-  { clusterNeeds }: ClusterAssessment,
+  { clusterNeeds, decisions }: ClusterAssessment,
   need: Need,
   widening: Widening | undefined,
 ): LineFacts {
-  const name = nameOfLine(need, widening)
+  const name = nameOfLine(decisions, need, widening)
   if (name.id === idOfNeed(need)) return { ...name, verb: 'allow', by: 'id', seen: describeUse([need]).join('; ') }
   // The evidence must not depend on which of the range's connections were decided before.
-  const ofRange = needsByRange(clusterNeeds).get(name.id) ?? [need]
+  const ofRange = needsByRange(clusterNeeds).get(idOfAccess(need, widening)) ?? [need]
   return { ...name, verb: 'allow', by: 'id', seen: describeUse(ofRange)[0] }
 }
 

@@ -12,14 +12,12 @@ import { printAccessEnd } from '#policies/access/access-text'
 import { beyond, containsEnd } from '#policies/access/beyond'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { selectsPod } from '#policies/assessment/assessed-access'
-import { admitsDenial } from '#policies/assessment/group-rules'
 import { hasDefaultDeny, viewOf } from '#policies/assessment/namespace-view'
 import type { StatedGroup } from '#policies/decisions/decisions'
 import { idsOfAccess } from '#policies/decisions/ids'
 import { endOfLabeledPods } from '#policies/decisions/owner-ends'
 import type { Permit } from '#policies/decisions/permits'
 import { linesOfPermits, namespaceOfPermit, withFacts } from '#policies/decisions/permits'
-import type { StoredConnection } from '#policies/decisions/stored-ends'
 import { isGone } from '#policies/needs/lifetime'
 import type { GroupEnds, Need } from '#policies/needs/need'
 import type { LabeledPods } from '#policies/record/pod-groups'
@@ -87,28 +85,19 @@ function ownersAt(assessment: ClusterAssessment, end: SelectedPods): readonly Po
   return present.length > 0 ? present : selected
 }
 
-/** True if the rules of a line's needs must not name their groups. `denied` has the denials of the running command too. */
-export function staysWithMember(
-  assessment: ClusterAssessment,
-  needs: readonly Need[],
-  denied: readonly StoredConnection[],
-): boolean {
-  return needs.every(
-    (need) =>
-      assessment.whyMemberOnly(need) !== undefined ||
-      (need.groupCall !== undefined && admitsDenial(assessment, need.groupCall, denied)),
-  )
+/** True if the rules of a line's needs must not name their groups. */
+export function staysWithMember(assessment: ClusterAssessment, needs: readonly Need[]): boolean {
+  return needs.every((need) => assessment.whyScopedToMember(need) !== undefined)
 }
 
 /** Returns the permits with the scope that the present record and decisions give to the lines of these needs. */
 export function withScopesOf(
   assessment: ClusterAssessment,
   needs: readonly Need[],
-  denied: readonly StoredConnection[],
 ): (permits: readonly Permit[]) => readonly Permit[] {
   const byId = new Map<string, Need[]>()
   for (const need of needs) for (const id of idsOfAccess(need)) addToGroup(byId, id, need)
-  const scopeOf = memoize((own: readonly Need[]) => (staysWithMember(assessment, own, denied) ? 'member' : undefined))
+  const scopeOf = memoize((own: readonly Need[]) => (staysWithMember(assessment, own) ? 'member' : undefined))
   return (permits) =>
     withFacts(permits, (facts) => {
       const own = facts.scope === 'group' ? undefined : byId.get(facts.id)

@@ -8,32 +8,30 @@ import type { Assessed } from '#policies/assessment/namespace-view'
 import { isHeld } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
 import { namespaceOfPermit } from '#policies/decisions/permits'
-import type { StoredConnection } from '#policies/decisions/stored-ends'
 import { statedCallOf } from '#policies/needs/group-calls'
 import type { Need } from '#policies/needs/need'
 import { isPrediction, namespacesOf, ownersOf } from '#policies/needs/need'
 import { changeLines } from './change-lines'
 import type { ChosenItem } from './choose-items'
 import type { ChosenRules } from './choose-rules'
-import { notesOfNeed } from './decided-ends'
 import type { Edited } from './edit-workspace'
 import { withScopesOf } from './line-groups'
+import { notesOfNeed } from './unruled-lines'
 
 type Allowed = {
   readonly rules: readonly ChosenRules[]
   readonly noted: readonly AccessLine[]
   /** The needs that the command allows or denies. That can change whether the calls of other members name their group. */
   readonly decidedNeeds: readonly Need[]
-  readonly denied: readonly StoredConnection[]
 }
 
-export function storeAllowed(assessment: ClusterAssessment, { rules, noted, decidedNeeds, denied }: Allowed): Edited {
+export function storeAllowed(assessment: ClusterAssessment, { rules, noted, decidedNeeds }: Allowed): Edited {
   const permits = groupBy(
     rules.flatMap((one) => one.permits),
     (permit) => namespaceOfPermit(permit),
   )
   const ofGroups = [...new Set(decidedNeeds.flatMap((need) => statedCallOf(need) ?? []))].flatMap(({ needs }) => needs)
-  const rescope = withScopesOf(assessment, ofGroups, denied)
+  const rescope = withScopesOf(assessment, ofGroups)
   const others = [...noted.flatMap(namespacesOfLine), ...ofGroups.flatMap(namespacesOf)].filter((name) =>
     isHeld(assessment, name),
   )

@@ -16,7 +16,7 @@ import { answering } from '#policies/decisions/waits'
 import type { ParsedFiles } from '#policies/files/policy-files'
 import { compileFiles } from '#policies/reconcile/compile-files'
 import { adoptRules } from './adopt-rules'
-import { missingDenialLines } from './decided-ends'
+import { missingDenialLines } from './denial-lines'
 
 /** Returns the lines from which the policies were last compiled. Files of an earlier release get theirs from their rules. */
 export function storedLinesOf(view: Assessed): NamespaceLines {
@@ -51,7 +51,9 @@ export const currentLinesOf = memoize((view: Assessed): NamespaceLines => {
   }
   const notes = stored.notes.filter((note) => isCurrentNote(view, stored, note)).map(follow)
   const lines = { permits: withFacts(stored.permits, follow), notes }
-  return { ...lines, notes: [...notes, ...missingDenialLines(view, lines)] }
+  const missing = missingDenialLines(view, lines)
+  const isReplaced = ({ verb, id }: AccessLine): boolean => verb === 'deny' && missing.some((line) => line.id === id)
+  return { ...lines, notes: [...notes.filter((note) => !isReplaced(note)), ...missing] }
 })
 
 /**
@@ -77,13 +79,14 @@ function hasClientFiles({ assessment }: Assessed, { clients }: AccessLine): bool
   return clients.flatMap((end) => namespaceOfEnd(end) ?? []).every((namespace) => isHeld(assessment, namespace))
 }
 
-/** A range is denied under the ids of its connections, and that denial withdraws the client's line. */
+/** The denial of a set has another id than its wait, and withdraws the client's line. */
 function isDenied({ decisions }: Assessed, line: AccessLine): boolean {
   const { id, waitId = id } = line
   if ([id, waitId].some((one) => decisions.byId.get(one)?.verb === 'deny')) return true
   if (linesWithId(decisions, id).some(({ verb, direction }) => verb !== 'deny' && direction !== 'ingress')) return false
   const denied = decisions.access.lines.filter(({ verb }) => verb === 'deny').flatMap(accessIn)
-  return within(denied, accessIn({ ...line, direction: undefined })).length > 0
+  const waiting = accessIn({ ...line, direction: undefined })
+  return within(denied, waiting).length > 0 || within(waiting, denied).length > 0
 }
 
 function isCurrentNote(view: Assessed, stored: NamespaceLines, note: AccessLine): boolean {

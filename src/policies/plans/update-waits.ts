@@ -13,6 +13,7 @@ import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { type ChoiceVerb, choiceVerbs } from '#policies/items/choices'
 import { waitingItems } from '#policies/items/codes/connection-waiting'
 import { canWait, hasId, type Item, type ListedItem, offersOf } from '#policies/items/item'
+import { setsOfItem } from '#policies/items/sets-of-item'
 import { isPrediction, type Need, namespacesOf } from '#policies/needs/need'
 import { changeLines } from './change-lines'
 import { type Choices, missingItemError, reasonsOf } from './choose-items'
@@ -38,6 +39,11 @@ export function askedItem(review: Listing, id: string): ListedItem {
   const item = findDecidedItem(review, id) ?? findAllowedItem(review, id)
   if (item === undefined) throw missingItemError(review, 'ask', id)
   if (canWait(item) || item.situation.kind === 'connection-waiting') return item
+  const around = item.facts.find((fact) => fact.kind === 'inside-denial')
+  if (around !== undefined)
+    throw badRequest(
+      `--ask ${id}: you blocked ${around.denial}, so ${item.title} cannot wait; allow it with --allow ${id}`,
+    )
   throw badRequest(
     `--ask ${id}: only the narrow rule of a connection can wait for its owner, so ${item.title} takes its listed flags`,
   )
@@ -53,7 +59,7 @@ export function updateWaits(before: Listing, after: ClusterAssessment, choices: 
   const added = editDecisions(ended.workspace, [
     ...lines,
     ...confirmationLines(before, choices),
-    ...denialLines(before, choices),
+    ...denialsOfSilentWaits(before, choices),
   ])
   const paths = joinPaths(answered.paths, ended.paths, added.paths)
   if (ask.length === 0) return { workspace: added.workspace, paths }
@@ -97,10 +103,10 @@ function answeredItems({ items }: Listing, choices: Choices, verb: ChoiceVerb): 
 }
 
 /** Returns a denial for each line of a blocked wait whose connections are not in the input. */
-function denialLines(before: Listing, choices: Choices): readonly DecisionLine[] {
+function denialsOfSilentWaits(before: Listing, choices: Choices): readonly DecisionLine[] {
   const reasons = reasonsOf(choices)
   return answeredItems(before, choices, 'deny')
-    .filter(({ connections }) => connections.length === 0)
+    .filter((item) => item.connections.length === 0 && setsOfItem(before.assessment, item).length === 0)
     .flatMap(({ id, namespace }) =>
       before.assessment.decisions.waits
         .filter((wait) => wait.id === id)

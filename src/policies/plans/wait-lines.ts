@@ -2,20 +2,19 @@
 
 import { groupBy } from '#base/group-by'
 import { printDay } from '#flows/instant'
-import { peerSideOf } from '#policies/access/access'
 import type { LineFacts } from '#policies/access/access-line'
 import { isNote } from '#policies/access/access-line'
-import { containsEnd } from '#policies/access/beyond'
-import { isOneAddress } from '#policies/access/index-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import type { Wait } from '#policies/decisions/decisions'
-import { idsOfAccess } from '#policies/decisions/ids'
-import type { NamespaceLines, Permit } from '#policies/decisions/permits'
+import { idOfInternetOffer, idOfNeed, idsOfNeed } from '#policies/decisions/ids'
+import type { NamespaceLines } from '#policies/decisions/permits'
 import { withFacts } from '#policies/decisions/permits'
+import { idsOfPresentRange } from '#policies/decisions/range-lines'
 import { presentTimeOf, waitOf } from '#policies/decisions/waits'
 import { teamsOf } from '#policies/items/teams'
 import type { Need } from '#policies/needs/need'
-import { hasSharedLabels, notesOfNeed } from './decided-ends'
+import { hasSharedLabels } from './denial-lines'
+import { notesOfNeed } from './unruled-lines'
 
 /** Returns the lines with those of each waiting connection marked as such. */
 export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines {
@@ -26,7 +25,7 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
   for (const need of view.needs) {
     const wait = waitOf(view, need)
     if (wait === undefined) continue
-    const stored = idsOfAccess(need)
+    const stored = [...idsOfNeed(need), idOfInternetOffer(idOfNeed(need)), ...idsOfPresentRange(view.decisions, need)]
       .flatMap((id) => byId.get(id) ?? [])
       .filter(({ verb }) => verb !== 'deny')
     // The comment of an earlier release has neither the date nor the owner of a wait.
@@ -46,24 +45,7 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
           .map((line) => ({ ...line, ...mark })),
       )
   }
-  const earlier = outgrownFactsOf(lines.permits.filter(({ facts }) => marks.has(facts.id)))
-  return withChangedFacts({ ...lines, notes }, (facts) =>
-    facts.verb === 'deny' || earlier.has(facts) ? undefined : marks.get(facts.id),
-  )
-}
-
-/** A block of addresses keeps its id when it grows. The narrower one was allowed before, and does not wait with the wider. */
-function outgrownFactsOf(permits: readonly Permit[]): ReadonlySet<LineFacts> {
-  const isInside = (inner: Permit, outer: Permit): boolean => {
-    const [own, other] = [inner[peerSideOf(inner)], outer[peerSideOf(outer)]]
-    const areBlocks = own.kind === 'range' && other.kind === 'range' && !isOneAddress(own)
-    return areBlocks && own.cidr.length > other.cidr.length && containsEnd(other, own)
-  }
-  const isOutgrown = (permit: Permit): boolean =>
-    permits.some(
-      (other) => other.facts !== permit.facts && other.facts.id === permit.facts.id && isInside(permit, other),
-    )
-  return new Set(permits.filter(isOutgrown).map(({ facts }) => facts))
+  return withChangedFacts({ ...lines, notes }, ({ verb, id }) => (verb === 'deny' ? undefined : marks.get(id)))
 }
 
 function markOfWait(view: Assessed, need: Need, { id, since, reason }: Wait): Partial<LineFacts> {

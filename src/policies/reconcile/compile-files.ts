@@ -22,7 +22,7 @@ type CompiledView = FileView & Pick<Assessed, 'context' | 'inventory' | 'policyI
 
 export function compileFiles(view: CompiledView, lines: NamespaceLines): CompiledFiles {
   return getOrAdd(known(view), lines, () => {
-    const lacking = beyondRules(writtenRulesOf(view))
+    const lacking = beyondRules(writtenRulesOf(view), compilePlatformOf(view))
     const dormant = new Set<string>()
     // Without a missing rule, those that it has covered must be in the files themselves.
     for (;;) {

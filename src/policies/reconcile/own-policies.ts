@@ -12,8 +12,8 @@ import { beyond } from '#policies/access/beyond'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { defaultDenyName } from '#policies/assessment/namespace-view'
 import { policiesInFiles } from '#policies/assessment/workspace'
-import type { PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
-import { keyOfPlaced } from '#policies/compile/compiled-rule'
+import type { CompilePlatform, PlacedAccess, RuleHome } from '#policies/compile/compiled-rule'
+import { keyOfPlaced, reachesSameServices } from '#policies/compile/compiled-rule'
 import { homeOfPods } from '#policies/compile/permit-forms'
 
 /** Lets kubectl apply the default deny after the other policies, whatever their kinds. */
@@ -72,6 +72,7 @@ export function isUnlocked({ parsed }: Pick<Assessed, 'parsed'>, policy: ObjectR
 /** Returns a function that leaves out the rules which these others contain. A lookup needs a rule of the DNS proxy. */
 export function beyondRules(
   outer: readonly PlacedAccess[],
+  platform: CompilePlatform,
 ): <Rule extends PlacedAccess>(rules: readonly Rule[]) => readonly Rule[] {
   const keys = new Set(outer.map((rule) => keyOfPlaced(rule)))
   return (rules) =>
@@ -80,10 +81,18 @@ export function beyondRules(
         rules.filter((rule) => !keys.has(keyOfPlaced(rule))),
         ({ lookup }) => lookup,
       ),
-    ].flatMap(([lookup, same]) =>
-      beyond(
-        same,
-        lookup === undefined ? outer : outer.filter((rule) => rule.lookup === lookup || rule.lookup === '*'),
-      ),
-    )
+    ].flatMap(([lookup, same]) => {
+      if (lookup !== undefined)
+        return beyond(
+          same,
+          outer.filter((rule) => rule.lookup === lookup || rule.lookup === '*'),
+        )
+      if (!platform.seesClusterIps) return beyond(same, outer)
+      return same.flatMap((rule) =>
+        beyond(
+          [rule],
+          outer.filter((other) => reachesSameServices(other, rule, platform)),
+        ),
+      )
+    })
 }

@@ -15,10 +15,11 @@ import { isOneAddress } from '#policies/access/index-access'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { policiesInFiles } from '#policies/assessment/workspace'
 import type { Compilation } from '#policies/compile/compile'
-import type { CompiledRule } from '#policies/compile/compiled-rule'
+import type { CompiledRule, CompilePlatform } from '#policies/compile/compiled-rule'
 import { keyOfPlaced } from '#policies/compile/compiled-rule'
 import type { NamespaceLines } from '#policies/decisions/permits'
 import { keyOfPermit, linesOfPermits } from '#policies/decisions/permits'
+import type { ClosedPart } from '#policies/items/item'
 import { accessOfParts } from '#policies/items/part-access'
 import { compiledRuleOf, compileFiles, compileWithout } from './compile-files'
 import { createDefaultDeny, createPolicies } from './create-policy'
@@ -26,8 +27,8 @@ import type { Edits } from './edit-policy'
 import { endAdditions } from './end-additions'
 import type { WrittenRule } from './own-policies'
 import { beyondRules, isUnlocked, rulesOfPolicy, writtenRulesOf } from './own-policies'
-import type { ClosedPart } from './parts-to-close'
 import { groupByPolicy, placeRules } from './place-rules'
+import { compilePlatformOf } from './platform-of-view'
 import { removeParts } from './remove-parts'
 import { replaceWave, waveOf } from './sync-wave'
 import { updatePolicy } from './update-policy'
@@ -61,7 +62,7 @@ export function reconcile(view: Assessed, change: LinesChange, edits: Edits): vo
     ),
   )
   const remaining = written.filter((rule) => !stale.has(rule) && !removed.has(rule.source))
-  const added = findMissing({ before, after }, { written, remaining }, change.allowed)
+  const added = findMissing({ before, after }, { written, remaining }, change.allowed, compilePlatformOf(view))
   const { byPolicy, byDefaultDeny, unplaced } = placeRules(view, added, change.closes)
   const partsByPolicy = groupBy(change.parts, ({ policy }) => printRef(policy.source.object))
   const homeless = [...unplaced]
@@ -131,12 +132,13 @@ function findMissing(
   { before, after }: Outputs,
   { written, remaining }: Readonly<Record<'written' | 'remaining', readonly WrittenRule[]>>,
   allowed: ReadonlySet<string>,
+  platform: CompilePlatform,
 ): readonly CompiledRule[] {
   const present = new Set(written.map((rule) => keyOfPlaced(rule)))
   const absent = [...after.rules].flatMap(([key, rule]) => (present.has(key) || rule.home.kind === 'host' ? [] : rule))
   const isNew = (rule: CompiledRule): boolean => !before.rules.has(keyOfPlaced(rule))
-  const edited = beyondRules(remaining)(absent.filter((rule) => !isNew(rule)))
-  const deleted = new Set(beyondRules(written)(edited))
+  const edited = beyondRules(remaining, platform)(absent.filter((rule) => !isNew(rule)))
+  const deleted = new Set(beyondRules(written, platform)(edited))
   const isAllowed = ({ permits }: CompiledRule): boolean => permits.some((permit) => allowed.has(keyOfPermit(permit)))
   return [...absent.filter(isNew), ...edited.filter((rule) => !deleted.has(rule) || isAllowed(rule))]
 }

@@ -12,11 +12,10 @@ import { type Assessed, isEditable } from '#policies/assessment/namespace-view'
 import { appendItems, findNode, parseNode, parseYamlPath, removeItem, type YamlPath } from '#policies/files/edit-yaml'
 import { findPolicyPlace } from '#policies/files/policy-files'
 import { deletedFile } from '#policies/files/policy-manifest'
-import type { RulePart } from '#policies/items/item'
+import type { ClosedPart, RulePart } from '#policies/items/item'
 import { keyOfPart } from '#policies/items/rule-parts'
 import { type Edits, editPolicy } from './edit-policy'
 import { unlist } from './list-in-kustomization'
-import type { ClosedPart } from './parts-to-close'
 
 /** An empty list of peers or ports allows everything, so the last one takes its rule with it. */
 export function removeParts(

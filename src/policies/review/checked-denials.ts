@@ -4,9 +4,10 @@ import { addToGroup, groupBy } from '#base/group-by'
 import { memoize } from '#base/memoize'
 import { printInstant } from '#flows/instant'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import { decisionsOf, denialsOf } from '#policies/decisions/decided-needs'
 import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
-import { itemId } from '#policies/decisions/ids'
+import { isSet, setDenialWithId } from '#policies/decisions/denied-sets'
 import { evaluateUnrecorded, indexDenials } from '#policies/final/match-denial'
 import type { Result } from '#policies/final/replay-record'
 import { hasInternetRule } from '#policies/items/codes/connection-admitted'
@@ -14,7 +15,7 @@ import { viewOfNeed } from '#policies/items/group-access'
 import { unseenIdOf } from '#policies/items/listing'
 import { allowedNamesAt } from '#policies/items/neighbor-servers'
 import { countUse } from '#policies/needs/count-use'
-import { homeOf, isGuessed, keyOfServerPort, type Need } from '#policies/needs/need'
+import { isGuessed, keyOfServerPort, type Need } from '#policies/needs/need'
 import { dayMicros } from '#policies/record/traffic'
 import { blockedOf } from '#policies/standing/blocked'
 import { checkedVerdictOf } from './checked-verdict'
@@ -55,16 +56,26 @@ const widestFirst = ['passes', 'unknown', 'fails'] as const
 
 /** The result for the recorded pods and for the next ones. It `fails` only if both do. */
 export function resultOfDecision(assessment: ClusterAssessment, { id, subject }: Decision): DenialResult {
+  const ofSet = resultOfSet(assessment, id)
   const needs = needsByDecision(assessment).get(id) ?? []
   const known = [
+    ...(ofSet === undefined ? [] : [ofSet]),
     ...needs.map((need) => resultOfNeed(assessment, need)),
     ...(passingDenials(assessment).has(id) ? ['passes'] : []),
   ]
   const results =
-    known.length > 0 || typeof subject === 'string'
+    known.length > 0 || typeof subject === 'string' || isSet(subject)
       ? known
       : evaluateUnrecorded(assessment.evaluator, subject, assessment.inventory.mesh)
   return widestFirst.find((result) => results.includes(result)) ?? 'untested'
+}
+
+const resultsOfSearch = { allowed: 'passes', unknown: 'unknown', none: 'fails' } as const
+
+function resultOfSet(assessment: ClusterAssessment, id: string): Result | undefined {
+  const denial = setDenialWithId(assessment.decisions, id)
+  const found = denial && searchDeniedSet(assessment, denial)
+  return found && resultsOfSearch[found.kind]
 }
 
 function resultOfNeed(assessment: ClusterAssessment, need: Need): Result {
@@ -111,7 +122,6 @@ const needsByDecision = memoize((assessment: ClusterAssessment): ReadonlyMap<str
   )
   for (const need of assessment.clusterNeeds.all.values()) {
     const ids = [...denialsOf(assessment, need), ...(needsIds ? decisionsOf(assessment, need) : [])].map(({ id }) => id)
-    if (needsIds && need.bundle?.widening) ids.push(itemId('denied', homeOf(need), need.bundle.key))
     // The denial of an unrecorded workload is about all of its own calls.
     if (needsIds && need.source.owner && !need.bundle?.isStandard) ids.push(unseenIdOf(need.source.owner))
     for (const id of new Set(ids)) addToGroup(found, id, need)

@@ -2,21 +2,23 @@
 
 import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
 import type { Breach } from '#flows/breach'
-import type { EndpointPair } from '#network/policy/audit/denials'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { enforcementOfClaim } from '#policies/assessment/enforced-policies'
 import { openBreachesOf } from '#policies/assessment/find-breaches'
+import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import { judgeGuarantee, showsAppliedPolicies } from '#policies/assessment/judge-guarantees'
 import type { Decision } from '#policies/decisions/decisions'
+import { setDenialWithId } from '#policies/decisions/denied-sets'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { guaranteeAgainst } from '#policies/decisions/stated-patterns'
 import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
 import { resultOf } from '#policies/final/replay-record'
 import { violatedItem } from '#policies/items/codes/guarantee-violated'
-import type { Need } from '#policies/needs/need'
+import type { Need, Side } from '#policies/needs/need'
 import { findBypass } from '#policies/reach/find-bypass'
+import type { Member } from '#policies/reach/population'
 import type { Judging } from '#policies/standing/judging'
 import { forwardedCallsOf } from './forwarded-clients'
 
@@ -92,11 +94,18 @@ export function isForbiddenBy(assessment: ClusterAssessment, guarantee: StatedPa
 /** `needs` are the connections that the denial names. Without any, its ends are looked up in the objects. */
 export function stateOfDenial(
   assessment: ClusterAssessment,
-  { subject }: Decision,
+  { id, subject }: Decision,
   needs: readonly Need[],
 ): ClaimState {
   if (openBreachesOf(assessment).some(({ need }) => need && needs.includes(need))) return { state: 'refuted' }
+  const set = setDenialWithId(assessment.decisions, id)
   return stateOfClaim(assessment, ({ evaluator, usesOf, policyIndex }) => {
+    const found = set && searchDeniedSet({ ...assessment, policyIndex }, set)
+    if (found?.kind === 'allowed') {
+      const { client, server } = found.example
+      return isIsolated(policyIndex, { source: client, target: server }) ? 'admitted' : 'open'
+    }
+    if (found !== undefined) return found.kind === 'none' ? 'denied' : 'unknown'
     const tested =
       needs.length > 0 || typeof subject === 'string'
         ? needs.flatMap(usesOf).map(({ pair }) => ({ pair, result: resultOf(evaluator, pair) }))
@@ -107,7 +116,7 @@ export function stateOfDenial(
   })
 }
 
-function isIsolated(policyIndex: PolicyIndex, { source, target }: EndpointPair): boolean {
+function isIsolated(policyIndex: PolicyIndex, { source, target }: Readonly<Record<Side, Pick<Member, 'of'>>>): boolean {
   const selecting = [
     policiesSelecting(policyIndex, 'egress', source.of),
     policiesSelecting(policyIndex, 'ingress', target.of),

@@ -301,7 +301,7 @@ describe('handwritten files', () => {
       policy('wide', 'podSelector: {matchLabels: {app: db}}\ningress: [{from: [{podSelector: {}}]}]'),
     )
     expect(review.list()).toEqual(['open pay/debug-0 → pay/db:5432'])
-    expect(() => review.run({ remove: [review.id('open')] })).toThrow(/would also deny pay\/settle → pay\/db:5432/)
+    expect(() => review.run({ remove: [review.id('open')] })).toThrow(/is open, so it takes --allow/)
   })
 
   test('are listed in the kustomization, which also decides what counts', () => {

@@ -6,10 +6,10 @@ import { type Choices, reasonsOf } from '#policies/plans/choose-items'
 import { joinPaths } from '#policies/plans/edit-workspace'
 import { finishWrite } from '#policies/plans/finish-write'
 import { fileOfWord, reprintPolicies } from '#policies/plans/reprint-policies'
-import { unrecordedIdsOf, withdrawUnrecorded } from '#policies/plans/withdraw-unrecorded'
+import { idsOfLinesIn, withdrawByLine } from '#policies/plans/withdraw-by-line'
 import type { Outcome } from './close-namespaces'
 
-/** `review` takes the files after `--reprint` and the withdrawals of unrecorded connections, and the choices that remain. */
+/** `review` takes the files after `--reprint` and the withdrawals by the id of a line, and the choices that remain. */
 export function withLineChoices(
   given: ClusterAssessment,
   choices: Choices & { readonly assess: Assessor },
@@ -17,9 +17,9 @@ export function withLineChoices(
 ): Outcome {
   const { allow = [], deny, remove, assess } = choices
   const files = allow.flatMap((word) => fileOfWord(word) ?? [])
-  const ids = files.length === 0 ? unrecordedIdsOf(given, choices) : []
+  const ids = files.length === 0 ? idsOfLinesIn(given, choices) : []
   if (files.length + ids.length === 0) return review(given, {})
-  const edited = files.length > 0 ? reprintPolicies(given, files, assess) : withdrawUnrecorded(given, ids, choices)
+  const edited = files.length > 0 ? reprintPolicies(given, files, assess) : withdrawByLine(given, ids, choices)
   const written = finishWrite(given, assess(edited.workspace, given.judged), edited)
   const outcome = review(assess(written.workspace, given.judged), {
     // A denial changes the copy of the decisions, and a conflict can have been in it.

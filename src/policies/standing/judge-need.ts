@@ -136,6 +136,16 @@ export function judgeUse(sources: UseJudging, need: Port, use: ClassifiedUse): F
   return isDenied ? { denials } : why === undefined ? undefined : { denials, why }
 }
 
+/** Returns the directions in which only an ipBlock admits a pod of the need. The verdict `denied` does not have them. */
+export function doubtsOfRanges(sources: Judging, need: Need): readonly Obstacle[] {
+  if (isPing(need)) return []
+  return sources
+    .usesOf(need)
+    .flatMap((use) =>
+      (doubtOfRanges(sources, need, nextPair(sources, use))?.denials ?? []).map((one) => ({ ...one, use })),
+    )
+}
+
 /**
  * Returns a doubt if the plugin is unknown, and only an ipBlock admits a pod.
  * Kubernetes leaves it to the plugin whether an ipBlock matches a pod.

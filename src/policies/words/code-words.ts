@@ -83,11 +83,14 @@ const wordings: Wordings = {
         ? 'Go on without a rule for it. It fails once the policies are enforced.'
         : 'Keep the rule. What you blocked goes on working.',
   }),
-  'connection-admitted': ({ count, pattern }) => ({
+  'connection-admitted': ({ count, pattern, example, needsHandEdit }) => ({
     facts: [
       why(
-        `you blocked ${count === 1 ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${count === 1 ? 'it' : 'them'}`,
+        `you blocked ${count === 1 && !example ? 'this connection' : 'these connections'}, but ${pattern === undefined ? 'a rule' : `the pattern '${pattern}'`} admits ${example ? `${example.client} → ${example.server} on ${example.ports}` : count === 1 ? 'it' : 'them'}`,
       ),
+      ...(needsHandEdit
+        ? [{ label: 'Fix', text: 'narrow the rule by hand, because it admits other connections too' }]
+        : []),
     ],
     accepting: 'Keep the rule. What you blocked goes on working.',
   }),

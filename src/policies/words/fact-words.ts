@@ -118,6 +118,8 @@ export function wordFact(fact: Fact, period: Period | null = null): readonly Fac
       return [note('the network plugin cannot filter by name')]
     case 'only-through-trial':
       return [note('it works only through a trial')]
+    case 'inside-denial':
+      return [note(`you blocked ${fact.denial}, so only its own id allows it`)]
     case 'against-guarantee':
       return [
         note(`no id allows it, because of the guarantee: never ${fact.guarantee}`),

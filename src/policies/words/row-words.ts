@@ -78,6 +78,7 @@ const notedFacts: ReadonlySet<string> = new Set([
   'proxy-absent',
   'inherited',
   'blocked',
+  'inside-denial',
   'against-guarantee',
   'new-pod-against-guarantee',
   'pod-without-owner',

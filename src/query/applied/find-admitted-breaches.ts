@@ -2,6 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { matchesGlob } from '#base/glob'
+import { hasPort } from '#base/port-range'
 import type { Breach } from '#flows/breach'
 import { microsPerSecond } from '#flows/instant'
 import type { EndpointPair } from '#network/policy/audit/denials'
@@ -17,6 +18,7 @@ import {
   succeededNeedsOf,
 } from '#policies/assessment/find-breaches'
 import type { Denial } from '#policies/decisions/decisions'
+import { portRangeOfDenial } from '#policies/decisions/denied-sets'
 import { exceptionsTo, patternsWith } from '#policies/decisions/stated-patterns'
 import { namespacesOf } from '#policies/needs/need'
 import type { Pattern } from '#policies/patterns/pattern'
@@ -79,11 +81,11 @@ function podNamespacesOf({ source, target }: EndpointPair): readonly (string | u
   return [source, target].map(({ endpoint }) => (endpoint.kind === 'pod' ? endpoint.pod.meta.namespace : undefined))
 }
 
-function mayDeny({ source, target, port }: Denial, pair: EndpointPair): boolean {
+function mayDeny(denial: Denial, pair: EndpointPair): boolean {
   const namespaces = podNamespacesOf(pair)
   return (
-    port === pair.port &&
-    [source, target].every((title, place) => {
+    hasPort(portRangeOfDenial(denial), pair.port) &&
+    [denial.source, denial.target].every((title, place) => {
       const namespace = namespaces[place]
       return namespace === undefined || matchesGlob(title.split('/')[0] ?? '', namespace)
     })

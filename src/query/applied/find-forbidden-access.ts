@@ -13,13 +13,17 @@ import type { Cluster } from '#objects/model/cluster'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { copiesOf } from '#policies/assessment/copied-decisions'
 import { isAdmissionAccepted } from '#policies/assessment/find-prohibition'
+import { searchDeniedSet } from '#policies/assessment/judge-denied-sets'
 import { judgeGuarantee, keyOfGuarantee } from '#policies/assessment/judge-guarantees'
 import type { Denial } from '#policies/decisions/decisions'
 import { titleOfDecision } from '#policies/decisions/decisions'
+import { isSet } from '#policies/decisions/denied-sets'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'
 import { evaluateUnrecordedPairs } from '#policies/final/match-denial'
-import { violatedItem } from '#policies/items/codes/guarantee-violated'
+import { describeExample, violatedItem } from '#policies/items/codes/guarantee-violated'
+import { rulesOfExample } from '#policies/items/example-rules'
+import { populationOf } from '#policies/reach/population'
 import type { ForbiddenAccess } from '#wire/applied-record'
 
 type BrokenDecision = Omit<ForbiddenAccess, 'namespaces'>
@@ -33,7 +37,7 @@ export function findForbiddenAccess(assessment: ClusterAssessment, cluster: Clus
     const guarantees = patternsWith(own, 'deny').flatMap((guarantee) =>
       getOrAdd(tested, keyOfGuarantee(own, guarantee), () => [testGuarantee(own, guarantee) ?? []].flat()),
     )
-    const denials = decisions.denials.flatMap((denial) => testDenial(own, denial) ?? [])
+    const denials = decisions.denials.flatMap((denial) => (isSet(denial) ? testSet : testDenial)(own, denial) ?? [])
     return [...guarantees, ...denials].map((admitted) => ({ admitted, namespace }))
   })
   return [...groupBy(found, ({ admitted }) => admitted.id).values()].map((same) => ({
@@ -53,6 +57,22 @@ function testGuarantee(assessment: ClusterAssessment, guarantee: StatedPattern):
     decision: guarantee.text,
     example: `${client} → ${server} on ${ports}`,
     policies: refsOf(parts),
+  }
+}
+
+function testSet(assessment: ClusterAssessment, denial: Denial): BrokenDecision | undefined {
+  const applied = { ...assessment, policyIndex: assessment.todayWithoutTrials.policyIndex }
+  const found = isAdmissionAccepted(assessment.decisions, denial) ? undefined : searchDeniedSet(applied, denial)
+  if (found?.kind !== 'allowed') return undefined
+  const policies = refsOf(rulesOfExample(populationOf(applied), found.example).ends.flatMap(({ parts }) => parts))
+  // Without a rule, the direction is simply not closed yet.
+  if (policies.length === 0) return undefined
+  const { client, server, ports } = describeExample(found.example)
+  return {
+    id: denial.id,
+    decision: titleOfDecision({ subject: denial }),
+    example: `${client} → ${server} on ${ports}`,
+    policies,
   }
 }
 

@@ -1,7 +1,7 @@
 /** The steps of the exhaustive check: what the user runs or edits, and which lines that changes for the oracle. */
 
 import { dump } from 'js-yaml'
-import type { Item, Review } from '../review-output'
+import type { Choice, Item, Review } from '../review-output'
 import type { Files, RecordName } from './directory'
 import { type Decided, denialsOf, isInside, type Line, overlaps } from './precedence'
 import { members, type SmallCluster, type SmallRecord, type TitledSet } from './small-clusters'
@@ -70,9 +70,12 @@ function recordOf({ record, grown }: SmallCluster, name: RecordName): SmallRecor
   return name === 'grown' ? grown : record
 }
 
-/** Returns the arguments of a choice that the review lists for the whole of an item. */
+/** Returns the arguments of the listed choice for the whole set of an item, and not for its recorded ports or addresses. */
 function listedArgs(item: Item | undefined, verb: Verb): readonly string[] | undefined {
-  return item?.choices.find(({ args }) => args[0] === `--${verb}`)?.args
+  const isWhole = ({ effect }: Choice): boolean => effect.kind !== 'allow-ports' && effect.kind !== 'allow-addresses'
+  const argsOf = (flag: string) => item?.choices.find((choice) => choice.args[0] === flag && isWhole(choice))?.args
+  const allowing = argsOf('--allow')
+  return verb === 'ask' ? allowing && ['--ask', allowing[1]] : argsOf(`--${verb}`)
 }
 
 /** Returns the undecided item that has a wide set. The sets of both members can share it. */
@@ -83,7 +86,9 @@ export function itemOfSet(review: Review, { title }: TitledSet): Item | undefine
 function isItemOf({ title: own, connections }: Item, title: string): boolean {
   const [, member] = /shop\/(hot|cold)/.exec(title)
   const [before, after] = title.split(`shop/${member}`)
-  const hasMember = connections.some(({ source, destination }) => [source, destination].some((end) => nameOf(end) === `shop/${member}`))
+  const hasMember = connections.some(({ source, destination }) =>
+    [source, destination].some((end) => nameOf(end) === `shop/${member}`),
+  )
   return hasMember && own.startsWith(before) && own.endsWith(after)
 }
 
@@ -106,8 +111,13 @@ function decideWide({ cluster, reviews }: Start, state: State, verb: Verb, membe
     args: [`--${verb}`, stored ?? listedArgs(first, 'allow')[1]],
     decided: sets.reduce((decided, one) => withLine(decided, verb, one), state.decided),
     // The id of an item that the review no longer lists can have ended with that item.
-    mayBeRefused: stored === undefined,
+    mayBeRefused: stored === undefined || (verb === 'remove' && isWaiting(state.decided, own)),
   }
+}
+
+/** A wait takes an answer, and not `--remove`. */
+function isWaiting({ lines }: Decided, { title }: TitledSet): boolean {
+  return lines.some(({ verb, name }) => verb === 'wait' && name === title)
 }
 
 function idOfLine(files: Files, { title }: TitledSet): string | undefined {
@@ -134,9 +144,23 @@ function decideInner({ cluster: { inner }, reviews }: Start, state: State, verb:
     allow: own?.verb === 'deny' || overlaps(inner.set, decided.guaranteed),
     ask: denialsOf(decided, inner.set[0]).length > 0 || overlaps(inner.set, decided.guaranteed),
     deny: false,
-    remove: !isAllowed,
+    remove: own?.verb !== 'allow',
   }
-  return { args, decided: withLine(decided, verb, inner), mayBeRefused: !isListed && (isUnknown || hasReason[verb]) }
+  const changed = withLine(decided, verb, inner)
+  return {
+    args,
+    decided: verb === 'remove' ? withoutAddress(changed, state, inner) : changed,
+    mayBeRefused: !isListed && (isUnknown || hasReason[verb]),
+  }
+}
+
+/** `--remove` of a recorded address also takes it out of the blocks of its workload. It leaves a pattern and a range of ports alone. */
+function withoutAddress(decided: Decided, { record }: State, { set: [probe] }: TitledSet): Decided {
+  if (record === 'expired' || !probe.includes('.') || denialsOf(decided, probe).some(({ edit }) => !edit))
+    return decided
+  const cut = (line: Line): Line =>
+    line.verb === 'deny' || line.by === 'pattern' ? line : { ...line, set: line.set.filter((one) => one !== probe) }
+  return { ...decided, lines: decided.lines.map(cut) }
 }
 
 /** Rule 1: a command changes only the line that it names. */
@@ -150,13 +174,18 @@ function withLine(decided: Decided, verb: Verb, { title, set }: TitledSet, by: L
   return {
     ...decided,
     lines: [...others, ...added].sort((a, b) => `${a.name} ${a.verb}`.localeCompare(`${b.name} ${b.verb}`)),
-    deletable: decided.handwritten.filter((one) => decided.deletable.includes(one) || (isWithdrawal && set.includes(one))),
+    deletable: decided.handwritten.filter(
+      (one) => decided.deletable.includes(one) || (isWithdrawal && set.includes(one)),
+    ),
   }
 }
 
 function allowUsual({ usual }: SmallCluster, { decided, review }: State): Step {
   const taken = usual.filter((set) => itemOfSet(review, set)?.isUsual)
-  return { args: ['--allow', 'usual'], decided: taken.reduce((next, set) => withLine(next, 'allow', set, 'bulk'), decided) }
+  return {
+    args: ['--allow', 'usual'],
+    decided: taken.reduce((next, set) => withLine(next, 'allow', set, 'bulk'), decided),
+  }
 }
 
 function togglePattern({ decided }: State, pattern: TitledSet): Step {
@@ -177,7 +206,8 @@ function writeByHand({ handwritten }: SmallCluster, { files, decided }: State): 
   return { files: { ...files, ...Object.fromEntries(added) }, decided: { ...decided, handwritten: handwritten.set } }
 }
 
-const denyRowsOf = (text = ''): readonly string[] => text.split(/(?<=\n)/).filter((row) => /^deny [\da-f]{8} /.test(row))
+const denyRowsOf = (text = ''): readonly string[] =>
+  text.split(/(?<=\n)/).filter((row) => /^deny [\da-f]{8} /.test(row))
 
 /** The merge keeps the lines of both sides, and the policies of this one. */
 function mergeDenial({ cluster, branch, reviews }: Start, { files, decided }: State): Step | undefined {
@@ -189,7 +219,10 @@ function mergeDenial({ cluster, branch, reviews }: Start, { files, decided }: St
     .filter(([path]) => path.endsWith('.txt'))
     .map(([path, text]) => [path, path in files ? files[path] + denyRowsOf(text).join('') : text])
   const added = sets.map(({ title, set }): Line => ({ verb: 'deny', name: title, set, by: 'id', edit: 'merged' }))
-  return { files: { ...files, ...Object.fromEntries(merged) }, decided: { ...decided, lines: [...decided.lines, ...added] } }
+  return {
+    files: { ...files, ...Object.fromEntries(merged) },
+    decided: { ...decided, lines: [...decided.lines, ...added] },
+  }
 }
 
 /** Takes each listed choice that deletes the rules of a denied connection. */
@@ -199,7 +232,9 @@ function enforceDenials({ review, decided }: State): Step | undefined {
     .flatMap((choice) => (choice.effect.kind === 'enforce-denial' ? choice.args : []))
   if (args.length === 0) return undefined
   const lines = decided.lines.map((line) => (line.edit === 'merged' ? { ...line, edit: undefined } : line))
-  const deletable = decided.handwritten.filter((one) => decided.deletable.includes(one) || denialsOf(decided, one).length > 0)
+  const deletable = decided.handwritten.filter(
+    (one) => decided.deletable.includes(one) || denialsOf(decided, one).length > 0,
+  )
   return { args, decided: { ...decided, lines, deletable } }
 }
 

@@ -2,13 +2,14 @@
 
 import { type Finding, printRef } from '#base/finding'
 import { memoize } from '#base/memoize'
-import { hasPort } from '#base/port-range'
 import { joinWithLimit } from '#base/text'
 import type { Direction, PolicyRule } from '#network/policy/rules/policy-rule'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import { questionOfSet } from '#policies/assessment/judge-denied-sets'
 import { unlabeledPodOf, viewOf } from '#policies/assessment/namespace-view'
 import { denialsOf } from '#policies/decisions/decided-needs'
 import { type Denial, titleOfDecision } from '#policies/decisions/decisions'
+import { isSet, portRangeOfDenial } from '#policies/decisions/denied-sets'
 import { parseTitledEnd } from '#policies/decisions/older-titles'
 import { portsOfNeed } from '#policies/decisions/pattern-of-need'
 import { namespaceAt } from '#policies/decisions/stored-ends'
@@ -70,8 +71,9 @@ export function untestedDenialNotes(change: Change): readonly Finding[] {
 function mayOpenPort({ after, policies }: Change, denial: Denial): boolean {
   const namespaceOf = (direction: Direction): string | undefined =>
     namespaceAt(after.lasting.decisions, denial, direction === 'egress' ? 'source' : 'target')
+  const { from, to } = portRangeOfDenial(denial)
   const mayHavePort = ({ ports }: PolicyRule): boolean =>
-    ports === 'any' || ports.some((one) => one.kind !== 'range' || hasPort(one.range, denial.port))
+    ports === 'any' || ports.some((one) => one.kind !== 'range' || (one.range.from <= to && from <= one.range.to))
   return after.lasting.policyIndex.policies.some(
     ({ source: { object }, direction, rules }) =>
       policies.has(printRef(object)) &&
@@ -104,6 +106,7 @@ const denialsAtRisk = memoize((change: Change): readonly DenialAtRisk[] => {
 
 /** True if `connection-admitted` has the answer: it knows both ends, or a rule admits every pod of the absent one's namespace. */
 function isTestedByNeeds(assessment: ClusterAssessment, namespace: string, denial: Denial): boolean {
+  if (isSet(denial)) return questionOfSet(assessment, denial) !== undefined
   return needsOfDenial(viewOf(assessment, namespace), denial).some(
     (need) =>
       (need.source.kind !== 'guess' && need.target.kind !== 'guess') || assessment.verdictOf(need).kind === 'allowed',
@@ -113,7 +116,7 @@ function isTestedByNeeds(assessment: ClusterAssessment, namespace: string, denia
 /** Returns patterns that include the denied connection: one for its server, and one for each address that the server's name had. */
 function patternsOfDenial(inventory: PodInventory, denial: Denial): readonly Pattern[] {
   const client = patternEndOf(inventory, denial.source)
-  const ports = portsOfNeed(denial)
+  const ports = portsOfNeed(denial, { ports: portRangeOfDenial(denial) })
   if (client === undefined || ports === undefined) return []
   return [denial.target, ...denial.addresses]
     .flatMap((title) => patternEndOf(inventory, title) ?? [])

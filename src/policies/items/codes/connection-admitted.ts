@@ -7,14 +7,18 @@ import { joinWithLimit } from '#base/text'
 import { hasPortNumbers } from '#network/policy/audit/evaluate-flow'
 import { peerSideOf } from '#policies/access/access'
 import { isOneAddress } from '#policies/access/index-access'
+import { isTestedAsSet } from '#policies/assessment/judge-denied-sets'
 import { type Assessed, editableDirections } from '#policies/assessment/namespace-view'
 import { decisionsOf, denialsOf, isDeniedByUser } from '#policies/decisions/decided-needs'
 import type { Denial } from '#policies/decisions/decisions'
+import { isSet } from '#policies/decisions/denied-sets'
 import { idOfNeed } from '#policies/decisions/ids'
-import { leavesOutNeed } from '#policies/decisions/left-out-addresses'
 import { parseTitledEnd } from '#policies/decisions/older-titles'
-import { overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
+import { canLoseAddress, overlapsNeed, patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { namespaceAt, ownersAt, storedEndsOf, successorsAt } from '#policies/decisions/stored-ends'
+import { admittedSetItems } from '#policies/items/admitted-sets'
+import { closableParts, closesOneEnd } from '#policies/items/closable-parts'
+import type { ClosedPart } from '#policies/items/item'
 import { theInternet } from '#policies/needs/address-ranges'
 import { declaredPlaces } from '#policies/needs/declared-needs'
 import { statedCallOf, withGroupCall } from '#policies/needs/group-calls'
@@ -39,18 +43,23 @@ import { isListedHere } from '../listing'
 import { accessOfParts } from '../part-access'
 import { distinct, keyOfPart, partsOf, prefixOf, rulesToClose } from '../rule-parts'
 import { type WideRule, wideRulesAdmitting } from '../wide-rules'
+import type { ExampleConnection } from './guarantee-violated'
 
 /** `pattern` is set if the rule is that of an allowed pattern. */
 export type ConnectionAdmitted = {
   readonly kind: 'connection-admitted'
   readonly count: number
   readonly pattern?: string
+  /** Set for a denied set: one of its connections that gets through. */
+  readonly example?: ExampleConnection
+  /** Set if no choice can close it, because its rule admits other connections too. */
+  readonly needsHandEdit?: true
 }
 
 export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmitted>[] {
   const { decisions, needs, verdictOf, isAdmittedLater, laterUsesOf } = assessed
   if (decisions.byId.size === 0) return []
-  const denied = needs.filter((need) => isDeniedByUser(assessed, need))
+  const denied = needs.filter((need) => isDeniedByUser(assessed, need) && !isTestedAsSet(assessed, need))
   const admitted = [...denied, ...needsOfSilentDenials(assessed)].flatMap((need) => {
     const isOpen =
       (verdictOf(need).isPartlyAllowed || isAdmittedLater(need)) &&
@@ -62,44 +71,68 @@ export function admittedItems(assessed: Assessed): readonly Item<ConnectionAdmit
       : []
     return parts.length === 0 ? [] : { need, parts }
   })
-  return [...groupBy(admitted, ({ parts }) => parts.map(keyOfPart).join()).values()].map((same) => {
+  const ofConnections = [...groupBy(admitted, ({ parts }) => parts.map(keyOfPart).join()).values()].map((same) => {
     const [{ need, parts }] = same
     const connections = same.map((one) => one.need)
     const wide = rulesThatGoWhole(assessed, need)
     const isWide = wide.length > 0
     const deleted = isWide ? distinct(wide.flatMap((rule) => rule.parts)) : parts
-    const ofRanges = closingRanges(assessed, deleted)
+    const removable = removableOf(assessed, connections, deleted)
+    const ofRanges = closingRanges(
+      assessed,
+      removable.filter(({ except }) => except === undefined),
+    )
     const sharers = statedCallOf(need)?.needs.filter((one) => isCurrent(one) && !isDeniedByUser(assessed, one)) ?? []
     const item: Item<ConnectionAdmitted> = {
       id: idOfNeed(need, 'open'),
       kind: 'open',
       section: 'open',
       title: joinWithLimit(connections.map(needTitle), 3),
-      situation: { kind: 'connection-admitted', count: connections.length },
+      situation: {
+        kind: 'connection-admitted',
+        count: connections.length,
+        ...(removable.length === 0 && { needsHandEdit: true }),
+      },
       facts: evidenceFacts(connections),
       choices: [
         acceptance,
-        {
-          ...choice('remove', {
-            kind: 'enforce-denial',
-            count: (isWide ? wide : parts).length,
-            isUsed: isWide || sharers.length > 0,
-          }),
-          risks: [...(isWide ? risksOfDeleting(assessed, need, wide) : cutting(sharers)), ...ofRanges],
-          // Deleting a wide rule also cuts the wanted peers behind it.
-          isSuggested: !isWide && ofRanges.length === 0,
-        },
+        ...(removable.length === 0
+          ? []
+          : [
+              {
+                ...choice('remove', {
+                  kind: 'enforce-denial',
+                  count: (isWide ? wide : removable).length,
+                  isUsed: isWide || sharers.length > 0,
+                }),
+                risks: [...(isWide ? risksOfDeleting(assessed, need, wide) : cutting(sharers)), ...ofRanges],
+                // Deleting a wide rule also cuts the wanted peers behind it.
+                isSuggested: !isWide && ofRanges.length === 0,
+              },
+            ]),
       ],
       connections,
-      parts: deleted,
+      parts: removable.length === 0 ? deleted : removable,
       widening: isWide ? theInternet : undefined,
       isDecidedByNeed: true,
     }
     const stated = patternsWith(assessed, 'allow').find(
-      ({ pattern }) => overlapsNeed(assessed, pattern, need) && (isWide || !leavesOutNeed(assessed, pattern, need)),
+      ({ pattern }) =>
+        overlapsNeed(assessed, pattern, need) && (isWide || !canLoseAddress(assessed.inventory, pattern, need)),
     )
     return stated === undefined ? item : withWithdrawal(item, stated, isWide)
   })
+  return [...ofConnections, ...admittedSetItems(assessed)]
+}
+
+/** Returns the edits that close one end for these connections. A handwritten rule loses nothing besides them. */
+function removableOf(view: Assessed, connections: readonly Need[], parts: readonly RulePart[]): readonly ClosedPart[] {
+  const removable = parts.flatMap((part) =>
+    accessOfParts(view.workspace, [part]).some(({ isHandwritten }) => isHandwritten)
+      ? closableParts(view, { connections, parts: [part] })
+      : part,
+  )
+  return closesOneEnd(parts, removable) ? removable : []
 }
 
 /** The wide rules from which the need cannot be cut out. The other connections behind them become items again. */
@@ -167,7 +200,9 @@ function withWithdrawal(
 /** Returns the needs of the namespace's denials that match no recorded or declared connection. */
 export function needsOfSilentDenials(assessed: Assessed): readonly Need[] {
   const { decisions, needs, namespace } = assessed
-  const own = decisions.denials.filter((one) => sides.some((side) => namespaceAt(decisions, one, side) === namespace))
+  const own = decisions.denials.filter(
+    (one) => !isSet(one) && sides.some((side) => namespaceAt(decisions, one, side) === namespace),
+  )
   if (own.length === 0) return []
   const recorded = new Set(needs.flatMap((need) => denialsOf(assessed, need)))
   const silent = own.filter((denial) => !recorded.has(denial))

@@ -7,10 +7,13 @@ import { canAllowName, canAllowPortRanges } from '#diagnosis/context/platform/pl
 import { classifyAddress } from '#flows/address'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
-import { isAllowedById } from '#policies/decisions/decided-needs'
+import { denialsAround, isAllowedById } from '#policies/decisions/decided-needs'
+import { titleOfDecision } from '#policies/decisions/decisions'
+import { isInSet, setOfNeed } from '#policies/decisions/denied-sets'
 import { formerProxyNeeds, idOfInternetOffer, itemId } from '#policies/decisions/ids'
+import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { isInDeniedNamespace } from '#policies/decisions/stored-ends'
-import { allowedInside, isOutranked } from '#policies/items/inside-wider'
+import { deniedNamespaceOf } from '#policies/items/sets-of-item'
 import { theInternet } from '#policies/needs/address-ranges'
 import { mostlyFails } from '#policies/needs/count-use'
 import { isClusterDns, isDnsOfEveryone } from '#policies/needs/dns-needs'
@@ -21,7 +24,9 @@ import {
   isDeclared,
   isGuessed,
   isPing,
+  isPrediction,
   isRecorded,
+  keyOfNeed,
   type Need,
   namespacesOf,
   needTitle,
@@ -67,6 +72,7 @@ export function deniedItems(assessed: Assessed, needs: readonly Need[]): readonl
       blockedOf(assessed.today, need) === undefined &&
       sideEffectsOf(assessed, need).length + cautionsOf(assessed, need).length === 0 &&
       irregularityOf(assessed, need) === undefined &&
+      denialsAround(assessed, need).length === 0 &&
       guaranteeAgainstRule(assessed, need) === undefined,
   )
   return groupNeeds(assessed, needs, isPlain).map((group) => deniedItem(assessed, group))
@@ -81,7 +87,9 @@ export function deniedItem(assessed: Assessed, group: Grouped): Item<ConnectionD
 function itemOfGroup(assessed: Assessed, group: Grouped): Item<ConnectionDenied> {
   const { title, needs, widening, crowd } = group
   const traits = traitsOf(assessed, group)
-  const takenBy = group.needs.some((need) => isInDeniedNamespace(assessed, need))
+  const takenBy = group.needs.some(
+    (need) => isInDeniedNamespace(assessed, need) || denialsAround(assessed, need).length > 0,
+  )
     ? undefined
     : bulkWordOf(group, traits)
   const item: Item<ConnectionDenied> = {
@@ -291,10 +299,18 @@ function factsOf(assessed: Assessed, group: Grouped, traits: Traits): readonly F
     ...sharedSettingFacts(assessed, needs),
     ...otherEndFacts(assessed, needs),
     ...guaranteeFacts(assessed, needs),
+    ...distinctValues(needs.flatMap((need) => denialFacts(assessed, need))),
     ...(traits.canAllow && traits.isWide ? offeredPatternFacts(assessed, needs, group.widening) : []),
   )
   if (isPing(needs[0]) && !traits.canAllow) facts.push({ kind: 'ping-unsupported' })
   return facts
+}
+
+function denialFacts(assessed: Assessed, need: Need): readonly Fact[] {
+  return denialsAround(assessed, need).map((subject) => ({
+    kind: 'inside-denial',
+    denial: titleOfDecision({ subject }),
+  }))
 }
 
 function scanFact(needs: readonly Need[]): Fact {
@@ -341,22 +357,25 @@ function allowChoices(assessed: Assessed, { needs, widening }: Grouped, traits: 
     : [{ ...choice('allow', { kind: 'allow-range', admits: widening.text }, risks), isSuggested }]
 }
 
-function denyChoices(assessed: Assessed, { needs, isScan, beganWithScan }: Grouped, traits: Traits): readonly Choice[] {
+function denyChoices(assessed: Assessed, group: Grouped, traits: Traits): readonly Choice[] {
+  const { needs, isScan, beganWithScan } = group
   if (isDnsOfEveryone(needs)) return []
   const isBlocked = traits.blocked.length > 0
   // A denial deletes no rule here, and one can admit some of its pods or addresses, or the way past the Service.
   const keepsWorking = (need: Need): boolean =>
     (need.target.owner !== undefined || (need.target.kind === 'name' && !isGuessed(need))) &&
     assessed.verdictOf(need).isPartlyAllowed
-  const inside =
-    traits.isWide || needs.some(({ target }) => target.kind === 'guess') ? allowedInside(assessed, needs) : []
-  // The denial of the public clients is also about those that a handwritten rule admits by their addresses.
-  const isHandwritten = (need: Need): boolean =>
-    need.source.kind === 'public' && allowedLinesOfNeed(assessed, need).every(({ hasNoRule }) => hasNoRule)
-  if (!isScan && (needs.some(keepsWorking) || inside.some(isHandwritten)))
-    return [choice('deny', { kind: 'mark-unwanted' })]
+  const inside = allowedInsideDenial(assessed, group)
+  const hasRule = (need: Need): boolean => allowedLinesOfNeed(assessed, need).some(({ hasNoRule }) => !hasNoRule)
   const staying = inside.filter((need) => isAllowedById(assessed, need)).map(needTitle)
-  const cut = inside.filter((need) => isOutranked(assessed, need)).map(needTitle)
+  const others = inside.filter((need) => !isAllowedById(assessed, need))
+  if (
+    !isScan &&
+    (needs.some(keepsWorking) ||
+      others.some((need) => need.target.kind !== 'name' && !hasRule(need) && !isOfPattern(assessed, need)))
+  )
+    return [choice('deny', { kind: 'mark-unwanted' })]
+  const cut = others.filter(hasRule).map(needTitle)
   const risks: readonly Risk[] = [
     ...risksOfDenial(assessed, needs),
     ...(staying.length === 0 ? [] : [{ kind: 'stays-open', connections: staying } as const]),
@@ -370,6 +389,27 @@ function denyChoices(assessed: Assessed, { needs, isScan, beganWithScan }: Group
   const isUnwanted = isScan === true || (isSuspect && risks.length === 0)
   const isSuggested = !isBlocked && traits.isUnexplained && isUnwanted
   return [{ ...blocking(traits.isWide ? 1 : needs.length, isBlocked), risks, isSuggested }]
+}
+
+/** Returns the other allowed needs inside the sets of a group, or inside the namespace that stands for its server. */
+function allowedInsideDenial(view: Assessed, { needs, widening }: Grouped): readonly Need[] {
+  const sets = distinctValues(needs.flatMap((need) => setOfNeed(need, widening) ?? []))
+  const ofNamespaces = needs.filter((need) => deniedNamespaceOf(view, need) !== undefined)
+  if (sets.length + ofNamespaces.length === 0) return []
+  const isInNamespace = (need: Need, wide: Need): boolean =>
+    keyOfNeed({ ...need, target: wide.target }) === wide.key &&
+    need.target.owner?.namespace === deniedNamespaceOf(view, wide)
+  return view.needs.filter(
+    (need) =>
+      (sets.some((set) => isInSet(view, set, need)) || ofNamespaces.some((wide) => isInNamespace(need, wide))) &&
+      !needs.includes(need) &&
+      !isPrediction(need) &&
+      view.standingOf(need) === 'allowed',
+  )
+}
+
+function isOfPattern(view: Assessed, need: Need): boolean {
+  return patternsWith(view, 'allow').some(({ pattern }) => overlapsNeed(view, pattern, need))
 }
 
 /** Returns an item about cluster DNS without its denial, for a namespace whose coming default deny allows DNS for every pod. */

@@ -13,6 +13,7 @@ import { overlapsNeed, patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { portRangeOf, waitIdOfRange, waitOf } from '#policies/decisions/waits'
 import { firstDaysOfBulkRules } from '#policies/files/older-rules'
+import { accessOfParts } from '#policies/items/part-access'
 import { theInternet } from '#policies/needs/address-ranges'
 import { countUse } from '#policies/needs/count-use'
 import { statedCallOf, statedGroupsOf, trafficOfGroup, trafficOfMember } from '#policies/needs/group-calls'
@@ -183,11 +184,10 @@ function denialOf(
   const isAddress = [need.source, need.target].some(({ key }) => parseIp(key) !== undefined)
   if (isAddress && admitting.every(({ rule }) => rule.peers !== 'any'))
     return canLeaveOut(view, need) ? { denial: blocking(1, false), parts: [] } : marking
-  if (servesOtherWorkloads(view, need, admitting)) return marking
-  return {
-    denial: choice('deny', { kind: 'block-by-removing-rule' }),
-    parts: distinct(admitting.flatMap(({ parts }) => parts)),
-  }
+  const parts = distinct(admitting.flatMap((rule) => rule.parts))
+  const isHandwritten = accessOfParts(view.workspace, parts).some((rule) => rule.isHandwritten)
+  if (isHandwritten || servesOtherWorkloads(view, need, admitting)) return marking
+  return { denial: choice('deny', { kind: 'block-by-removing-rule' }), parts }
 }
 
 /** True if a need fails without the rule of its group, which a denial replaces with rules for the other members. */

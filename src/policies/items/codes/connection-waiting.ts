@@ -3,15 +3,14 @@
 import { groupBy } from '#base/group-by'
 import { printPortRange } from '#base/port-range'
 import { printDay } from '#flows/instant'
-import type { AccessEnd } from '#policies/access/access'
 import type { AccessLine } from '#policies/access/access-line'
-import { isOneAddress } from '#policies/access/index-access'
+import { hasSingleConnection } from '#policies/access/access-line'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type Assessed, ownDirections, viewOf } from '#policies/assessment/namespace-view'
 import { hasServingRule } from '#policies/assessment/written-rules'
 import { isDeniedByUser } from '#policies/decisions/decided-needs'
 import { titleOfDecision, type Wait } from '#policies/decisions/decisions'
-import { idsOfRange } from '#policies/decisions/ids'
+import { idsOfPresentRange } from '#policies/decisions/range-lines'
 import { linesOfWait, linesWithId, namespacesOfWait } from '#policies/decisions/stored-ends'
 import {
   portRangeOf,
@@ -98,7 +97,7 @@ function withWholeRanges(
   const rangeOf = ({ bundle, source }: Need): string | undefined =>
     bundle?.widening && `${bundle.key} ${source.owner?.key}`
   const isRangeAllowed = (need: Need): boolean =>
-    idsOfRange(need).some((id) => linesWithId(decisions, id).some(({ verb }) => verb === 'allow'))
+    idsOfPresentRange(decisions, need).some((id) => linesWithId(decisions, id).some(({ verb }) => verb === 'allow'))
   const ranges = new Set(waiting.flatMap((need) => (!isRangeAllowed(need) && rangeOf(need)) || []))
   const admitted = needs.filter((need) => ranges.has(rangeOf(need) ?? '') && !isRangeAllowed(need))
   return [...new Set([...waiting, ...admitted])]
@@ -106,12 +105,7 @@ function withWholeRanges(
 
 /** True if the lines of a wait have single ports, pods and addresses. The record can suggest a range that nobody has asked about. */
 function isExact(stored: readonly AccessLine[]): boolean {
-  const isSingle = (end: AccessEnd): boolean => end.kind === 'pods' || (end.kind === 'range' && isOneAddress(end))
-  return (
-    stored.length > 0 &&
-    portRangeOf(stored) === undefined &&
-    stored.every(({ clients, servers }) => [...clients, ...servers].every(isSingle))
-  )
+  return stored.length > 0 && stored.every(hasSingleConnection)
 }
 
 /** The owner sees what made the connection a question. */

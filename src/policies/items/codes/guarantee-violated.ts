@@ -2,10 +2,7 @@
 
 import { printRef } from '#base/finding'
 import { isGlob } from '#base/glob'
-import { tunnelPorts } from '#network/istio/membership'
 import { printConnections } from '#network/policy/connection-text'
-import { rulesAtPort } from '#network/policy/evaluate/port-match'
-import { selectRules } from '#network/policy/evaluate/select-rules'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { denyPoliciesOf } from '#objects/model/deny-marks'
 import { matchesSelector } from '#objects/model/selector'
@@ -14,15 +11,13 @@ import { deniedAccessOf } from '#policies/access/access-of'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { type GuaranteeVerdict, type PolicyState, populationInState } from '#policies/assessment/judge-guarantees'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
+import { rulesOfExample } from '#policies/items/example-rules'
 import { isPods, type Pattern } from '#policies/patterns/pattern'
-import { singlePort } from '#policies/patterns/port-sets'
 import type { Example } from '#policies/reach/find-possible'
-import { carryingRoute, memberOfWaypoint } from '#policies/reach/mesh-access'
 import { hasPod, isStated, printGroup } from '#policies/record/pod-groups'
 import { selectionOf } from '#policies/record/select-pods'
-import { directions } from '#policies/standing/judge-need'
 import type { Item } from '../item'
-import { distinct, peerParts } from '../rule-parts'
+import { distinct } from '../rule-parts'
 
 /** `ports` has the form of `policy matrix`. */
 export type ExampleConnection = { readonly client: string; readonly server: string; readonly ports: string }
@@ -62,27 +57,8 @@ export function violatedItem(
     const other = owner && selectionOf(inventory, owner)?.others.find(({ running }) => running.size > 0)
     return owner && other ? [[owner, other].map(({ namespace, name }) => `${namespace}/${name}`)] : []
   })
-  const [[protocol, [{ from: port } = { from: 0 }]] = ['TCP', []] as const] = example.ports
   const population = populationInState({ ...assessment, policyIndex }, state)
-  const route = carryingRoute(population, example.client, example.server, singlePort(protocol, port))
-  const relay = route?.waypoint && memberOfWaypoint(population, route.waypoint)
-  const wirePort = route?.wirePort ?? port
-  const ends = directions.flatMap((direction) => {
-    const [subject, peer] = direction === 'egress' ? [example.client, example.server] : [example.server, example.client]
-    if (subject.of.kind !== 'pod') return []
-    const selected = selectRules(policyIndex, direction, {
-      subject: subject.of,
-      peer: (relay ?? peer).of,
-      locality: 'apart',
-    })
-    const at = { protocol, port: relay && direction === 'egress' ? tunnelPorts.Istio : wirePort }
-    const rules = rulesAtPort(selected, at).filter(({ rule }) => rule.action === 'allow')
-    return {
-      direction,
-      namespace: subject.of.namespace,
-      parts: rules.flatMap(({ policy, rule, peers }) => peerParts(policy, rule, peers)),
-    }
-  })
+  const { ends, mesh } = rulesOfExample(population, example)
   const parts = distinct(ends.flatMap((end) => end.parts))
   const unisolated = ends.filter((end) => end.parts.length === 0)
   const appliedRules = parts.map(({ policy, path }) => ({ policy: printRef(policy.source.object), path }))
@@ -100,7 +76,7 @@ export function violatedItem(
       places,
       state,
       example: describeExample(example),
-      ...(route && { mesh: { port: wirePort, waypoint: relay?.title ?? null } }),
+      ...(mesh && { mesh }),
       unisolated: unisolated.map(({ direction }) => direction),
       openNamespaces: [...new Set(unisolated.flatMap(({ namespace }) => namespace ?? []))].filter(canStart),
       ...(unlisted !== undefined && {
