@@ -12,7 +12,7 @@ import type { IncomingFlow } from '#flows/flow'
 import { parseCluster } from '#objects/manifests/parse-cluster'
 import { createAssessor } from '#policies/assessment/assess-cluster'
 import { collectEvidence } from '#policies/assessment/collect-evidence'
-import { appliedInput } from '#policies/assessment/workspace'
+import { appliedInputWith } from '#policies/assessment/workspace'
 import { refutedItems, withCounterexamples } from '#policies/review/final-items'
 import { startBroker } from './bench-broker'
 import { run, writeClosedCluster } from './bench-patterns'
@@ -107,7 +107,7 @@ export function benchFinalCheck(workloads: number, directory: string): BenchRows
   const collection = collectEvidence(createContext({ cluster }), {}, directoryOfCluster(cluster))
   collection.add(flowsFileReader('flows').add(read('flows.jsonl')))
   const evidence = collection.finish([])
-  const input = { ...appliedInput(), decisions: { path: 'decisions', text: read('guarded/portolan-decisions.txt') } }
+  const input = appliedInputWith({ path: 'decisions', text: read('guarded/portolan-decisions.txt') })
   const workspace = new Map([...evidence.namespaces].map((name) => [name, input]))
   const assessment = createAssessor(evidence)(workspace, evidence.namespaces)
   // The review has computed the standings before the check starts.

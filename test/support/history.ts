@@ -1,8 +1,10 @@
 /** A small cluster with a past. It writes its own objects and flows, and the independent evaluator decides which calls fail. */
+
 import { createContext } from '#diagnosis/context/context'
 import { emptyDirectory } from '#flows/directory'
 import { flowsFileReader } from '#flows/file/read-flows-file'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import { homeFileOf, storedInputOf } from '#policies/assessment/decision-store'
 import { queryReviewer } from '#policies/review/review-cluster'
 import { findStoppingTraffic } from '#policies/review/stopping-traffic'
 import { allows, type End, type Pod, parsePolicies } from './plain-network-policy'
@@ -118,7 +120,7 @@ export class History {
     const context = createContext({ cluster: parseCluster(this.objects()).value })
     const input = {
       files: new Map(this.files),
-      decisions: { path: 'portolan-decisions.txt', text: this.decisions },
+      ...storedInputOf({ home: { path: 'portolan-decisions.txt', text: this.decisions } }),
       rendering: { doubts: [], isOnly: false },
     }
     const query = queryReviewer(context, { start: closedNamespaces, inputOf: () => input }, emptyDirectory)
@@ -127,7 +129,7 @@ export class History {
     query.add(this.flows)
     const { reports, workspace, outcome } = query.finish([])(choices)
     this.files = workspace.get('shop').files
-    this.decisions = workspace.get('shop').decisions.text
+    this.decisions = homeFileOf(workspace.get('shop')).text
     const results = reports.filter(({ affectsStatus }) => affectsStatus)
     return {
       isReady: results.every(({ status }) => status === 'ready'),

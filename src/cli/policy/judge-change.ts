@@ -161,7 +161,7 @@ export async function judgeChange(
   const [{ edited }] = reviews
   const { result } = reviews.find((one) => one.result.policies.length > 0) ?? reviews[0]
   if (edited !== undefined) await head.write(edited)
-  const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisions.path))]
+  const written = [...new Set([...(edited?.paths.keys() ?? [])].map((name) => head.filesOf(name).decisionsPath))]
   const consequence = hasApplied
     ? 'the change is compared with the applied policies'
     : 'a deleted policy is not noticed unless --context or --from supplies the applied policies'

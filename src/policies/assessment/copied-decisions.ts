@@ -18,7 +18,7 @@ import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import type { Pattern } from '#policies/patterns/pattern'
 import { podEndsOf, printPattern } from '#policies/patterns/pattern'
 import type { NamespaceInput } from './workspace'
-import { appliedInput, decisionsOfFiles } from './workspace'
+import { appliedInput, appliedInputWith, decisionsOfFiles } from './workspace'
 
 export type DecisionsCopy = {
   /** The policy with the annotation. */
@@ -121,5 +121,5 @@ export function copiedInput(cluster: Cluster, namespace: string): NamespaceInput
         !patterns.some((one) => one.id === id),
     )
   const disputed = copy.decisions.patterns.filter((stated) => stated.verb !== 'deny' && isDisputed(stated))
-  return { ...appliedInput(), decisions: withoutLines(copy.file, new Set(disputed.flatMap(({ places }) => places))) }
+  return appliedInputWith(withoutLines(copy.file, new Set(disputed.flatMap(({ places }) => places))))
 }

@@ -13,7 +13,9 @@ import {
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { directoryOf } from '#policies/files/plain-home'
 import { namespaceOf } from '#policies/files/policy-manifest'
-import { type NamespaceInput, parseDecisionsOf, parseInput, rootOf } from './workspace'
+import type { StoredFile, StoredInput } from './decision-store'
+import { parseDecisionsOf, storedInputOf } from './decision-store'
+import { type NamespaceInput, parseInput, rootOf } from './workspace'
 
 type InputOf = (namespace: string, reading: Pick<NamespaceInput, 'rendering' | 'hasOthers'>) => NamespaceInput
 
@@ -24,32 +26,58 @@ export function inputsInMemory(texts: PolicyFiles, directory: string | undefined
   const files = new Map(
     [...texts].filter(([key]) => key !== decisionsFile && key !== accessPathOf(key) && !misnamed.includes(key)),
   )
-  const opened = new Map<string, NamespaceInput['decisions']>()
-  const open = (key: string): NamespaceInput['decisions'] =>
+  const opened = new Map<string, StoredFile>()
+  const open = (key: string): StoredFile =>
     getOrAdd(opened, key, () => ({ path: root + key, text: texts.get(key), access: texts.get(accessPathOf(key)) }))
-  const allDecisions = [...new Set([...texts.keys()].filter(isReviewFile).map(decisionsPathOf))].map((key) => ({
-    file: open(key),
-    isForeign: false,
-  }))
+  const keys = [...new Set([...texts.keys()].filter(isReviewFile).map(decisionsPathOf))]
+  const below = keys.map((key) => ({ file: open(key), isOwn: true }))
   const misnamedDecisions = misnamed.map((key) => root + key)
-  const rootDecisions = open(decisionsFile)
-  const isHome = (key: string): boolean =>
-    texts.has(key) &&
-    !(
-      key === decisionsFile &&
-      isOnlyShared(rootDecisions, allDecisions.filter(({ file }) => file.text !== undefined).length)
-    )
+  const fileCount = keys.filter((key) => texts.has(key)).length
   return (namespace, reading) => {
     const input = { files, directory, ...reading }
-    const { home, fallbacks } = placesOfDecisions(namespace, input)
-    const candidates = [...withParents(home), ...fallbacks].map((folder) => folder + decisionsFile)
-    const decisions = open(candidates.find(isHome) ?? home + decisionsFile)
-    return { ...input, decisions, rootDecisions, allDecisions, misnamedDecisions }
+    const places = placesOfDecisions(namespace, input)
+    const { home } = chooseDecisionsFile({
+      directories: [...withParents(places.home), ...places.fallbacks],
+      fileIn: (folder) => open(folder + decisionsFile),
+      root: open(decisionsFile),
+      fileCount,
+    })
+    return { ...input, ...storedInputOf({ home, root: open(decisionsFile), below }), misnamedDecisions }
   }
 }
 
+type DecisionsSearch = {
+  /** The nearest comes first. */
+  readonly directories: readonly string[]
+  readonly fileIn: (directory: string) => StoredFile
+  /** The file in the reviewed directory itself, and the number of files that the cluster has. */
+  readonly root: StoredFile
+  readonly fileCount: number
+  /** True if another cluster reads the decisions of a directory. */
+  readonly isShared?: ((directory: string) => boolean) | undefined
+}
+
+/**
+ * Chooses the file that gets the new decisions of a namespace: the nearest one that exists and is not shared, or else a new one.
+ * `replaced` is the shared file that a new one takes over from.
+ */
+export function chooseDecisionsFile(search: DecisionsSearch): {
+  readonly home: StoredFile
+  readonly replaced?: StoredFile
+} {
+  const { directories, fileIn, root, fileCount, isShared = () => false } = search
+  const hasHome = (directory: string): boolean => {
+    const file = fileIn(directory)
+    return file.text !== undefined && !(file === root && isOnlyShared(file, fileCount))
+  }
+  const own = directories.filter((directory) => !isShared(directory))
+  const nearest = directories.find(hasHome)
+  const home = fileIn(own.find(hasHome) ?? own[0] ?? nearest ?? directories[0] ?? '')
+  return home.text !== undefined || nearest === undefined ? { home } : { home, replaced: fileIn(nearest) }
+}
+
 /** True if the file at the root has only patterns, and is one of several. It then does not take the decisions of single namespaces. */
-export function isOnlyShared(file: NamespaceInput['decisions'], fileCount: number): boolean {
+function isOnlyShared(file: StoredFile, fileCount: number): boolean {
   if (fileCount < 2) return false
   // The review reports a broken file when it reads the decisions.
   const parsed = undefinedOnError(() => parseDecisionsOf(file))
@@ -68,7 +96,7 @@ function withParents(folder: string): readonly string[] {
 /** The folders of a plain directory in which a namespace looks for its decisions. A new file goes to `home`. */
 export function placesOfDecisions(
   namespace: string,
-  input: Omit<NamespaceInput, 'decisions'>,
+  input: Omit<NamespaceInput, keyof StoredInput>,
 ): { readonly home: string; readonly fallbacks: readonly string[] } {
   const { homes, manifests } = parseInput(namespace, input)
   // One policy in another directory moves the home, and the decisions stay with the others.

@@ -7,19 +7,11 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import type { Cluster } from '#objects/model/cluster'
 import type { Access } from '#policies/access/access'
-import { type AccessLine, accessFile, namespacesOfLine } from '#policies/access/access-line'
+import { type AccessLine, namespacesOfLine } from '#policies/access/access-line'
 import { type EditablePolicy, editablePoliciesIn } from '#policies/access/access-of'
-import { parseAccessFile } from '#policies/decisions/access-file'
 import { closedCluster } from '#policies/decisions/closed-cluster'
-import {
-  accessPathOf,
-  type Decisions,
-  decisionsFile,
-  indexDecisions,
-  rootDecisionsKey,
-  type Wait,
-} from '#policies/decisions/decisions'
-import { type DecisionsFile, parseDecisions } from '#policies/decisions/decisions-text'
+import { accessPathOf, type Decisions, decisionsFile, indexDecisions, type Wait } from '#policies/decisions/decisions'
+import type { DecisionsFile } from '#policies/decisions/decisions-text'
 import type { NamespaceLines } from '#policies/decisions/permits'
 import { joinLines, linesOutside } from '#policies/decisions/permits'
 import { answering, unansweredWaits } from '#policies/decisions/waits'
@@ -28,22 +20,25 @@ import type { PolicyFiles } from '#policies/files/parse-policies'
 import { type ParsedFiles, parsePolicyFiles } from '#policies/files/policy-files'
 import type { PlainDirectory, Rendering } from '#policies/files/rendering'
 import { withoutTrials } from '#policies/trial/list-trials'
+import type { DecisionStore, StoredFile, StoredInput } from './decision-store'
+import {
+  homeFileOf,
+  inheritedFilesOf,
+  joinStores,
+  ownFilesOf,
+  parseAccessOf,
+  parseDecisionsOf,
+  storedInputOf,
+  withFiles,
+} from './decision-store'
 
-export type NamespaceInput = {
+export type NamespaceInput = StoredInput & {
   /** Namespaces in one plain directory share this map. */
   readonly files: PolicyFiles
   /** What a repository deploys. Without it, the files are a plain directory. */
   readonly rendering?: Rendering | PlainDirectory | undefined
   /** Names the directory in messages. */
   readonly directory?: string | undefined
-  /** Namespaces can share this file too. `text` is undefined if it does not exist yet. `access` is the text of the stored access beside it. */
-  readonly decisions: { readonly path: string; readonly text: string | undefined; readonly access?: string | undefined }
-  /** The file for decisions about several namespaces. A directory with the overlays of several clusters has none. */
-  readonly rootDecisions?: NamespaceInput['decisions'] | undefined
-  /** The decisions files below the directory, wherever the policies are. Those of another cluster's overlay are `isForeign`. */
-  readonly allDecisions?: readonly { readonly file: NamespaceInput['decisions']; readonly isForeign: boolean }[]
-  /** The decisions files of the bases and parent directories that the deployment uses. Other clusters can share them. */
-  readonly inheritedDecisions?: readonly NamespaceInput['decisions'][]
   /** The paths of the files that are probably meant as decisions, and are not read. */
   readonly misnamedDecisions?: readonly string[]
   /** Set if these files also supply the policies of the namespaces that have no input of their own. */
@@ -64,7 +59,12 @@ export type StagedLines = NamespaceLines & {
 export type Workspace = ReadonlyMap<string, NamespaceInput>
 
 export function appliedInput(): NamespaceInput {
-  return { files: new Map(), decisions: { path: decisionsFile, text: undefined }, isApplied: true }
+  return appliedInputWith({ path: decisionsFile, text: undefined })
+}
+
+/** `home` has the decisions, such as the cluster's copy of them. */
+export function appliedInputWith(home: StoredFile): NamespaceInput {
+  return { files: new Map(), ...storedInputOf({ home }), isApplied: true }
 }
 
 /** The directory as the user named it, with a final slash. */
@@ -75,71 +75,33 @@ export function rootOf({ directory }: Pick<NamespaceInput, 'directory'>): string
 const parsedByNamespace = memoize((_files: PolicyFiles) => new Map<string, ParsedFiles>())
 
 /** Throws for a broken file. */
-export function parseInput(namespace: string, input: Omit<NamespaceInput, 'decisions'>): ParsedFiles {
+export function parseInput(namespace: string, input: Omit<NamespaceInput, keyof StoredInput>): ParsedFiles {
   const { files, rendering, hasOthers } = input
   return getOrAdd(parsedByNamespace(files), namespace, () =>
     parsePolicyFiles(files, namespace, rootOf(input), rendering, hasOthers ? 'all' : 'own'),
   )
 }
 
-const accessKeyPrefix = `${accessFile}:/`
+/** Returns the decisions files of all namespaces. */
+export const storeOf = memoize((workspace: Workspace): DecisionStore => joinStores([...workspace.values()]))
 
-/** Returns the key of the stored access beside a decisions file, among the edited files. */
-export function accessKeyOf({ path }: NamespaceInput['decisions']): string {
-  return accessKeyPrefix + accessPathOf(path)
+/** Returns the workspace with these files in place of those at their paths. */
+export function withStoredFiles(workspace: Workspace, files: readonly StoredFile[]): Workspace {
+  if (files.length === 0) return workspace
+  const edited = memoize((store: DecisionStore) => withFiles(store, files))
+  return new Map([...workspace].map(([name, input]) => [name, { ...input, store: edited(input.store) }]))
 }
-
-export const parseAccessOf = memoize(({ path, access = '' }: NamespaceInput['decisions']) =>
-  parseAccessFile(access, accessPathOf(path)),
-)
-
-/** Returns the decisions file whose stored access has this key. An input's own files have the edits. */
-function fileAtAccessKey(
-  { decisions, rootDecisions, allDecisions }: Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>,
-  key: string,
-): NamespaceInput['decisions'] | undefined {
-  const own = [decisions, rootDecisions].find((file) => file !== undefined && accessKeyOf(file) === key)
-  return own ?? (allDecisions && filesByAccessKey(allDecisions).get(key))
-}
-
-const filesByAccessKey = memoize(
-  (all: NonNullable<NamespaceInput['allDecisions']>) =>
-    new Map(all.filter(({ isForeign }) => !isForeign).map(({ file }) => [accessKeyOf(file), file])),
-)
-
-/** Returns the decisions file or the stored access for which the key of an edited file stands, or undefined for a file of policies. */
-export function decisionsAtKey(
-  input: Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>,
-  key: string,
-): NamespaceInput['decisions'] | undefined {
-  if (key.startsWith(accessKeyPrefix)) {
-    const beside = fileAtAccessKey(input, key)
-    return beside && { path: accessPathOf(beside.path), text: beside.access }
-  }
-  if (key === rootDecisionsKey) return input.rootDecisions
-  return key === decisionsFile ? input.decisions : undefined
-}
-
-export const parseDecisionsOf = memoize(({ path, text = '' }: NamespaceInput['decisions']) =>
-  parseDecisions(text, path),
-)
 
 /** Throws if a decisions file of the input, or the access beside it, is broken. It does not join them, which takes far longer. */
-export function rejectBrokenDecisions(input: NamespaceInput): void {
-  const own = decisionFilesOf([input])
-  const inherited = (input.inheritedDecisions ?? []).filter(({ path }) => !own.some((file) => file.path === path))
-  for (const file of [...inherited, ...own]) parseDecisionsOf(file)
-  for (const file of [...inherited, ...own]) parseAccessOf(file)
+export function rejectBrokenDecisions({ store }: NamespaceInput): void {
+  const files = [...inheritedFilesOf(store), ...ownFilesOf(store)]
+  for (const file of files) parseDecisionsOf(file)
+  for (const file of files) parseAccessOf(file)
 }
 
 export function decisionsOfWorkspace(workspace: Workspace): Decisions {
   const inputs = [...workspace.values()]
-  const own = decisionFilesOf(inputs)
-  const ownPaths = new Set(own.map(({ path }) => path))
-  const inherited = [...new Set(inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions))].filter(
-    ({ path }) => !ownPaths.has(path),
-  )
-
+  const [own, inherited] = [ownFilesOf(storeOf(workspace)), inheritedFilesOf(storeOf(workspace))]
   const decisions = joinDecisions([
     ...inherited.map((file) => forEveryCluster(parseDecisionsOf(file))),
     ...own.map(parseDecisionsOf),
@@ -170,11 +132,7 @@ export function decisionsOfWorkspace(workspace: Workspace): Decisions {
  * Throws if the stored access has a wait or a denial whose decisions file is missing, as when a commit has left that out.
  * The running command has replaced the lines of the `staged` namespaces.
  */
-function rejectLostDecisions(
-  file: NamespaceInput['decisions'],
-  { waits, byId }: Decisions,
-  staged: readonly string[],
-): void {
+function rejectLostDecisions(file: StoredFile, { waits, byId }: Decisions, staged: readonly string[]): void {
   if (file.text !== undefined) return
   const { namespaces: stored, lines } = parseAccessOf(file)
   const namespaces = stored.filter((namespace) => !staged.includes(namespace))
@@ -194,17 +152,18 @@ function rejectLostDecisions(
 const linesOfStaged = memoize((staged: StagedLines) => joinLines([staged]))
 
 /** Returns the decisions file beside which the access of a namespace is stored, or will be. */
-export function accessFileOf(workspace: Workspace, namespace: string): NamespaceInput['decisions'] | undefined {
+export function accessFileOf(workspace: Workspace, namespace: string): StoredFile | undefined {
   const input = workspace.get(namespace)
-  const known = filesByNamespace(workspace).get(namespace)
-  return input && known && decisionsAtKey(input, accessKeyOf(known)) !== undefined ? known : input?.decisions
+  const path = pathsByNamespace(workspace).get(namespace)
+  const known = path === undefined ? undefined : input?.store.get(path)
+  return known?.isOwn ? known.file : input && homeFileOf(input)
 }
 
-const filesByNamespace = memoize(
+const pathsByNamespace = memoize(
   (workspace: Workspace) =>
     new Map(
-      decisionFilesOf([...workspace.values()]).flatMap((file) =>
-        parseAccessOf(file).namespaces.map((name) => [name, file] as const),
+      ownFilesOf(storeOf(workspace)).flatMap((file) =>
+        parseAccessOf(file).namespaces.map((name) => [name, file.path] as const),
       ),
     ),
 )
@@ -260,8 +219,8 @@ function forEveryCluster(file: DecisionsFile): DecisionsFile {
 }
 
 /** Returns everything that the files decide. */
-export function decisionsOfFiles(texts: readonly NamespaceInput['decisions'][]): Decisions {
-  return joinDecisions(texts.map(parseDecisionsOf))
+export function decisionsOfFiles(files: readonly StoredFile[]): Decisions {
+  return joinDecisions(files.map(parseDecisionsOf))
 }
 
 function joinDecisions(files: readonly DecisionsFile[]): Decisions {
@@ -276,19 +235,5 @@ function joinDecisions(files: readonly DecisionsFile[]): Decisions {
 
 /** The directions to which an earlier review has limited a namespace. It is empty if both are closed. */
 export function rememberedDirections(namespace: string, input: NamespaceInput): readonly Direction[] {
-  return decisionFilesOf([input]).flatMap((file) => parseDecisionsOf(file).directions.get(namespace) ?? [])
-}
-
-/** Returns each decisions file of the inputs once. A namespace's own file comes last, because it has the edits. */
-export function decisionFilesOf(
-  inputs: readonly Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'>[],
-): readonly NamespaceInput['decisions'][] {
-  const found = [...new Set(inputs.map(({ allDecisions }) => allDecisions))].flatMap((all) => all ?? [])
-  const foreign = new Set(found.flatMap(({ file, isForeign }) => (isForeign ? file.path : [])))
-  const files = [
-    ...found.flatMap(({ file }) => (foreign.has(file.path) ? [] : file)),
-    ...inputs.flatMap(({ rootDecisions }) => rootDecisions ?? []),
-    ...inputs.map(({ decisions }) => decisions),
-  ]
-  return [...new Map(files.map((file) => [file.path, file])).values()]
+  return ownFilesOf(input.store).flatMap((file) => parseDecisionsOf(file).directions.get(namespace) ?? [])
 }

@@ -2,8 +2,9 @@
 
 import type { Finding } from '#base/finding'
 import { memoize } from '#base/memoize'
+import { parseDecisionsOf } from '#policies/assessment/decision-store'
 import { findAddedViolation, isMissing } from '#policies/assessment/judge-guarantees'
-import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
+import type { NamespaceInput } from '#policies/assessment/workspace'
 import { patternsWith, type StatedPattern } from '#policies/decisions/stated-patterns'
 import { keyOfObject } from '#policies/files/policy-manifest'
 import type { RenderedPolicy } from '#policies/files/rendering'
@@ -47,9 +48,12 @@ const guaranteesOfOpenedOverlays = memoize((change: Change): ReadonlySet<string>
   const opening = new Set(changedRules(change).flatMap(({ effect, policy }) => (effect === 'opens' ? policy : [])))
   const inherited = renaming
     .filter((input) => policiesOf(input).some(({ object }) => opening.has(keyOfObject(object))))
-    .flatMap(({ inheritedDecisions = [], decisions, rootDecisions }) =>
-      inheritedDecisions.filter(({ path }) => path !== decisions.path && path !== rootDecisions?.path),
+    .flatMap(({ store, decisionsPath }) =>
+      [...store.values()].filter(
+        ({ file, isInherited, isRoot }) => isInherited && !isRoot && file.path !== decisionsPath,
+      ),
     )
+    .map(({ file }) => file)
   const patterns = inherited.flatMap((file) => parseDecisionsOf(file).patterns)
   return new Set(patterns.flatMap(({ verb, id }) => (verb === 'deny' ? id : [])))
 })

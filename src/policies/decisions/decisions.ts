@@ -11,9 +11,6 @@ import { joinPatterns, type StatedPattern } from './stated-patterns'
 
 export const decisionsFile = 'portolan-decisions.txt'
 
-/** Stands for the file at the root of the reviewed directory, among the edited files of a namespace that has its own. */
-export const rootDecisionsKey = `/${decisionsFile}`
-
 const nameOfFile = (path: string): string => path.split(/[\\/]/).at(-1) ?? ''
 
 export function isDecisionsFile(path: string): boolean {

@@ -8,10 +8,11 @@ import type { Cluster } from '#objects/model/cluster'
 import type { Meta } from '#objects/model/meta'
 import { decisionsAnnotation } from '#objects/model/policy-kinds'
 import { connectsTo, hasEndIn, maxCopyBytes } from '#policies/assessment/copied-decisions'
+import { homeFileOf, parseDecisionsOf } from '#policies/assessment/decision-store'
 import type { Assessed } from '#policies/assessment/namespace-view'
 import { defaultDenyName } from '#policies/assessment/namespace-view'
 import type { NamespaceInput } from '#policies/assessment/workspace'
-import { parseDecisionsOf, parseInput } from '#policies/assessment/workspace'
+import { parseInput } from '#policies/assessment/workspace'
 import { closedCluster } from '#policies/decisions/closed-cluster'
 import type { Decision } from '#policies/decisions/decisions'
 import { printDecision, printGroupLine, printPatternDecision, printWait } from '#policies/decisions/decisions-text'
@@ -46,7 +47,7 @@ export function copyOf(copying: Copying, namespace: string, input: NamespaceInpu
   )
   const guarantees = ownPatterns.filter(({ verb }) => verb === 'deny')
   const exceptions = guarantees.flatMap((guarantee) => exceptionsTo(copying, guarantee))
-  const ownIds = new Set(parseDecisionsOf(input.decisions).decisions.map(({ id }) => id))
+  const ownIds = new Set(parseDecisionsOf(homeFileOf(input)).decisions.map(({ id }) => id))
   // Namespaces can share a file, and only its description says what an acceptance is about.
   const concerns = ({ id, subject }: Pick<Decision, 'id' | 'subject'>): boolean =>
     typeof subject === 'string'

@@ -37,6 +37,7 @@ import {
   type Edited,
   editDecisionFiles,
   editDecisions,
+  inEveryFile,
   joinPaths,
   removeDecisions,
 } from './edit-workspace'
@@ -171,9 +172,10 @@ function editGroupLines(given: ClusterAssessment, { stated, removed }: ChosenGro
   const { decisions, workspace, judged } = given
   const added = stated.filter((set) => !decisions.groups.some(({ id }) => id === idOfGroup(set)))
   const narrower = (given.inventory.groups ?? []).filter((group) => added.some((set) => includesPods(set, group)))
-  const ids = [...added, ...narrower, ...removed].map(idOfGroup)
+  const ids = [...added, ...narrower].map(idOfGroup)
   const cleared = removeDecisions(workspace, [
     ...[...workspace.keys()].flatMap((namespace) => ids.map((id) => ({ namespace, id }))),
+    ...removed.flatMap((set) => inEveryFile(given, idOfGroup(set))),
     ...memberRulesOf(given, removed),
   ])
   const stored = editDecisions(

@@ -2,18 +2,19 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
-import { memoize } from '#base/memoize'
 import type { ClusterAssessment } from '#policies/assessment/assess-cluster'
+import type { StoredFile } from '#policies/assessment/decision-store'
+import { homeFileOf, ownFilesOf, parseAccessOf, rootFileOf, storedTextAt } from '#policies/assessment/decision-store'
 import { type Assessed, viewOf } from '#policies/assessment/namespace-view'
 import type { NamespaceInput, Workspace } from '#policies/assessment/workspace'
-import { decisionsAtKey } from '#policies/assessment/workspace'
-import { decisionsFile, rootDecisionsKey } from '#policies/decisions/decisions'
+import { storeOf, withStoredFiles } from '#policies/assessment/workspace'
+import { isReviewFile } from '#policies/decisions/decisions'
 import { addDecisionLines, removeDecisionLines } from '#policies/decisions/decisions-text'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { Edits } from '#policies/reconcile/edit-policy'
 import { listInKustomization } from '#policies/reconcile/list-in-kustomization'
 
-/** The files that were edited for each namespace. The decisions have the key `decisionsFile`, wherever they are. */
+/** The files that were edited for each namespace. A policy has its key in `files`, and a text file has its path. */
 export type EditedPaths = ReadonlyMap<string, ReadonlySet<string>>
 
 export type Edited = { readonly workspace: Workspace; readonly paths: EditedPaths }
@@ -55,8 +56,8 @@ export function editPolicies(
   return { workspace: new Map(inputs), paths }
 }
 
-/** The decisions file of a namespace, or the one at the root of its directory. */
-type DecisionsHome = { readonly namespace: string; readonly isAtRoot?: boolean }
+/** The decisions file of a namespace, the one at the root of its directory, or another that it reads. */
+type DecisionsHome = { readonly namespace: string; readonly isAtRoot?: boolean; readonly path?: string }
 
 export type DecisionLine = DecisionsHome & { readonly line: string }
 
@@ -69,7 +70,7 @@ export function editDecisions(workspace: Workspace, lines: readonly DecisionLine
   )
 }
 
-export type DecisionId = { readonly namespace: string; readonly id: string }
+export type DecisionId = DecisionsHome & { readonly id: string }
 
 export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]): Edited {
   return editDecisionFiles(
@@ -84,34 +85,48 @@ export function removeDecisions(workspace: Workspace, ids: readonly DecisionId[]
   )
 }
 
+/**
+ * Returns an id for every file of the cluster, including that of a namespace which is gone.
+ * It leaves out the file of a running namespace that the review does not have, whose rules would stay.
+ */
+export function inEveryFile(
+  { workspace, inventory }: Pick<ClusterAssessment, 'inventory' | 'workspace'>,
+  id: string,
+): readonly DecisionId[] {
+  const inputs = [...workspace]
+  const homes = new Set(inputs.map(([, { decisionsPath }]) => decisionsPath))
+  const isLeftOut = (name: string): boolean => !workspace.has(name) && inventory.byLabel.has(name)
+  const others = ownFilesOf(storeOf(workspace))
+    .filter((file) => !homes.has(file.path) && !parseAccessOf(file).namespaces.some(isLeftOut))
+    .flatMap(({ path }) => {
+      const [namespace] = inputs.find(([, { store }]) => store.has(path)) ?? []
+      return namespace === undefined ? [] : { namespace, path, id }
+    })
+  return [...inputs.map(([namespace]) => ({ namespace, id })), ...others]
+}
+
 export function editDecisionFiles<Change extends DecisionsHome>(
   workspace: Workspace,
   changes: readonly Change[],
   edit: (text: string | undefined, changes: readonly Change[]) => string | undefined,
 ): Edited {
-  const files = new Map<string, NamespaceInput['decisions']>()
+  const files = new Map<string, StoredFile>()
   const paths = new Map<string, ReadonlySet<string>>()
-  for (const own of groupBy(changes, ({ namespace, isAtRoot = false }) => `${namespace} ${isAtRoot}`).values()) {
-    const [{ namespace, isAtRoot }] = own
+  for (const own of groupBy(
+    changes,
+    ({ namespace, isAtRoot = false, path }) => `${namespace} ${isAtRoot} ${path}`,
+  ).values()) {
+    const [{ namespace, isAtRoot, path }] = own
     const input = workspace.get(namespace)
     if (input === undefined) continue
-    const stored = (isAtRoot && input.rootDecisions) || input.decisions
-    const { path, text } = files.get(stored.path) ?? stored
+    const stored = input.store.get(path ?? '')?.file ?? ((isAtRoot && rootFileOf(input)) || homeFileOf(input))
+    const { text } = files.get(stored.path) ?? stored
     const edited = edit(text, own)
     if (edited === text) continue
-    files.set(path, { ...stored, text: edited })
-    const key = path === input.decisions.path ? decisionsFile : rootDecisionsKey
-    paths.set(namespace, new Set([...(paths.get(namespace) ?? []), key]))
+    files.set(stored.path, { ...stored, text: edited })
+    paths.set(namespace, new Set([...(paths.get(namespace) ?? []), stored.path]))
   }
-  const latest = (file: NamespaceInput['decisions']): NamespaceInput['decisions'] => files.get(file.path) ?? file
-  const inputs = [...workspace].map(([name, input]) => {
-    const { decisions, rootDecisions } = input
-    return [
-      name,
-      { ...input, decisions: latest(decisions), rootDecisions: rootDecisions && latest(rootDecisions) },
-    ] as const
-  })
-  return { workspace: new Map(inputs), paths }
+  return { workspace: withStoredFiles(workspace, [...files.values()]), paths }
 }
 
 export function joinPaths(...all: readonly EditedPaths[]): EditedPaths {
@@ -124,30 +139,11 @@ export function joinPaths(...all: readonly EditedPaths[]): EditedPaths {
 /** The new text of each file that was edited for a namespace. */
 export function changedFilesOf({ workspace, paths }: Edited, namespace: string): PolicyFiles {
   const input = workspace.get(namespace)
-  const textOf = (path: string): string => (input && (decisionsAtKey(input, path)?.text ?? input.files.get(path))) ?? ''
+  const textOf = (path: string): string =>
+    (input && (isReviewFile(path) ? storedTextAt(input, path) : input.files.get(path))) ?? ''
   return new Map([...(paths.get(namespace) ?? [])].map((path) => [path, textOf(path)]))
 }
 
 function withEdits(files: ReadonlyMap<string, string>, edits: Edits): Map<string, string> {
   return new Map([...files, ...[...edits].map(([path, documents]) => [path, documents.join('')] as const)])
-}
-
-/** Replaces the stored access beside some decisions files. `texts` has the path of each decisions file. */
-export function withAccessTexts(workspace: Workspace, texts: ReadonlyMap<string, string>): Workspace {
-  const latest = memoize((file: NamespaceInput['decisions']) =>
-    texts.has(file.path) ? { ...file, access: texts.get(file.path) } : file,
-  )
-  const allLatest = memoize((all: NonNullable<NamespaceInput['allDecisions']>) =>
-    all.map((one) => ({ ...one, file: latest(one.file) })),
-  )
-  const inputs = [...workspace].map(([name, input]): [string, NamespaceInput] => [
-    name,
-    {
-      ...input,
-      decisions: latest(input.decisions),
-      rootDecisions: input.rootDecisions && latest(input.rootDecisions),
-      ...(input.allDecisions && { allDecisions: allLatest(input.allDecisions) }),
-    },
-  ])
-  return new Map(inputs)
 }

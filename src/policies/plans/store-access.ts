@@ -1,20 +1,23 @@
 /** Prints the lines that a command has left into `portolan-access.txt`. */
 
 import { groupBy } from '#base/group-by'
+import type { StoredFile } from '#policies/assessment/decision-store'
+import { homeFileOf, parseAccessOf } from '#policies/assessment/decision-store'
 import type { Assessed } from '#policies/assessment/namespace-view'
-import { accessFileOf, accessKeyOf, parseAccessOf } from '#policies/assessment/workspace'
+import { accessFileOf, withStoredFiles } from '#policies/assessment/workspace'
 import { printAccessFile } from '#policies/decisions/access-file'
+import { accessPathOf } from '#policies/decisions/decisions'
 import { joinLines, linesOutside } from '#policies/decisions/permits'
 import type { Edited } from './edit-workspace'
-import { joinPaths, withAccessTexts } from './edit-workspace'
+import { joinPaths } from './edit-workspace'
 import { currentLinesOf } from './stored-lines'
 import { withWaits } from './wait-lines'
 
 /** `views` are those of the namespaces that the command has decided something for. */
 export function storeAccess(views: readonly Assessed[], edited: Edited): Edited {
   const { workspace } = edited
-  const homes = views.map((view) => ({ view, file: accessFileOf(workspace, view.namespace) ?? view.input.decisions }))
-  const texts = new Map<string, string>()
+  const homes = views.map((view) => ({ view, file: accessFileOf(workspace, view.namespace) ?? homeFileOf(view.input) }))
+  const files: StoredFile[] = []
   const paths = new Map<string, ReadonlySet<string>>()
   for (const sharing of groupBy(homes, ({ file }) => file.path).values()) {
     const [{ file }] = sharing
@@ -28,9 +31,9 @@ export function storeAccess(views: readonly Assessed[], edited: Edited): Edited 
     }
     const text = printAccessFile(stored, file.access?.includes('\r\n') ? '\r\n' : '\n')
     if (text === file.access || (file.access === undefined && stored.lines.length === 0)) continue
-    texts.set(file.path, text)
-    for (const namespace of names) paths.set(namespace, new Set([accessKeyOf(file)]))
+    files.push({ ...file, access: text })
+    for (const namespace of names) paths.set(namespace, new Set([accessPathOf(file.path)]))
   }
   const finished = new Map([...workspace].map(([name, input]) => [name, { ...input, staged: undefined }]))
-  return { workspace: withAccessTexts(finished, texts), paths: joinPaths(edited.paths, paths) }
+  return { workspace: withStoredFiles(finished, files), paths: joinPaths(edited.paths, paths) }
 }

@@ -5,9 +5,10 @@ import { memoize } from '#base/memoize'
 import { accessIn, namespaceOfEnd } from '#policies/access/access'
 import type { AccessLine, LineFacts } from '#policies/access/access-line'
 import { within } from '#policies/access/beyond'
+import type { StoredFile } from '#policies/assessment/decision-store'
+import { homeFileOf, parseAccessOf } from '#policies/assessment/decision-store'
 import { type Assessed, isHeld } from '#policies/assessment/namespace-view'
-import type { NamespaceInput } from '#policies/assessment/workspace'
-import { accessFileOf, parseAccessOf } from '#policies/assessment/workspace'
+import { accessFileOf } from '#policies/assessment/workspace'
 import { hasServingRule, isStillDecided } from '#policies/assessment/written-rules'
 import type { NamespaceLines } from '#policies/decisions/permits'
 import { joinLines, linesInNamespace, withFacts } from '#policies/decisions/permits'
@@ -22,7 +23,7 @@ import { missingDenialLines } from './denial-lines'
 export function storedLinesOf(view: Assessed): NamespaceLines {
   const { input, namespace, workspace, parsed } = view
   if (input.staged !== undefined) return input.staged
-  const file = accessFileOf(workspace, namespace) ?? input.decisions
+  const file = accessFileOf(workspace, namespace) ?? homeFileOf(input)
   return getOrAdd(known(parsed)(file), namespace, () => {
     const { namespaces, olderNamespaces = [], lines } = parseAccessOf(file)
     if (!namespaces.includes(namespace)) return adoptRules(view, undefined)
@@ -30,9 +31,7 @@ export function storedLinesOf(view: Assessed): NamespaceLines {
   })
 }
 
-const known = memoize((_parsed: ParsedFiles) =>
-  memoize((_file: NamespaceInput['decisions']) => new Map<string, NamespaceLines>()),
-)
+const known = memoize((_parsed: ParsedFiles) => memoize((_file: StoredFile) => new Map<string, NamespaceLines>()))
 
 /** Returns the stored lines with what a person, a merge or another review has since changed in the decisions file. */
 export const currentLinesOf = memoize((view: Assessed): NamespaceLines => {

@@ -32,7 +32,7 @@ import { allowPermits, changeLines, withdrawIds } from './change-lines'
 import { checkEdit } from './check-edit'
 import { draftPermits, rejectUnchosen } from './draft-permits'
 import type { DecisionId } from './edit-workspace'
-import { type Edited, editDecisions, joinPaths, removeDecisions } from './edit-workspace'
+import { type Edited, editDecisions, inEveryFile, joinPaths, removeDecisions } from './edit-workspace'
 import { followAcceptances, withdrawnAcceptances } from './follow-acceptances'
 import { endedWideAcceptances } from './open-questions'
 import { rulesOfPattern } from './pattern-rules'
@@ -86,7 +86,7 @@ export function withdrawPattern(before: ClusterAssessment, stated: StatedPattern
   const narrowed = followAcceptances(before, withdrawIds(before, [stated.id]), assess)
   const between = assess(narrowed.workspace, before.judged)
   const ended = [...narrowed.paths.keys()].flatMap((namespace) => endedAcceptances(before, between, namespace))
-  const lines = [...before.workspace.keys()].map((namespace) => ({ namespace, id: stated.id }))
+  const lines = inEveryFile(before, stated.id)
   const { workspace, paths } = removeDecisions(narrowed.workspace, [
     ...lines,
     ...ended,

@@ -1,8 +1,9 @@
 /** What the report for an auditor adds to a review. It evaluates every pair of workloads, so only that report computes it. */
 
 import { printDay } from '#flows/instant'
+import { parseDecisionsOf } from '#policies/assessment/decision-store'
 import { idOfBreach, isConfirmed, isOfApply, passagesOf } from '#policies/assessment/find-breaches'
-import { decisionsOfWorkspace, parseDecisionsOf } from '#policies/assessment/workspace'
+import { decisionsOfWorkspace } from '#policies/assessment/workspace'
 import type { Decision } from '#policies/decisions/decisions'
 import type { StatedPattern } from '#policies/decisions/stated-patterns'
 import { patternsWith } from '#policies/decisions/stated-patterns'

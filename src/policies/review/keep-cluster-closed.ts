@@ -1,7 +1,7 @@
 /** Remembers `--start all`, and lists each namespace that has stayed open since. */
 
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
-import { parseDecisionsOf } from '#policies/assessment/workspace'
+import { homeFileOf, parseDecisionsOf } from '#policies/assessment/decision-store'
 import { closedCluster } from '#policies/decisions/closed-cluster'
 import { printDecision } from '#policies/decisions/decisions-text'
 import { isClusterClosed, type NamespaceOpen, openNamespaceItems } from '#policies/items/codes/namespace-open'
@@ -63,7 +63,10 @@ export function keepClusterClosed(
  * Every decisions file that exists gets the line, so that it outlasts any one namespace.
  */
 function homesOf({ workspace }: Pick<ClusterAssessment, 'workspace'>, started: ReadonlySet<string>): readonly string[] {
-  const withFile = [...started].filter((name) => workspace.get(name)?.decisions.text !== undefined)
+  const withFile = [...started].filter((name) => {
+    const input = workspace.get(name)
+    return input !== undefined && homeFileOf(input).text !== undefined
+  })
   return withFile.length > 0 ? withFile : [...started].slice(0, 1)
 }
 
@@ -77,7 +80,7 @@ function itemsOf(assessment: ClusterAssessment, started: ReadonlySet<string>): r
 export function homeOfClosedCluster({ workspace }: Pick<ClusterAssessment, 'workspace'>): string {
   const [home = ''] =
     [...workspace].find(([, input]) =>
-      parseDecisionsOf(input.decisions).decisions.some(({ id }) => id === closedCluster.id),
+      parseDecisionsOf(homeFileOf(input)).decisions.some(({ id }) => id === closedCluster.id),
     ) ??
     [...workspace][0] ??
     []

@@ -3,6 +3,7 @@
 import type { Finding } from '#base/finding'
 import { addToGroup } from '#base/group-by'
 import { memoize } from '#base/memoize'
+import { compareText } from '#base/text'
 import type { Context } from '#diagnosis/context/context'
 import type { PolicyEnforcement } from '#diagnosis/context/platform/kind-support'
 import type { Period } from '#flows/directory'
@@ -10,9 +11,9 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { gapMayHideKinds } from '#objects/model/gap'
 import { enforcedToday, enforcementOfNamespace } from '#policies/assessment/denied-today'
 import { type Assessed, hasOwnPolicies, viewOf } from '#policies/assessment/namespace-view'
-import { decisionsAtKey, type NamespaceInput, parseInput, type Workspace } from '#policies/assessment/workspace'
+import { type NamespaceInput, parseInput, type Workspace } from '#policies/assessment/workspace'
 import { type CoveredTime, coveredPart, coveredTimeOf } from '#policies/coverage/covered-time'
-import { type Decision, titleOfDecision } from '#policies/decisions/decisions'
+import { type Decision, isReviewFile, titleOfDecision } from '#policies/decisions/decisions'
 import type { ItemKind } from '#policies/decisions/ids'
 import { type LeftOutPolicy, unappliedPolicies } from '#policies/files/deployed-state'
 import { type AppliedOpening, awaitsFiles, openingsInCluster } from '#policies/items/codes/applied-policy-open'
@@ -201,8 +202,8 @@ export function reportNamespace(outcome: Outcome, namespace: string, setting: Re
       ...reviewNotes(outcome, view, period && coveredPart(period, covered), setting),
     ],
     written: [...(outcome.edited.paths.get(namespace) ?? [])]
-      .sort()
-      .map((path) => decisionsAtKey(input, path)?.path ?? view.root + path),
+      .sort((first, second) => compareText(sortKeyOf(first), sortKeyOf(second)))
+      .map((path) => (isReviewFile(path) ? path : view.root + path)),
   }
 }
 
@@ -300,4 +301,9 @@ function countNeeds(standings: readonly Standing[]): NeedCounts {
   const counts = { allowed: 0, denied: 0, exempt: 0, unknown: 0, decided: 0, obsolete: 0 }
   for (const standing of standings) counts[standing]++
   return counts
+}
+
+/** The two text files are listed by their names, wherever they are. */
+function sortKeyOf(path: string): string {
+  return isReviewFile(path) ? path.slice(path.lastIndexOf('/') + 1) : path
 }

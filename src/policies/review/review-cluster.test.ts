@@ -1,13 +1,14 @@
 import { expect, test } from 'vitest'
 import { createContext } from '#diagnosis/context/context'
 import { parseCluster } from '#objects/manifests/parse-cluster'
+import { storedInputOf } from '#policies/assessment/decision-store'
 import { at, directory } from '../../../test/support/observed'
 import { call, payObjects, workload } from '../../../test/support/review'
 import { queryReviewer } from './review-cluster'
 
 function reviewAll({ objects = payObjects, flows, known = directory(), start = [] }) {
   const context = createContext({ cluster: parseCluster(objects).value })
-  const input = { files: new Map(), decisions: { path: 'portolan-decisions.txt', text: undefined } }
+  const input = { files: new Map(), ...storedInputOf({ home: { path: 'portolan-decisions.txt', text: undefined } }) }
   const query = queryReviewer(context, { inputOf: () => input, start }, known)
   query.add(flows)
   return query.finish([])({}).reports

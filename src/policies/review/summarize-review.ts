@@ -1,9 +1,10 @@
 /** A review as one serializable value: its status, the report of each namespace, and what the files gain and cost. */
 
 import { takenBaselines } from '#policies/assessment/baselines'
+import type { StoredFile } from '#policies/assessment/decision-store'
+import { homeFileOf, parseDecisionsOf } from '#policies/assessment/decision-store'
 import { effectiveToday } from '#policies/assessment/enforced-policies'
 import { viewOf } from '#policies/assessment/namespace-view'
-import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
 import type { Decision } from '#policies/decisions/decisions'
 import { type Isolation, listIsolations } from '#policies/deny/list-isolations'
 import { selectsPods } from '#policies/items/wide-rules'
@@ -81,7 +82,7 @@ export function summarizeReview(review: ClusterReview): Review {
     ({ namespace, isStarted }) => outcome.isUnrecorded || isStarted || assessment.judged.has(namespace),
   )
   const views = closing.map(({ namespace }) => viewOf(assessment, namespace))
-  const decisions = [...new Map(views.map(({ input }) => [input.decisions.path, input.decisions])).values()]
+  const decisions = [...new Map(views.map(({ input }) => [input.decisionsPath, homeFileOf(input)])).values()]
   const files = measureExposure(assessment, scope)
   const effective = effectiveToday(assessment)
   const stillOpen = [...clusterNeeds.all.values()]
@@ -138,7 +139,7 @@ export function summarizeReview(review: ClusterReview): Review {
 function isInScope(
   { id, subject }: Decision,
   scope: ReadonlySet<string> | undefined,
-  files: readonly NamespaceInput['decisions'][],
+  files: readonly StoredFile[],
 ): boolean {
   if (scope === undefined) return true
   if (typeof subject === 'string')

@@ -5,7 +5,8 @@ import type { Context } from '#diagnosis/context/context'
 import { isCaptureGap } from '#flows/capture-gaps'
 import { type Directory, emptyDirectory } from '#flows/directory'
 import { inputsInMemory } from '#policies/assessment/locate-decisions'
-import { decisionsAtKey, type NamespaceInput, rootOf } from '#policies/assessment/workspace'
+import { type NamespaceInput, rootOf } from '#policies/assessment/workspace'
+import { isReviewFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import type { Choices } from '#policies/plans/choose-items'
 import { changedFilesOf } from '#policies/plans/edit-workspace'
@@ -41,8 +42,7 @@ export function queryFilesReview(
         ? { rendering: request.rendering, hasOthers: true }
         : { rendering: { doubts: [], isOnly: false } },
     )
-  const pathOf = (namespace: string, key: string): string =>
-    decisionsAtKey(inputOf(namespace), key)?.path.slice(rootOf(request).length) ?? key
+  const pathOf = (key: string): string => (isReviewFile(key) ? key.slice(rootOf(request).length) : key)
   const query = queryReviewer(context, { ...request, inputOf }, directory)
   return {
     add: query.add,
@@ -52,7 +52,7 @@ export function queryFilesReview(
         review: summarizeReview(decided),
         changed: new Map(
           [...decided.paths.keys()].flatMap((namespace) =>
-            [...changedFilesOf(decided, namespace)].map(([key, text]) => [pathOf(namespace, key), text] as const),
+            [...changedFilesOf(decided, namespace)].map(([key, text]) => [pathOf(key), text] as const),
           ),
         ),
         findings: inputFindings(context, findings),

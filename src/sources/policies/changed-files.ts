@@ -1,7 +1,8 @@
 /** The files that the decisions of a review change, with their paths. */
 
 import { compareText } from '#base/text'
-import { decisionsAtKey } from '#policies/assessment/workspace'
+import { storedTextAt } from '#policies/assessment/decision-store'
+import { isReviewFile } from '#policies/decisions/decisions'
 import { deletedFile } from '#policies/files/policy-manifest'
 import { changedFilesOf, type Edited } from '#policies/plans/edit-workspace'
 import type { PolicyStore } from './open-policies'
@@ -21,7 +22,7 @@ export function listChangedFiles(edited: Edited, store: Pick<PolicyStore, 'files
     return [...changedFilesOf(edited, namespace)].map(([key, text]) => ({
       namespace,
       path: input.pathOf(key),
-      before: decisionsAtKey(input, key)?.text ?? input.files.get(key) ?? null,
+      before: (isReviewFile(key) ? storedTextAt(input, key) : input.files.get(key)) ?? null,
       after: text === deletedFile ? null : text,
     }))
   })

@@ -4,8 +4,9 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { badArgument, undefinedOnError } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { memoize } from '#base/memoize'
-import { isOnlyShared } from '#policies/assessment/locate-decisions'
-import { type NamespaceInput, parseDecisionsOf } from '#policies/assessment/workspace'
+import type { StoredFile, StoreEntry } from '#policies/assessment/decision-store'
+import { parseDecisionsOf } from '#policies/assessment/decision-store'
+import { chooseDecisionsFile } from '#policies/assessment/locate-decisions'
 import {
   accessPathOf,
   decisionsFile,
@@ -25,15 +26,13 @@ import { isUntrusted, parentsOf } from './find-root'
 import type { GroupedRepository } from './group-pieces'
 import { isFile, type Piece } from './trace-policies'
 
-type File = NamespaceInput['decisions']
-
 export type DecisionsFinder = {
   /** The file that gets new decisions: the nearest one that exists and is not shared, or else a new one. */
-  readonly nearest: (search: DecisionsSearch) => File
-  readonly all: (foreignDirectories: readonly string[]) => NonNullable<NamespaceInput['allDecisions']>
-  readonly atRoot: () => File
+  readonly nearest: (search: DecisionsSearch) => StoredFile
+  readonly all: (foreignDirectories: readonly string[]) => readonly StoreEntry[]
+  readonly atRoot: () => StoredFile
   /** True for a file that does not exist yet, although it can have a text. */
-  readonly isDraft: (file: File) => boolean
+  readonly isDraft: (file: StoredFile) => boolean
   readonly misnamed: readonly string[]
   /** The files in and above the directories that these pieces read, such as the base of an overlay. */
   readonly inheritedBy: (pieces: readonly Piece[], foreignDirectories: readonly string[]) => InheritedFiles
@@ -48,19 +47,19 @@ type DecisionsSearch = {
   readonly isShared?: (directory: string) => boolean
 }
 
-type InheritedFiles = { readonly files: readonly File[]; readonly misnamed: readonly string[] }
+type InheritedFiles = { readonly files: readonly StoredFile[]; readonly misnamed: readonly string[] }
 
 export async function openDecisions(
   { root, directory, pieces }: GroupedRepository,
   boundary: Boundary,
   isRead: (path: string) => boolean,
 ): Promise<DecisionsFinder> {
-  const files = new Map<string, File>()
+  const files = new Map<string, StoredFile>()
   const readText = (path: string): string | undefined => {
     if (isUntrusted() && !boundary.contains(path)) throw badArgument(boundary.describe(path))
     return isExactFile(path) ? readFileSync(path, 'utf8') : undefined
   }
-  const read = (path: string): File =>
+  const read = (path: string): StoredFile =>
     getOrAdd(files, resolve(path), () => ({ path, text: readText(path), access: readText(accessPathOf(path)) }))
   const { ignored } = existsSync(directory) ? await listDirectory(directory, isRead) : { ignored: [] }
   const listed = ignored.filter((path) => isReviewFile(path) && isRead(path))
@@ -77,9 +76,7 @@ export async function openDecisions(
       slots.some((slot) => !isWithin(directory, slot.directory)),
   )
   const fileCount = decisionsCount + Number(deploysOthers)
-  const isHome = (path: string): boolean =>
-    isExactFile(path) && !(resolve(path) === resolve(rootPath) && isOnlyShared(read(path), fileCount))
-  const drafts = new Map<string, File>()
+  const drafts = new Map<string, StoredFile>()
   const listings = new Map<string, readonly string[]>()
   const listIn = (folder: string): readonly string[] =>
     getOrAdd(listings, folder, () =>
@@ -95,22 +92,26 @@ export async function openDecisions(
     atRoot: () => drafts.get(rootPath) ?? read(rootPath),
     isDraft: ({ path }) => drafts.has(path),
     misnamed: ignored.filter((path) => isMisnamedDecisionsFile(path) && isRead(path)),
-    nearest({ places, limit, fallbacks = [], isShared = () => false }) {
+    nearest({ places, limit, fallbacks = [], isShared }) {
       const above = parentsOf(resolve(places[0] ?? ''))
         .filter((one) => isWithin(limit, one))
         .map((one) => join(root, relative(root, one)))
-      const candidates = [...places, ...above, directory, ...fallbacks].map((one) => join(one, decisionsFile))
-      const own = candidates.filter((path) => !isShared(dirname(path)))
-      const nearest = candidates.find(isHome)
-      const home = read(own.find(isHome) ?? own[0] ?? nearest ?? candidates[0] ?? '')
-      if (home.text !== undefined || nearest === undefined) return home
-      return getOrAdd(drafts, home.path, () => ({ ...home, ...draftFrom(read(nearest), home.path) }))
+      const { home, replaced } = chooseDecisionsFile({
+        directories: [...places, ...above, directory, ...fallbacks],
+        fileIn: (one) => read(join(one, decisionsFile)),
+        root: read(rootPath),
+        fileCount,
+        isShared,
+      })
+      return replaced === undefined
+        ? home
+        : getOrAdd(drafts, home.path, () => ({ ...home, ...draftFrom(replaced, home.path) }))
     },
     all: (foreignDirectories) =>
       getOrAdd(lists, foreignDirectories.join('\n'), () =>
         below.map((path) => ({
           file: read(path),
-          isForeign: foreignDirectories.some((one) => isWithin(one, dirname(path))),
+          isOwn: !foreignDirectories.some((one) => isWithin(one, dirname(path))),
         })),
       ),
   }
@@ -120,7 +121,7 @@ export async function openDecisions(
  * Returns the first text of a cluster's own file.
  * A shared file applies in full until then, so the new one starts with the lines that it would not inherit.
  */
-function draftFrom(shared: File, path: string): File {
+function draftFrom(shared: StoredFile, path: string): StoredFile {
   // A mistake must be reported with the path of the file that has it.
   const isValid = undefinedOnError(() => parseDecisionsOf(shared)) !== undefined
   const rows = isValid ? (shared.text ?? '').split(/\r\n?|\n/) : []

@@ -1,6 +1,7 @@
 /** Finds the decisions files outside a directory that apply to it, for the commands other than the review. */
 
-import { decisionFilesOf } from '#policies/assessment/workspace'
+import { inheritedFilesOf, ownFilesOf } from '#policies/assessment/decision-store'
+import { storeOf } from '#policies/assessment/workspace'
 import { relative } from '#system/paths'
 import { listDirectory } from '../list-directory'
 import { isRenderRoot } from '../render-directory'
@@ -14,8 +15,8 @@ export async function findInheritedDecisions(directory: string): Promise<readonl
   if (!(await mayDeployOthers(directory)) || relative(await findRoot(directory), directory) === '') return []
   // Import lazily, because it brings the YAML editor with it.
   const { resolveCluster } = await import('./resolve-cluster')
-  const inputs = [...(await resolveCluster(directory, { say: () => undefined })).workspace.values()]
-  const files = [...decisionFilesOf(inputs), ...inputs.flatMap(({ inheritedDecisions = [] }) => inheritedDecisions)]
+  const store = storeOf((await resolveCluster(directory, { say: () => undefined })).workspace)
+  const files = [...ownFilesOf(store), ...inheritedFilesOf(store)]
   return [...new Set(files.map(({ path }) => path))].filter((path) => !isWithin(directory, path) && isFile(path))
 }
 

@@ -2,7 +2,8 @@
 
 import { badArgument } from '#base/failure'
 import { recordOf } from '#base/json'
-import { decisionFilesOf } from '#policies/assessment/workspace'
+import { ownFilesOf } from '#policies/assessment/decision-store'
+import { storeOf } from '#policies/assessment/workspace'
 import type { OtherFiles } from '#policies/review/like/other-cluster'
 import { isAbsolute, relative, resolve } from '#system/paths'
 import { isDirectory } from '../optional-files'
@@ -27,9 +28,7 @@ export async function openOtherCluster(
   const { repository, pieces, workspace } = await resolveCluster(path, options)
   const rivals = rivalClustersIn(repository).map((cluster) => cluster.directory)
   if (rivals.length > 0) throw refusal(`it has several clusters; name one of ${rivals.join(', ')}`)
-  const hasDecisions = decisionFilesOf([...workspace.values()]).some(
-    ({ text, access }) => (text ?? access) !== undefined,
-  )
+  const hasDecisions = ownFilesOf(storeOf(workspace)).some(({ text, access }) => (text ?? access) !== undefined)
   if (!hasDecisions && writtenPoliciesOf(pieces).length === 0)
     throw refusal('no review has written to it, so it has no answers; close that cluster first')
   return { directory, workspace }

@@ -4,9 +4,10 @@ import { badArgument, Failure } from '#base/failure'
 import { getOrAdd } from '#base/get-or-add'
 import { groupBy } from '#base/group-by'
 import { emptyCluster } from '#objects/model/cluster'
+import type { StoredFile, StoredInput } from '#policies/assessment/decision-store'
+import { joinStores, ownFilesOf, storedInputOf } from '#policies/assessment/decision-store'
 import { placesOfDecisions } from '#policies/assessment/locate-decisions'
 import type { NamespaceInput } from '#policies/assessment/workspace'
-import { decisionFilesOf, decisionsAtKey } from '#policies/assessment/workspace'
 import { accessPathOf, decisionsFile, isReviewFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { createPolicyParser } from '#policies/files/policy-parser'
@@ -230,15 +231,15 @@ function readView(
   const common = { scope, obstacle, hasOthers: scope.isOnly, misnamedDecisions: opened.decisions.misnamed }
   const hasOneCluster =
     !isShared(repository.directory) && !found.foreignDirectories.some((one) => isWithin(repository.directory, one))
-  const withOtherFiles = (
-    decisions: NamespaceInput['decisions'],
-  ): Pick<NamespaceInput, 'decisions' | 'rootDecisions' | 'allDecisions'> => ({
-    decisions,
-    rootDecisions: hasOneCluster ? opened.decisions.atRoot() : undefined,
-    allDecisions: opened.decisions.all(found.foreignDirectories),
-  })
+  const withOtherFiles = (home: StoredFile, inherited: readonly StoredFile[] = []): StoredInput =>
+    storedInputOf({
+      home,
+      root: hasOneCluster ? opened.decisions.atRoot() : undefined,
+      below: opened.decisions.all(found.foreignDirectories),
+      inherited,
+    })
   if ('rendering' in found) {
-    const stored = withOtherFiles(opened.decisions.nearest({ places: found.places, limit: repository.root, isShared }))
+    const home = opened.decisions.nearest({ places: found.places, limit: repository.root, isShared })
     const { files, homes } = found.rendering
     const holding = repository.entryPoints
       .filter(({ isRelated, isSample }) => isRelated && !isSample)
@@ -247,16 +248,15 @@ function readView(
     const inherited = opened.decisions.inheritedBy(deploying, found.foreignDirectories)
     return {
       ...common,
-      inheritedDecisions: inherited.files,
       misnamedDecisions: [...new Set([...common.misnamedDecisions, ...inherited.misnamed])],
       files,
-      ...stored,
+      ...withOtherFiles(home, inherited.files),
       pieces: found.pieces,
       deployer: found.deployer,
       rendering: { ...found.rendering, parse },
       directory: undefined,
       isOutside: obstacle !== undefined || !isWithin(repository.directory, homes.workloads.directory || '.'),
-      pathOf: (key) => decisionsAtKey(stored, key)?.path ?? key,
+      pathOf: (key) => key,
     }
   }
   if (plain instanceof Failure) throw plain
@@ -271,7 +271,7 @@ function readView(
     ...stored,
     pieces: [],
     isOutside: obstacle !== undefined,
-    pathOf: (key) => decisionsAtKey(stored, key)?.path ?? join(given, key),
+    pathOf: (key) => (isReviewFile(key) ? key : join(given, key)),
   }
 }
 
@@ -310,9 +310,9 @@ function textsOf(views: readonly OpenedNamespace[], { isDraft }: DecisionsFinder
   const texts = new Map<string, string>()
   for (const [files, [{ pathOf }]] of groupBy(views, (view) => view.files))
     for (const [key, text] of files) texts.set(resolve(pathOf(key)), text)
-  for (const decisions of views.flatMap((view) => [view.decisions, view.rootDecisions ?? view.decisions]))
-    if (decisions.text !== undefined && !isDraft(decisions)) texts.set(resolve(decisions.path), decisions.text)
-  for (const { path, access } of decisionFilesOf(views))
-    if (access !== undefined) texts.set(resolve(accessPathOf(path)), access)
+  for (const file of ownFilesOf(joinStores(views))) {
+    if (file.text !== undefined && !isDraft(file)) texts.set(resolve(file.path), file.text)
+    if (file.access !== undefined) texts.set(resolve(accessPathOf(file.path)), file.access)
+  }
   return texts
 }

@@ -2,7 +2,7 @@
 
 import { getOrAdd } from '#base/get-or-add'
 import { inputsInMemory } from '#policies/assessment/locate-decisions'
-import { decisionsAtKey } from '#policies/assessment/workspace'
+import { isReviewFile } from '#policies/decisions/decisions'
 import type { PolicyFiles } from '#policies/files/parse-policies'
 import { posix } from '#system/paths'
 import type { OpenedNamespace, PolicyStore } from './open-policies'
@@ -21,7 +21,7 @@ export function policiesInMemory(directory: string, texts: PolicyFiles): Pick<Po
       rendering,
       pieces: [],
       obstacle: undefined,
-      pathOf: (key) => posix.normalize(decisionsAtKey(input, key)?.path ?? posix.join(directory, key)),
+      pathOf: (key) => posix.normalize(isReviewFile(key) ? key : posix.join(directory, key)),
     }
   }
   return { filesOf: (namespace) => getOrAdd(views, namespace, () => readView(namespace)) }

@@ -1,6 +1,6 @@
 /** Resolves the entry directory of a cluster as the review does, for a caller that has no objects of that cluster. */
 
-import { decisionFilesOf, parseAccessOf } from '#policies/assessment/workspace'
+import { joinStores, ownFilesOf, parseAccessOf } from '#policies/assessment/decision-store'
 import { namespaceOf } from '#policies/files/policy-manifest'
 import type { ReadOptions } from '../read-text'
 import type { GroupedRepository } from './group-pieces'
@@ -24,7 +24,7 @@ export async function resolveCluster(directory: string, options: ReadOptions): P
   const written = pieces.flatMap(({ objects }) => objects.map((object) => namespaceOf(object) ?? 'default'))
   const deployed = [...new Set(written)]
   // A namespace that is deployed from elsewhere can have its decisions here.
-  const stored = decisionFilesOf(deployed.map(filesOf)).flatMap((file) => parseAccessOf(file).namespaces)
+  const stored = ownFilesOf(joinStores(deployed.map(filesOf))).flatMap((file) => parseAccessOf(file).namespaces)
   const workspace = new Map([...new Set([...deployed, ...stored])].map((name) => [name, filesOf(name)]))
   return { repository, pieces, workspace }
 }

@@ -21,7 +21,7 @@ export function lostDenialItems({ base, head, removedDecisions }: Change): reado
   const [anyNamespace = ''] = head.workspace.keys()
   return [...groupBy(lost, base.fileOf)].map(([file, denials]) => ({
     id: itemId('open', '', `lost denials ${file}`),
-    namespace: [...base.workspace].find(([, input]) => input.decisions.path.endsWith(file))?.[0] ?? anyNamespace,
+    namespace: [...base.workspace].find(([, input]) => input.decisionsPath.endsWith(file))?.[0] ?? anyNamespace,
     kind: 'open',
     title: `${pluralize(denials.length, 'denial')} in ${file}`,
     section: 'open',

@@ -1,0 +1,114 @@
+/** The decisions files of a review by their paths, each with the stored access beside it. */
+
+import { invariant } from '#base/invariant'
+import { memoize } from '#base/memoize'
+import { parseAccessFile } from '#policies/decisions/access-file'
+import { accessPathOf, decisionsPathOf, isDecisionsFile } from '#policies/decisions/decisions'
+import { parseDecisions } from '#policies/decisions/decisions-text'
+
+/** `text` is undefined if the file does not exist yet. `access` is the text of the stored access beside it. */
+export type StoredFile = {
+  readonly path: string
+  readonly text: string | undefined
+  readonly access?: string | undefined
+}
+
+export type StoreEntry = {
+  readonly file: StoredFile
+  /** True if the cluster owns it, so that all of it counts, and a decision may edit it. False in the overlay of another cluster. */
+  readonly isOwn?: boolean | undefined
+  /** It is in or above a base that the deployment uses. Other clusters can share it. */
+  readonly isInherited?: boolean
+  /** It takes the decisions about several namespaces. A directory with the overlays of several clusters has no such file. */
+  readonly isRoot?: boolean
+}
+
+export type DecisionStore = ReadonlyMap<string, StoreEntry>
+
+/** The files that a namespace reads, and the path of the one that gets its new decisions. */
+export type StoredInput = { readonly store: DecisionStore; readonly decisionsPath: string }
+
+type FoundFiles = {
+  readonly home: StoredFile
+  readonly root?: StoredFile | undefined
+  /** The files below the reviewed directory, wherever the policies are. */
+  readonly below?: readonly StoreEntry[]
+  readonly inherited?: readonly StoredFile[]
+}
+
+export function storedInputOf({ home, root, below = [], inherited = [] }: FoundFiles): StoredInput {
+  const entries: readonly StoreEntry[] = [
+    ...inherited.map((file) => ({ file, isInherited: true })),
+    ...below,
+    ...(root === undefined ? [] : [{ file: root, isOwn: true, isRoot: true }]),
+    { file: home, isOwn: true },
+  ]
+  const store = new Map<string, StoreEntry>()
+  for (const entry of entries) store.set(entry.file.path, { ...store.get(entry.file.path), ...entry })
+  return { store, decisionsPath: home.path }
+}
+
+/** Returns the one store of several namespaces. A file that is foreign to any of them counts only if it gets the decisions of another. */
+export function joinStores(inputs: readonly StoredInput[]): DecisionStore {
+  const joined = new Map<string, StoreEntry>()
+  for (const store of new Set(inputs.map((input) => input.store)))
+    for (const [path, entry] of store) {
+      const known = joined.get(path)
+      joined.set(path, known === undefined ? entry : joinEntries(known, entry))
+    }
+  for (const { store, decisionsPath } of inputs) {
+    const own = store.get(decisionsPath)
+    if (own !== undefined) joined.set(decisionsPath, { ...joined.get(decisionsPath), file: own.file, isOwn: true })
+  }
+  return joined
+}
+
+function joinEntries(first: StoreEntry, second: StoreEntry): StoreEntry {
+  const isRoot = first.isRoot === true || second.isRoot === true
+  const isForeign = first.isOwn === false || second.isOwn === false
+  return {
+    file: second.isRoot ? second.file : first.file,
+    isOwn: isRoot || (isForeign ? false : (first.isOwn ?? second.isOwn)),
+    isInherited: first.isInherited === true || second.isInherited === true,
+    isRoot,
+  }
+}
+
+export function ownFilesOf(store: DecisionStore): readonly StoredFile[] {
+  return [...store.values()].flatMap(({ file, isOwn }) => (isOwn ? file : []))
+}
+
+/** Returns the files of which only the decisions for every cluster count. */
+export function inheritedFilesOf(store: DecisionStore): readonly StoredFile[] {
+  return [...store.values()].flatMap(({ file, isOwn, isInherited }) => (isInherited && !isOwn ? file : []))
+}
+
+/** Returns the file that gets the new decisions of a namespace. */
+export function homeFileOf({ store, decisionsPath }: StoredInput): StoredFile {
+  const entry = store.get(decisionsPath)
+  invariant(entry !== undefined, `the store has ${decisionsPath}`)
+  return entry.file
+}
+
+export function rootFileOf({ store }: StoredInput): StoredFile | undefined {
+  return [...store.values()].find(({ isRoot }) => isRoot)?.file
+}
+
+/** Returns the text at the path of a decisions file, or of the stored access beside it. */
+export function storedTextAt({ store }: StoredInput, path: string): string | undefined {
+  const file = store.get(decisionsPathOf(path))?.file
+  return isDecisionsFile(path) ? file?.text : file?.access
+}
+
+/** Returns the store with these files in place of those at their paths. */
+export function withFiles(store: DecisionStore, files: readonly StoredFile[]): DecisionStore {
+  const changed = files.flatMap((file) => {
+    const entry = store.get(file.path)
+    return entry === undefined ? [] : [[file.path, { ...entry, file }] as const]
+  })
+  return changed.length === 0 ? store : new Map([...store, ...changed])
+}
+
+export const parseDecisionsOf = memoize(({ path, text = '' }: StoredFile) => parseDecisions(text, path))
+
+export const parseAccessOf = memoize(({ path, access = '' }: StoredFile) => parseAccessFile(access, accessPathOf(path)))
