@@ -2,6 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest'
 import { runPortolan } from '#cli/run-portolan'
+import { decisionsCase } from '../support/decisions-cases'
 import { quietIo, runWords } from '../support/run-words'
 import { statedCluster } from '../support/stated-cluster'
 
@@ -10,6 +11,7 @@ const planted = vi.hoisted(() => ({
   losesLabels: false,
   losesExclusions: false,
   isAlwaysBeyond: false,
+  ignoresDenials: false,
 }))
 
 const server = vi.hoisted(() => ({ stop: undefined }))
@@ -22,13 +24,18 @@ vi.mock('#cli/broker/serving', async (importOriginal) => ({
     }),
 }))
 
-vi.mock('#policies/rules/render-network-policy', async (importOriginal) => {
+vi.mock('#policies/rules/render-rule', async (importOriginal) => {
   const original = await importOriginal()
-  const renderNetworkPolicy = (drafts) => {
-    const text = JSON.stringify(original.renderNetworkPolicy(drafts))
+  const renderStandardRule = (rule) => {
+    const text = JSON.stringify(original.renderStandardRule(rule))
     return JSON.parse(planted.inText ? text.replaceAll(...planted.inText) : text)
   }
-  return { ...original, renderNetworkPolicy }
+  return { ...original, renderStandardRule }
+})
+
+vi.mock('#policies/compile/apply-precedence', async (importOriginal) => {
+  const original = await importOriginal()
+  return { applyPrecedence: (forms, denials) => original.applyPrecedence(forms, planted.ignoresDenials ? [] : denials) }
 })
 
 vi.mock('#policies/record/select-pods', async (importOriginal) => {
@@ -50,7 +57,13 @@ vi.mock('#policies/access/beyond', async (importOriginal) => {
 })
 
 beforeEach(() => {
-  Object.assign(planted, { inText: undefined, losesLabels: false, losesExclusions: false, isAlwaysBeyond: false })
+  Object.assign(planted, {
+    inText: undefined,
+    losesLabels: false,
+    losesExclusions: false,
+    isAlwaysBeyond: false,
+    ignoresDenials: false,
+  })
 })
 
 const sketch = {
@@ -93,6 +106,33 @@ test('every flag that adds a rule depends on the one comparison', async () => {
     ['--group', 'shop/*'],
   ])
     expect(await review(...flag), flag.join(' ')).toMatchObject(refused)
+})
+
+test.each([
+  [
+    'a group over a denied range',
+    'ports',
+    ['--deny', '00df69ed', '--allow', '3983c3ec'],
+    ['--group', 'shop/role=search'],
+  ],
+  [
+    'a denied range inside a group',
+    'ports',
+    ['--allow', '00df69ed', '--allow', '3983c3ec', '--group', 'shop/role=search'],
+    ['--deny', 'fc15d85c'],
+  ],
+  ['a denied port inside a range', 'ports', ['--allow', '00df69ed'], ['--deny', '9a10da00']],
+  ['a pattern around a denied block', 'pool', ['--deny', '3fd2a24b'], ['--allow', 'shop/hot -> 10.30.0.0/16:443']],
+])('a compiler that ignores denials cannot write %s', async (_, record, earlier, words) => {
+  const shop = decisionsCase(record)
+  await shop.review('--allow', 'usual', ...earlier)
+  const before = shop.files()
+  planted.ignoresDenials = true
+  expect(await shop.review(...words)).toMatchObject({
+    code: 2,
+    err: expect.stringMatching(/no file was changed, because .* denies /),
+  })
+  expect(shop.files()).toEqual(before)
 })
 
 /** Returns the words of a review of an empty directory, whose saved answers go to a directory of the test. */

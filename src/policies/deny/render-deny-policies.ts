@@ -7,10 +7,10 @@ import { namespaceLabelKey } from '#network/cilium/identities/label'
 import type { PortRanges } from '#network/policy/evaluate/connection-set'
 import type { Direction } from '#network/policy/rules/policy-rule'
 import { isEmptySelector, printSelector } from '#network/policy/selector-text'
-import type { LabelSelector } from '#objects/model/selector'
 import type { SelectedPods } from '#policies/access/access'
 import { withKeys } from '#policies/access/access-of'
 import { requirementsOf } from '#policies/access/subtract-pods'
+import { renderSelector } from '#policies/rules/render-rule'
 import type { DenyKind } from './deny-kinds'
 import { type DenyPeer, type DenyRule, hasEveryPort } from './deny-rule'
 
@@ -96,18 +96,6 @@ function renderPods({ namespaces, pods }: SelectedPods): object {
   return isEmptySelector(pods) && namespaces.matchExpressions.every(({ operator }) => operator === 'In')
     ? { namespaces: renderSelector(namespaces) }
     : { pods: { namespaceSelector: renderSelector(namespaces), podSelector: renderSelector(pods) } }
-}
-
-function renderSelector({ matchLabels, matchExpressions }: LabelSelector): object {
-  const expressions = matchExpressions.map(({ key, operator, values }) => ({
-    key,
-    operator,
-    ...(values.length > 0 && { values }),
-  }))
-  return {
-    ...(Object.keys(matchLabels).length > 0 && { matchLabels }),
-    ...(expressions.length > 0 && { matchExpressions: expressions }),
-  }
 }
 
 function renderProtocol({ protocol, from, to }: ProtocolRange): object {

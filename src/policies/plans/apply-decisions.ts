@@ -5,6 +5,7 @@ import { badRequest } from '#diagnosis/context/query-error'
 import type { Assessor, ClusterAssessment } from '#policies/assessment/assess-cluster'
 import { viewOf } from '#policies/assessment/namespace-view'
 import { allowedLinesOfNeed } from '#policies/assessment/written-rules'
+import { patternsWith } from '#policies/decisions/stated-patterns'
 import { linesWithId } from '#policies/decisions/stored-ends'
 import { deniedItem } from '#policies/items/codes/connection-denied'
 import { openItems } from '#policies/items/codes/rule-open'
@@ -17,6 +18,7 @@ import { type Excess, findExcess } from './check-plan'
 import { type Choices, type Chosen, type ChosenItem, chooseItems } from './choose-items'
 import type { ChosenRules } from './choose-rules'
 import { chooseRules } from './choose-rules'
+import { writeStoredPatterns } from './decide-patterns'
 import { decisionLines, denialLines } from './decision-lines'
 import {
   type DecisionLine,
@@ -78,9 +80,10 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
     if (first === undefined) {
       const withdrawn = removeDecisions(after.workspace, withdrawnAcceptances(before.assessment, after, paths.keys()))
       const stored = editDecisions(withdrawn.workspace, [...notes, ...decisionLines(before, after, effective)])
+      const completed = completePatterns(before.assessment, chosen, { workspace: stored.workspace, paths }, assess)
       return {
-        workspace: stored.workspace,
-        paths: joinPaths(paths, withdrawn.paths, stored.paths),
+        workspace: completed.workspace,
+        paths: joinPaths(paths, withdrawn.paths, stored.paths, completed.paths),
         taken: chosen.routine,
         settled: effective.settled,
         leftOut,
@@ -107,6 +110,13 @@ function decideItems(before: Listing, given: Chosen, assess: Assessor, notes: re
     }
     chosen = smaller
   }
+}
+
+/** An allowed pattern has no rule of its own where a handwritten one admits it. It gets one when a decision deletes that. */
+function completePatterns(before: ClusterAssessment, chosen: Chosen, edited: Edited, assess: Assessor): Edited {
+  const hasDeleted = [...chosen.deny, ...chosen.remove].some(({ parts }) => parts.length > 0)
+  if (!hasDeleted || patternsWith(before, 'allow').length === 0) return edited
+  return writeStoredPatterns(assess(edited.workspace, before.judged), [...edited.paths.keys()], assess)
 }
 
 /** The message of a note cannot have a line break. */

@@ -158,7 +158,8 @@ function partOfItem(assessed: Assessed, id: string): Item | undefined {
   const denied = deniedNeedsOf(assessed)
   const need = needOfId(assessed, id)
   const isObsolete = need !== undefined && assessed.needs.includes(need) && assessed.standingOf(need) === 'obsolete'
-  const isInDenial = need !== undefined && assessed.needs.includes(need) && isOnlyInWiderDenial(assessed, need)
+  const isClosed = need !== undefined && assessed.needs.includes(need) && assessed.verdictOf(need).kind !== 'allowed'
+  const isInDenial = isClosed && isOnlyInWiderDenial(assessed, need)
   if (need !== undefined && (denied.includes(need) || isObsolete || isInDenial))
     return deniedItem(assessed, alone(need))
   const [first, ...others] = denied.filter(

@@ -25,12 +25,18 @@ export function withWaits(view: Assessed, lines: NamespaceLines): NamespaceLines
   for (const need of view.needs) {
     const wait = waitOf(view, need)
     if (wait === undefined) continue
-    const stored = [...idsOfNeed(need), idOfInternetOffer(idOfNeed(need)), ...idsOfPresentRange(view.decisions, need)]
-      .flatMap((id) => byId.get(id) ?? [])
-      .filter(({ verb }) => verb !== 'deny')
-    // The comment of an earlier release has neither the date nor the owner of a wait.
-    if (stored.some(({ verb, waitId, date }) => verb === 'wait' && (waitId ?? date) !== undefined)) continue
+    const linesOf = (ids: readonly string[]): readonly LineFacts[] =>
+      ids.flatMap((id) => byId.get(id) ?? []).filter(({ verb }) => verb !== 'deny')
+    const own = linesOf([...idsOfNeed(need), idOfInternetOffer(idOfNeed(need))])
+    // A question about one connection leaves the range around it as it was decided.
+    const isAskedAlone = idsOfNeed(need).includes(wait.id) && own.some(({ hasNoRule }) => !hasNoRule)
+    const stored = isAskedAlone ? own : [...own, ...linesOf(idsOfPresentRange(view.decisions, need))]
     const mark = markOfWait(view, need, wait)
+    // The comment of an earlier release has neither the date nor the owner of a wait.
+    if (stored.some(({ verb, waitId, date }) => verb === 'wait' && (waitId ?? date) !== undefined)) {
+      for (const { id, verb, by } of own) if (verb === 'allow' && by === 'id') marks.set(id, mark)
+      continue
+    }
     for (const { id } of stored) marks.set(id, mark)
     // A wait follows a renamed workload by its selector, which a rule for its Service lacks.
     const hasOwnEnds = (['client', 'server'] as const).every(

@@ -26,7 +26,9 @@ export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove 
   const { decisions, clusterNeeds } = assessment
   const stored = [...deny, ...remove].filter((id) => {
     const lines = linesWithId(decisions, id).filter(({ verb }) => verb !== 'deny')
-    return lines.length > 0 && lines.every(isAllowedConnection)
+    // A merge can keep the wait of one side beside the denial of the other.
+    const verbs = decisions.byId.get(id)?.verb === 'deny' ? ['allow', 'wait'] : ['allow']
+    return lines.length > 0 && lines.every((line) => verbs.includes(line.verb) && isOfConnection(line))
   })
   if (stored.length === 0) return []
   const recorded = new Set([...clusterNeeds.all.values()].flatMap((need) => idsOfAccess(need)))
@@ -39,8 +41,8 @@ export function idsOfLinesIn(assessment: ClusterAssessment, { deny = [], remove 
   return stored.filter((id) => !recorded.has(id) || isOfSet(id) || isClosed(id))
 }
 
-function isAllowedConnection({ verb, by, title, hasNoRule }: AccessLine): boolean {
-  return verb === 'allow' && ['id', 'bulk', 'answer'].includes(by) && title !== undefined && !hasNoRule
+function isOfConnection({ by, title, hasNoRule }: AccessLine): boolean {
+  return ['id', 'bulk', 'answer'].includes(by) && title !== undefined && !hasNoRule
 }
 
 export function withdrawByLine(

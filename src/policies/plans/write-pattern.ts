@@ -192,7 +192,8 @@ function findUnchosen(before: ClusterAssessment, after: ClusterAssessment, { pat
   if (unchosen !== undefined) return unchosen.effect
   const lost = [...paths.keys()]
     .flatMap((namespace) => before.clusterNeeds.byNamespace.get(namespace) ?? [])
-    .find((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')
+    .filter((need) => before.verdictOf(need).kind === 'allowed' && after.verdictOf(need).kind !== 'allowed')
+    .find((need) => denialsAround(after, need).length === 0)
   return lost && `also deny ${needTitle(lost)}; edit the policy by hand`
 }
 

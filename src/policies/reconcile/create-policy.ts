@@ -21,9 +21,9 @@ import type { Edits } from './edit-policy'
 import { defaultDenyLabel, labelsAnnotation, workloadAnnotation } from './own-policies'
 import { packNames } from './pack-names'
 import { usualKind } from './platform-of-view'
+import { withPlainLabels } from './print-order'
 import type { PolicyContent, PrintedKind } from './print-policy'
 import { printOwnPolicy } from './print-policy'
-import { withPlainLabels } from './rule-peers'
 import { syncWaveAnnotation } from './sync-wave'
 
 export type CreationView = NamespacePolicies &

@@ -7,6 +7,7 @@ import { policySupportOf } from '#diagnosis/context/platform/plugin-view'
 import { ciliumSettingsOf } from '#network/cilium/policy/options'
 import type { PolicyIndex } from '#network/policy/evaluate/policy-index'
 import { findNamePolicyKind } from '#objects/model/policy-kinds'
+import type { AccessPort } from '#policies/access/access'
 import { peerSideOf } from '#policies/access/access'
 import { isOfPortolan } from '#policies/access/access-of'
 import type { Assessed } from '#policies/assessment/namespace-view'
@@ -15,11 +16,10 @@ import type { CompilePlatform, PlacedAccess } from '#policies/compile/compiled-r
 import { isPing } from '#policies/needs/need'
 import type { PolicyKind } from '#policies/record/policy-name'
 import { ownRangesOf } from '#policies/rules/own-ranges'
-import type { PolicyPort } from '#policies/rules/rule-draft'
+import { hasEndPort } from '#policies/rules/render-rule'
 import type { FileView } from './own-policies'
 import { isDefaultDeny } from './own-policies'
 import type { PrintedKind } from './print-policy'
-import { policyPortOf } from './rule-peers'
 
 type Cluster = Pick<Assessed, 'context' | 'inventory' | 'policyIndex'>
 
@@ -65,9 +65,9 @@ export function kindsOfRules(view: FileView & Cluster): (rule: PlacedAccess) => 
   return (rule) => {
     const peer = rule[peerSideOf(rule)]
     if (peer.kind === 'name') return namePolicyKind ?? 'ciliumnetworkpolicy'
-    const isOfCilium = (port: PolicyPort): boolean => isPing(port) || (losesRanges && port.endPort !== undefined)
-    const needsCilium =
-      peer.kind === 'entity' || rule.lookup !== undefined || rule.ports.map(policyPortOf).some(isOfCilium)
+    const isOfCilium = (port: AccessPort): boolean =>
+      port.kind !== 'all' && (isPing(port) || (losesRanges && hasEndPort(port)))
+    const needsCilium = peer.kind === 'entity' || rule.lookup !== undefined || rule.ports.some(isOfCilium)
     return needsCilium ? 'ciliumnetworkpolicy' : usual
   }
 }

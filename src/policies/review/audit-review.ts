@@ -1,7 +1,7 @@
 /** What the report for an auditor adds to a review. It evaluates every pair of workloads, so only that report computes it. */
 
 import { printDay } from '#flows/instant'
-import { parseDecisionsOf } from '#policies/assessment/decision-store'
+import { homeFileOf, parseDecisionsOf } from '#policies/assessment/decision-store'
 import { idOfBreach, isConfirmed, isOfApply, passagesOf } from '#policies/assessment/find-breaches'
 import { decisionsOfWorkspace } from '#policies/assessment/workspace'
 import type { Decision } from '#policies/decisions/decisions'
@@ -45,7 +45,7 @@ export function auditReview({ outcome: { assessment }, reports, isCluster, works
   const closing = reports.filter(({ isStarted }) => isStarted || !isCluster)
   // The decisions of this command get their date when they are written.
   const decisions = decisionsOfWorkspace(workspace)
-  const files = closing.flatMap(({ namespace }) => workspace.get(namespace)?.decisions ?? [])
+  const files = closing.flatMap(({ namespace }) => workspace.get(namespace) ?? []).map(homeFileOf)
   const stored = [...new Map(files.map((file) => [file.path, file])).values()].flatMap(
     (file) => parseDecisionsOf(file).decisions,
   )

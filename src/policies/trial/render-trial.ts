@@ -1,4 +1,5 @@
 /** Builds the manifests of a trial. */
+
 import { sha256Hex } from '#base/hash'
 import type { Family } from '#base/ip'
 import { type Prefix, parsePrefix, printPrefix } from '#base/prefix'
@@ -7,6 +8,7 @@ import type { Direction } from '#network/policy/rules/policy-rule'
 import { isEmptySelector, printSelector } from '#network/policy/selector-text'
 import type { Labels } from '#objects/model/meta'
 import type { LabelSelector } from '#objects/model/selector'
+import { renderSelector } from '#policies/rules/render-rule'
 import { namespaceNameLabel } from './selectors'
 import {
   portsAnnotation,
@@ -146,17 +148,5 @@ function marksOf(
   return {
     labels: { [trialLabel]: trialIdOf(subject) },
     annotations: { [untilAnnotation]: until, [subjectAnnotation]: printSubject(subject), ...annotations },
-  }
-}
-
-function renderSelector({ matchLabels, matchExpressions }: LabelSelector): object {
-  const expressions = matchExpressions.map(({ key, operator, values }) => ({
-    key,
-    operator,
-    ...(values.length > 0 && { values }),
-  }))
-  return {
-    ...(Object.keys(matchLabels).length > 0 && { matchLabels }),
-    ...(expressions.length > 0 && { matchExpressions: expressions }),
   }
 }

@@ -9,6 +9,8 @@ import { preparedPoliciesOf } from '#diagnosis/context/policies'
 import { allConnectionsLabel } from '#network/policy/connection-text'
 import { policiesSelecting } from '#network/policy/evaluate/select-rules'
 import type { ExternalEndpoint, MatrixEndpoint } from '#network/policy/matrix/matrix'
+import type { AccessPort } from '#policies/access/access'
+import { containsPorts } from '#policies/access/beyond'
 import { queryMatrix } from '#query/policy/matrix'
 import { edgeReasons } from './edge-reasons'
 import { mapOfAbsentPeers } from './map-of-absent-peers'
@@ -32,7 +34,12 @@ const allPorts = 'all ports'
 
 const matrixOf = memoizePerContext((context) => queryMatrix(context))
 
-type Ports = { readonly label: string; readonly isCertain: boolean; readonly includes: (port: string) => boolean }
+type Ports = {
+  readonly label: string
+  readonly range: AccessPort
+  readonly isCertain: boolean
+  readonly includes: (port: string) => boolean
+}
 
 /** With `observed`, keeps only the ports and port ranges that none of its traffic used. */
 export function allowedMap(given: Context, namespaces: readonly string[], observed?: NetworkMap): NetworkMap {
@@ -50,6 +57,7 @@ export function allowedMap(given: Context, namespaces: readonly string[], observ
     node.namespace !== null &&
     endpointClassesOf(context, base, node).some((of) => policiesSelecting(base, direction, of).policies.length > 0)
   const edges = new Map<string, MapEdge>()
+  const rangesByLabel = new Map<string, AccessPort[]>()
   for (const { src, dst, conn } of matrix.rows) {
     const [from, to] = [workloads.get(src) ?? nodeOf(src, 'clients'), workloads.get(dst) ?? nodeOf(dst, 'servers')]
     if (!isWanted(from) && !isWanted(to)) continue
@@ -59,6 +67,7 @@ export function allowedMap(given: Context, namespaces: readonly string[], observ
       const usage = usageOf?.({ src, dst, from, to, ports }) ?? 'allowed'
       if (usage === 'used') continue
       nodes.set(from.id, from).set(to.id, to)
+      rangesByLabel.set(ports.label, [ports.range])
       const edge: MapEdge = {
         from: from.id,
         to: to.id,
@@ -79,6 +88,7 @@ export function allowedMap(given: Context, namespaces: readonly string[], observ
     [...edges.values()],
     nodes,
     new Set([...workloads.values()].map(({ id }) => id)),
+    rangesByLabel,
   )
   const total = open.length + others.length
   const shown = [
@@ -161,13 +171,19 @@ function parseConnections(conn: string): readonly Ports[] {
   return conn.split('; ').flatMap((part): readonly Ports[] => {
     const text = part.replace(/^((unknown|partly) )+/, '')
     const isCertain = text === part
-    if (text === allConnectionsLabel) return [{ label: allPorts, isCertain, includes: () => true }]
-    const [protocol, ranges = ''] = text.split(' ')
+    if (text === allConnectionsLabel)
+      return [{ label: allPorts, range: { kind: 'all' }, isCertain, includes: () => true }]
+    const [protocol = '', ranges = ''] = text.split(' ')
     return ranges.split(',').map((range) => {
       const [low = 0, high = low] = range.split('-').map(Number)
       const includes = (port: string): boolean =>
         port.endsWith(`/${protocol}`) && Number.parseInt(port, 10) >= low && Number.parseInt(port, 10) <= high
-      return { label: `${range}/${protocol}`, isCertain, includes }
+      return {
+        label: `${range}/${protocol}`,
+        range: { kind: 'numbers', protocol, from: low, to: high },
+        isCertain,
+        includes,
+      }
     })
   })
 }
@@ -218,6 +234,7 @@ function findOpenTargets(
   edges: readonly MapEdge[],
   nodes: Map<string, MapNode>,
   workloads: ReadonlySet<string>,
+  rangesByLabel: ReadonlyMap<string, readonly AccessPort[]>,
 ): Readonly<Record<'open' | 'others', readonly MapEdge[]>> {
   const any = { ...externalNode('node', 'Any workload', `All ${workloads.size} workloads`), id: anyWorkloadId }
   const keyOf = ({ to, port, verdict }: MapEdge): string => `${to} ${port} ${verdict}`
@@ -227,7 +244,9 @@ function findOpenTargets(
     const byPort = [...groupBy(incoming, ({ port }) => port).values()]
     // A caller that may use a wider range can reach the port too.
     for (const [edge] of byPort) {
-      const able = byPort.filter(([{ port }]) => coversPorts(port, edge.port)).flat()
+      const able = byPort
+        .filter(([{ port }]) => containsPorts(rangesByLabel.get(port) ?? [], rangesByLabel.get(edge.port) ?? []))
+        .flat()
       callers.set(keyOf(edge), new Set(able.map(({ from }) => from)).size)
     }
   }
@@ -239,13 +258,4 @@ function findOpenTargets(
   const merged = new Map(edges.filter(isOpen).map((edge) => [keyOf(edge), edge]))
   if (merged.size > 0) nodes.set(any.id, any)
   return { open: [...merged.values()], others: edges.filter((edge) => !isOpen(edge)) }
-}
-
-/** Compares port labels such as `80/TCP` and `8000-8080/TCP`. */
-function coversPorts(outer: string, inner: string): boolean {
-  if (outer === allPorts || outer === inner) return true
-  if (!outer.includes('-') || outer.split('/')[1] !== inner.split('/')[1]) return false
-  const boundsOf = (label: string): readonly number[] => label.split('-').map((part) => Number.parseInt(part, 10))
-  const [low = 0, high = low] = boundsOf(outer)
-  return boundsOf(inner).every((port) => port >= low && port <= high)
 }

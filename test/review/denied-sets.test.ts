@@ -1,0 +1,159 @@
+/** A decision is the set that the user chose, whatever the order of the commands. */
+import { cpSync, renameSync } from 'node:fs'
+import { describe, expect, test } from 'vitest'
+import { decisionsCase, ids } from '../support/decisions-cases'
+import { copyOfCase } from '../support/review-copy'
+
+const group = ['--group', 'shop/role=search']
+const denials = (text) => text.split('\n').filter((line) => line.startsWith('deny'))
+
+describe('a denied range of ports', () => {
+  test('stays closed for its member when a group is stated later', async () => {
+    const shop = decisionsCase('ports')
+    await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--allow', ids.rangeOfCold)
+    expect(await shop.review(...group)).toMatchObject({ code: 0 })
+    expect(await shop.can('shop/web', 'shop/hot:50000')).toBe(false)
+    expect(await shop.can('shop/web', 'shop/cold:50000')).toBe(true)
+  })
+
+  test('is closed by the id of its line in the stored access', async () => {
+    const shop = decisionsCase('ports')
+    await shop.review('--allow', 'usual', '--allow', ids.rangeOfHot, '--allow', ids.rangeOfCold)
+    await shop.review(...group)
+    const [, lineId] = /^allow +(\w+) .*shop\/hot.*32768-60999/m.exec(shop.read('policies/portolan-access.txt'))
+    expect(await shop.review('--deny', lineId)).toMatchObject({ code: 0 })
+    expect(await shop.can('shop/web', 'shop/hot:34611')).toBe(false)
+    expect(await shop.can('shop/web', 'shop/hot:50000')).toBe(false)
+    expect(await shop.can('shop/web', 'shop/cold:50000')).toBe(true)
+  })
+
+  test('is NOT READY if a handwritten rule opens ports of it that no record has', async () => {
+    const shop = decisionsCase('ports')
+    await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--deny', ids.rangeOfCold)
+    cpSync(shop.path('policies'), shop.path('before'), { recursive: true })
+    shop.write('policies/high-ports.yaml', shop.read('high-ports.yaml'))
+    const review = await shop.review()
+    expect(review.code).toBe(1)
+    expect(review.summary.denials.map(({ result }) => result)).toContain('passes')
+    expect((await shop.reviewAsText()).out).toMatch(/high-ports\.yaml:\d+/)
+    expect(await shop.review('--base', shop.path('before'))).toMatchObject({ code: 1 })
+  })
+
+  test('is one line, which decides a port that is new, and whose deletion undoes it', async () => {
+    const shop = decisionsCase('ports')
+    await shop.review('--allow', 'usual', '--deny', ids.rangeOfHot, '--deny', ids.rangeOfCold)
+    expect(denials(shop.read('policies/portolan-decisions.txt')).sort()).toEqual([
+      `deny ${ids.rangeOfHot} shop/web → shop/hot:32768-60999`,
+      `deny ${ids.rangeOfCold} shop/web → shop/cold:32768-60999`,
+    ])
+    expect(await shop.review('--flows', shop.path('next-port.jsonl'))).toMatchObject({ code: 0 })
+
+    const file = 'policies/portolan-decisions.txt'
+    shop.write(file, shop.read(file).replace(new RegExp(`^deny +${ids.rangeOfHot} .*\n`, 'm'), ''))
+    const again = await shop.review()
+    expect(again.code).toBe(1)
+    expect(again.items.map(({ id }) => id)).toContain(ids.rangeOfHot)
+  })
+})
+
+describe('a denied block of addresses', () => {
+  test.each([
+    ['pool', ids.smallBlock, '10.30.0.0/28'],
+    ['block', ids.largeBlock, '10.30.0.0/24'],
+  ])('is left out of a later pattern as a whole (%s)', async (record, id, block) => {
+    const shop = decisionsCase(record)
+    await shop.review('--allow', 'usual', '--deny', id)
+    expect(denials(shop.read('policies/portolan-access.txt'))).toEqual([expect.stringContaining(block)])
+    expect(await shop.review('--allow', 'shop/hot -> 10.30.0.0/16:443')).toMatchObject({ code: 0 })
+    expect(await shop.can('shop/hot', '10.30.0.4:443')).toBe(false)
+    expect(await shop.can('shop/hot', '10.30.1.4:443')).toBe(true)
+  })
+
+  test('is closed as a whole after a merge that kept an allow line and a denial of it', async () => {
+    const shop = decisionsCase('block')
+    await shop.review('--allow', 'usual')
+    cpSync(shop.path('policies'), shop.path('start'), { recursive: true })
+    await shop.review('--deny', ids.largeBlock)
+    renameSync(shop.path('policies'), shop.path('other'))
+    renameSync(shop.path('start'), shop.path('policies'))
+    await shop.review('--allow', ids.largeBlock)
+    for (const file of ['portolan-access.txt', 'portolan-decisions.txt']) {
+      const own = shop.has(`policies/${file}`) ? shop.read(`policies/${file}`) : ''
+      shop.write(`policies/${file}`, `${own}${denials(shop.read(`other/${file}`)).join('\n')}\n`)
+    }
+
+    const merged = await shop.review()
+    expect(merged.code).toBe(1)
+    const [admitted] = merged.items.filter(({ kind }) => kind === 'connection-admitted')
+    expect(await shop.review('--remove', admitted.id)).toMatchObject({ code: 0 })
+    expect(await shop.can('shop/hot', '10.30.0.20:443')).toBe(false)
+  })
+
+  test.each([[[]], [['--allow', ids.largeBlock]]])(
+    'spares an address that was allowed by its id (%j)',
+    async (between) => {
+      const shop = decisionsCase('block')
+      await shop.review('--allow', 'usual', '--allow', ids.addressInLargeBlock)
+      await shop.review(...between)
+      expect(await shop.review('--deny', ids.largeBlock)).toMatchObject({ code: 0 })
+      expect(await shop.can('shop/hot', '10.30.0.77:443')).toBe(true)
+      expect(await shop.can('shop/hot', '10.30.0.20:443')).toBe(false)
+    },
+  )
+})
+
+describe('a command stores no access that nobody chose', () => {
+  test('a group does not keep the calls of a removed pattern open', async () => {
+    const shop = decisionsCase('visitors')
+    const pattern = 'internet -> shop/hot:9200'
+    await shop.review('--allow', 'usual', '--allow', pattern)
+    await shop.review(...group)
+    const review = await shop.review('--remove', pattern)
+    expect(review.code).toBe(1)
+    expect(review.items.map(({ id }) => id)).toContain(ids.publicClientsOfHot)
+    expect(await shop.can('91.8.0.1', 'shop/hot:9200')).toBe(false)
+    expect(await shop.can('91.8.0.1', 'shop/cold:9200')).toBe(false)
+  })
+
+  test("denying one member's call leaves the call of another member a question", async () => {
+    const shop = decisionsCase('members')
+    await shop.review('--allow', ids.hotToDatabase)
+    await shop.review(...group)
+    const review = await shop.review('--deny', ids.hotToDatabase)
+    expect(shop.read('policies/portolan-access.txt')).not.toContain('shop/cold → shop/db')
+    expect(review.titles).toContainEqual('denied shop/cold → shop/db:5432')
+  })
+})
+
+describe('beside a handwritten rule for any address', () => {
+  test('a denial of public clients leaves the private ranges open', async () => {
+    const shop = decisionsCase('visitors')
+    await shop.review('--allow', 'usual')
+    shop.write('policies/any-address.yaml', shop.read('any-address.yaml'))
+    const denied = await shop.reviewAsText('--deny', ids.publicClientsOfHot)
+    expect(denied.code).toBe(1)
+    expect(denied.out).toMatch(/any-address\.yaml:\d+/)
+    expect(shop.read('policies/any-address.yaml')).toBe(shop.read('any-address.yaml'))
+    expect(await shop.can('192.168.7.7', 'shop/hot:9200')).toBe(true)
+  })
+
+  test('an allowed call gets its own rule at both ends', async () => {
+    const shop = decisionsCase('base')
+    shop.write('policies/any-address.yaml', shop.read('any-address.yaml'))
+    expect((await shop.review('--allow', '80e232cb')).code).toBeLessThan(2)
+    expect(await shop.can('shop/web', 'shop/hot:9200')).toBe(true)
+  })
+})
+
+describe('after its namespace is gone', () => {
+  const review = './policies -A --flows ./flows.jsonl --from ./objects.yaml'
+
+  test('a group can be removed', async () => {
+    const copy = copyOfCase('gone-namespace')
+    expect(copy.read('policies/mill/portolan-decisions.txt')).toContain('mill/line=grain')
+    expect(await copy.review(review, '--remove', 'mill/line=grain')).toMatchObject({
+      err: expect.not.stringContaining('-A'),
+    })
+    expect(copy.read('policies/mill/portolan-decisions.txt')).not.toContain('mill/line=grain')
+  })
+})
